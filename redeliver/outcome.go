@@ -96,7 +96,9 @@ func Reject(err error) Outcome { return Outcome{kind: OutcomeReject, err: err} }
 func Defer() Outcome { return Outcome{kind: OutcomeDefer} }
 
 // DeferFor is [Defer] with a delay of its own, under the same rules as
-// [RetryAfter].
+// [RetryAfter]. In place all deferrals of a message share one delivery, and the
+// one that no longer fits dead-letters it: to wait for something that may take
+// longer than that, use [Defer], or a strategy with hold queues.
 func DeferFor(delay time.Duration) Outcome {
 	return Outcome{kind: OutcomeDefer, delay: max(0, delay)}
 }

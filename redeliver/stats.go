@@ -26,7 +26,8 @@ type Stats struct {
 
 	// Exhausted counts the dead-lettered or discarded messages whose retries were spent.
 	Exhausted uint64
-	// TooOld counts those that were as old as give_up_after.
+	// TooOld counts those that were as old as give_up_after or, on Amazon SQS, whose wait would have outlasted the queue's
+	// retention.
 	TooOld uint64
 	// DelayTooLong counts those whose handler asked for a delay that cannot be waited.
 	DelayTooLong uint64

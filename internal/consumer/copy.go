@@ -3,6 +3,7 @@ package consumer
 import (
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -25,9 +26,10 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 	}
 	switch a.Fate {
 	case FateDeferred:
-		made.Priority = c.policy.DeferPriority
+		made.raisePriority(c.policy.DeferPriority)
 	case FateHopped:
 	default:
+		made.restorePriority()
 		setReason(made.Set, h, t, a, c.manifest.WorkQueue.Name, now)
 	}
 	if a.Hops {
@@ -39,6 +41,20 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 		c.probe.Copy(t.context(), a.Target.Name, made.Set)
 	}
 	return made
+}
+
+// raisePriority gives a copy the queue's top priority, where it has one, and keeps the message's own.
+func (c *Copy) raisePriority(top *uint8) {
+	if top != nil && *top != c.Message.Priority {
+		c.Priority, c.Set[topology.HeaderOriginalPriority] = top, int32(c.Message.Priority)
+	}
+}
+
+// restorePriority undoes raisePriority: a message that fails does not overtake the backlog because it was deferred once.
+func (c *Copy) restorePriority() {
+	if own, ok := topology.HeaderInteger(c.Message.Headers[topology.HeaderOriginalPriority]); ok && own >= 0 && own <= math.MaxUint8 {
+		c.Priority, c.Unset = new(uint8(own)), append(c.Unset, topology.HeaderOriginalPriority)
+	}
 }
 
 // setHistory sets what a convention's consumers know about a message from its

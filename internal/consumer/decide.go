@@ -90,6 +90,8 @@ const (
 	CauseTooOld       Cause = "older than give_up_after"
 	CauseDelayTooLong Cause = "delay too long"
 	CauseUnreadable   Cause = "unreadable"
+	// CauseRetention: the broker would delete the message while it waits.
+	CauseRetention Cause = "would outlive the queue's retention"
 	// CauseUnpublishable: the copy that was to wait in a hold queue cannot be made.
 	CauseUnpublishable Cause = "copy cannot be published"
 )
@@ -101,11 +103,12 @@ const (
 //	Retry, budget left  in_place: held for the tier's delay (or the one asked for), then given back so that the broker
 //	                    counts it; where it counts nothing, and in a sequenced topic, handed to a handler here with the
 //	                    count + 1. When the consumer timeout leaves no room for the wait, it is given up where nothing
-//	                    counts, and a sequenced topic's session is renewed, so that all its messages start afresh.
+//	                    counts, and a sequenced topic's session is renewed, so that all its messages are delivered anew.
 //	                    broker_delayed: given back at once, and the broker delays it.
 //	                    republish: copied to the tier's hold queue with the count + 1.
 //	                    hybrid: as in_place below hold_from, as republish from there on
-//	                    where the broker waits: given back at once with the delay; Defer too, which counts there
+//	                    where the broker waits: given back at once with the delay; Defer too, which counts there;
+//	                    given up where the wait would outlast the queue's retention
 //	Retry, budget       given up: the queue's dead-letter exchange carries it; published where the manifest says so;
 //	spent, too old or   discarded where there is no dead-letter queue
 //	a permanent error
@@ -140,7 +143,7 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 		case p.BrokerWaits && f.RetryCount >= p.MaxRetries: // it would be given up on its next delivery, by whoever counts
 			return p.final(CauseExhausted, redeliver.ErrDeferCounts)
 		default:
-			return p.wait(f, o, Action{Fate: FateDeferred, RetryCount: f.RetryCount}, 0)
+			return p.retained(f, p.wait(f, o, Action{Fate: FateDeferred, RetryCount: f.RetryCount}, 0))
 		}
 	case redeliver.OutcomeNone:
 		o = redeliver.Retry(redeliver.ErrNoOutcome)
@@ -153,8 +156,21 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 	case topology.GivesUp(f.Age, f.AgeKnown, p.GiveUpAfter):
 		return p.final(CauseTooOld, err)
 	default:
-		return p.wait(f, o, Action{Fate: FateRetried, RetryCount: f.RetryCount + 1, Reason: err}, f.RetryCount)
+		return p.retained(f, p.wait(f, o, Action{Fate: FateRetried, RetryCount: f.RetryCount + 1, Reason: err}, f.RetryCount))
 	}
+}
+
+// retentionSlack is how much of its retention a message has left when it comes back, to be received, handled and given
+// up in; of a short retention, a tenth.
+const retentionSlack = 5 * time.Minute
+
+// retained gives a message up that the broker would delete while it waits. A plan sees to it that the schedule fits into
+// the retention, and knows neither backlogs nor the delays that handlers ask for.
+func (p *Policy) retained(f Facts, a Action) Action {
+	if p.Retention > 0 && f.AgeKnown && a.Fate.waits() && f.Age > p.Retention-a.Delay-min(retentionSlack, p.Retention/10) {
+		return p.final(CauseRetention, a.Reason)
+	}
+	return a
 }
 
 // Hop says what becomes of a message that comes out of a hold queue and has
@@ -188,14 +204,14 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
 	never := errors.Is(why, ErrUnpublishable)
 	switch {
 	case p.BrokerDeadLetters && !a.Fate.waits() && (never || p.republishes()):
-		return Action{Fate: FateDeadLettered, Verb: VerbDeadLetter, Reason: a.Reason, Cause: a.Cause}
+		return p.reject(a.Cause, a.Reason)
 	case p.BrokerDeadLetters && never:
-		return Action{Fate: FateDeadLettered, Verb: VerbDeadLetter, Reason: errors.Join(why, a.Reason), Cause: CauseUnpublishable}
+		return p.reject(CauseUnpublishable, errors.Join(why, a.Reason))
 	case !a.Fate.waits():
 		a.Tries++
 		delay := p.delay(f.RetryCount, f.Random)
 		if p.BrokerWaits && p.BrokerDeadLetters && (a.Tries >= mostTries || delay > p.possible(f)) {
-			return Action{Fate: FateDeadLettered, Verb: VerbDeadLetter, Reason: a.Reason, Cause: a.Cause}
+			return p.reject(a.Cause, a.Reason)
 		}
 		return p.hold(f, a, delay)
 	case errors.Is(why, ErrNoQueue) && p.Strategy == topology.Hybrid && a.Asked <= p.possible(f):
@@ -308,13 +324,19 @@ func (p *Policy) hold(f Facts, a Action, delay time.Duration) Action {
 
 // final gives the message up.
 func (p *Policy) final(cause Cause, err error) Action {
+	if p.DeadLetter != nil && p.PublishFinal {
+		return Action{Fate: FateDeadLettered, Verb: VerbPublish, Target: p.DeadLetter, Reason: err, Cause: cause}
+	}
+	return p.reject(cause, err)
+}
+
+// reject gives the message up without publishing anything.
+func (p *Policy) reject(cause Cause, err error) Action {
 	switch {
 	case p.DeadLetter == nil && p.BrokerWaits: // which drops nothing by itself
 		return Action{Fate: FateDiscarded, Verb: VerbAck, Reason: err, Cause: cause}
 	case p.DeadLetter == nil:
 		return Action{Fate: FateDiscarded, Verb: VerbDeadLetter, Reason: err, Cause: cause}
-	case p.PublishFinal:
-		return Action{Fate: FateDeadLettered, Verb: VerbPublish, Target: p.DeadLetter, Reason: err, Cause: cause}
 	default:
 		return Action{Fate: FateDeadLettered, Verb: VerbDeadLetter, Reason: err, Cause: cause}
 	}

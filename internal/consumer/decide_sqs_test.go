@@ -13,6 +13,7 @@ import (
 func lentPolicy() Policy {
 	p := testPolicy()
 	p.BrokerWaits, p.HoldBound, p.BrokerDeadLetters = true, topology.SQSHoldBound, true
+	p.Retention, p.GiveUpAfter = 96*time.Hour, 0
 	return p
 }
 
@@ -25,6 +26,8 @@ func TestDecideWhereTheBrokerWaits(t *testing.T) {
 	discarding.DeadLetter, discarding.BrokerDeadLetters = nil, false
 	dead.NeverGivesUp = true
 	half := Facts{Random: 0.5}
+	aged := func(age time.Duration) Facts { return Facts{Age: age, AgeKnown: true, Random: 0.5} }
+	expiring := Action{Fate: FateDeadLettered, Verb: VerbDeadLetter, Cause: CauseRetention}
 	tests := map[string]struct {
 		policy  Policy
 		facts   Facts
@@ -49,6 +52,10 @@ func TestDecideWhereTheBrokerWaits(t *testing.T) {
 			redeliver.Retry(errBoom),
 			Action{Fate: FateRetried, Verb: VerbRequeue, Delay: 90 * time.Second, After: 90 * time.Second, RetryCount: 3},
 		},
+		"within retention":    {standard, aged(94 * time.Hour), redeliver.DeferFor(time.Hour), Action{Fate: FateDeferred, Verb: VerbRequeue, Delay: time.Hour, After: time.Hour}},
+		"beyond retention":    {standard, aged(95 * time.Hour), redeliver.DeferFor(time.Hour), expiring},
+		"aged in a backlog":   {standard, aged(96*time.Hour - time.Minute), redeliver.Retry(errBoom), expiring},
+		"fifo, aged":          {fifo, aged(90 * time.Hour), redeliver.RetryAfter(7*time.Hour, errBoom), expiring},
 		"no time left":        {standard, Facts{Held: topology.MaxVisibility}, redeliver.Retry(errBoom), Action{Fate: FateRetried, Verb: VerbRequeue, RetryCount: 1}},
 		"defer":               {standard, Facts{RetryCount: 2, Random: 0.5}, redeliver.Defer(), Action{Fate: FateDeferred, Verb: VerbRequeue, Delay: time.Second, After: time.Second, RetryCount: 2}},
 		"defer counts":        {standard, Facts{RetryCount: 3}, redeliver.Defer(), Action{Fate: FateDeadLettered, Verb: VerbDeadLetter, Cause: CauseExhausted}},

@@ -358,3 +358,16 @@ func TestAgeAndRemainingAreNotTrusted(t *testing.T) {
 		t.Errorf("of unknown age: %s", got)
 	}
 }
+
+// TestUnpublishedWithoutADeadLetterQueue: a dead-letter exchange among the extra arguments is no dead-letter queue of the
+// topic's, which a dead letter's log and event would name.
+func TestUnpublishedWithoutADeadLetterQueue(t *testing.T) {
+	t.Parallel()
+	p := testPolicy()
+	p.DeadLetter, p.BrokerDeadLetters = nil, true
+	for _, fate := range []Fate{FateParked, FateRetried} {
+		if got := p.DecideUnpublished(Facts{}, Action{Fate: fate, Verb: VerbPublish}, ErrUnpublishable); got.Fate != FateDiscarded || got.Verb != VerbDeadLetter {
+			t.Errorf("%s: %+v", fate, got)
+		}
+	}
+}

@@ -20,13 +20,21 @@ type lanes struct {
 
 	mu    sync.Mutex
 	lanes map[string]*lane
+	// retried are, by key, the messages that were being retried when the session was renewed last.
+	retried map[string]retried
+}
+
+// retried is how often a message was retried, and what it is known by when it is delivered again.
+type retried struct {
+	id          string
+	size, count int
 }
 
 // lane is the line of one key. Its fields belong to lanes.mu.
 type lane struct {
 	key string
-	// busy: a task of this key is on its way through the engine.
-	busy bool
+	// head is the task of this key that is on its way through the engine; nil where none is.
+	head *task
 	// waiting are the next ones, in the order in which they came.
 	waiting []*task
 	// failed: a message failed for good, and the ones that follow do too.
@@ -59,11 +67,17 @@ func (l *lanes) enter(t *task, key string) bool {
 		l.lanes[key] = in
 	}
 	t.lane = in
-	if in.busy {
+	if was, ok := l.retried[key]; ok {
+		delete(l.retried, key) // it is the first of its key to come again, unless another consumer has settled it
+		if t.Message.Redelivered && was.id == t.Message.ID && was.size == len(t.Message.Body) {
+			t.setRetries(max(t.retries(), was.count))
+		}
+	}
+	if in.head != nil {
 		in.waiting = append(in.waiting, t)
 		return false
 	}
-	in.busy = true
+	in.head = t
 	return true
 }
 
@@ -76,10 +90,11 @@ func (l *lanes) leave(t *task) (next *task) {
 	for len(in.waiting) > 0 {
 		next, in.waiting = in.waiting[0], in.waiting[1:]
 		if !next.session.dead.Load() {
+			in.head = next
 			return next
 		}
 	}
-	in.busy, in.waiting = false, nil
+	in.head, in.waiting = nil, nil
 	if !in.failed {
 		delete(l.lanes, in.key)
 	}
@@ -110,10 +125,23 @@ func (l *lanes) reset(key string) bool {
 		return false
 	}
 	in.failed = false
-	if !in.busy {
+	if in.head == nil {
 		delete(l.lanes, key)
 	}
 	return true
+}
+
+// remember keeps retry counts, which live with their deliveries, over the renewal of a session. A message whose attempts
+// take longer than a delivery may be held would else begin at 0 each time, and hold up its key for ever.
+func (l *lanes) remember() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.retried = make(map[string]retried)
+	for key, in := range l.lanes {
+		if t := in.head; t != nil && t.retries() > 0 {
+			l.retried[key] = retried{id: t.Message.ID, size: len(t.Message.Body), count: t.retries()}
+		}
+	}
 }
 
 // forget takes a session's tasks out of the lanes in which they wait, and
@@ -132,7 +160,7 @@ func (l *lanes) forget(s *session) (waited int) {
 		waited += len(in.waiting) - len(kept)
 		clear(in.waiting[len(kept):])
 		in.waiting, in.failed = kept, false
-		if !in.busy {
+		if in.head == nil {
 			delete(l.lanes, key)
 		}
 	}

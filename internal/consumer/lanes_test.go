@@ -497,3 +497,38 @@ func TestSequencedDeferWarns(t *testing.T) {
 		})
 	}
 }
+
+// TestSequenceCountsOverRenewals: a message whose attempts take longer than a delivery may be held spends its retries all
+// the same, and its key goes on.
+func TestSequenceCountsOverRenewals(t *testing.T) {
+	t.Parallel()
+	for _, takes := range []time.Duration{2 * time.Minute, 7 * time.Minute, 22 * time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			c := run(t, setup{
+				spec: func(s *topology.Spec) {
+					sequenced(s)
+					s.Retry.Delays, s.Retry.MaxRetries = []time.Duration{time.Minute, 4 * time.Minute}, 5
+				},
+				broker: newFakeBroker(message("a/1"), message("a/2")),
+				config: redeliver.Config{Sequence: &redeliver.Sequence{Key: byKey}},
+				handler: func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+					if m.ID == "a/1" {
+						time.Sleep(takes)
+						return redeliver.Retry(errBoom)
+					}
+					if m.RetryCount != 0 {
+						t.Errorf("the successor begins with %d retries", m.RetryCount)
+					}
+					return redeliver.Ack()
+				},
+			})
+			pass(6 * time.Hour)
+			if s := c.Stats(); s.SessionsLost == 0 || s.Exhausted != 1 || s.Acked != 1 {
+				t.Errorf("attempts of %s: %+v", takes, s)
+			}
+			if err := c.wait(); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}

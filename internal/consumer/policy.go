@@ -35,6 +35,8 @@ type Policy struct {
 	Jitter float64
 	// GiveUpAfter is the age at which a message is retried no more; 0 is never.
 	GiveUpAfter time.Duration
+	// Retention is the age at which the broker deletes a message, waiting or not, and tells nobody (Amazon SQS); 0 is never.
+	Retention time.Duration
 	// HoldBound is how long after its delivery a message may be held.
 	HoldBound time.Duration
 	// BrokerWaits says that the broker waits with a message that is given back (Amazon SQS: invisible), so that nothing is
@@ -100,6 +102,7 @@ func NewPolicy(m topology.Manifest, cfg redeliver.Config) Policy {
 	_, p.BrokerDeadLetters = m.WorkQueue.Arguments[topology.ArgDeadLetterExchange]
 	if p.BrokerWaits {
 		p.HoldBound, p.BrokerDeadLetters = topology.SQSHoldBound, m.DeadLetter != nil
+		p.Retention = m.WorkQueue.Attributes.Retention()
 	}
 	if p.republishes() {
 		p.Holds = holdTiers(m)

@@ -192,6 +192,7 @@ func (c *Consumer) renew(s *session) {
 		return
 	}
 	c.motion.add(1)
+	c.lanes.remember()
 	s.end()
 	c.log.Warn("the broker's consumer timeout is near for a message of a sequenced topic: all messages go back, in order, and come again; "+
 		"lower Prefetch, shorten the delays, or raise the consumer timeout", "session", s.number)

@@ -174,7 +174,7 @@ func (c *Consumer) noteCause(a Action) {
 	switch a.Cause {
 	case CauseExhausted:
 		c.counters.exhausted.Add(1)
-	case CauseTooOld:
+	case CauseTooOld, CauseRetention:
 		c.counters.tooOld.Add(1)
 	case CauseDelayTooLong:
 		c.counters.delayTooLong.Add(1)

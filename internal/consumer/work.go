@@ -252,6 +252,7 @@ func (c *Consumer) finish(t *task, a Action) {
 	case VerbPublish:
 		c.publish(t, a)
 	case VerbRenew:
+		t.setRetries(max(t.retries(), a.RetryCount))
 		c.renew(t.session)
 		c.drop(t, errSessionEnded)
 	default:

@@ -31,6 +31,11 @@ const (
 	HeaderOriginalUserID     = "x-redeliver-user-id"
 )
 
+// HeaderOriginalPriority is, under every convention, the priority that a deferred
+// copy had before it got the queue's top one. The next copy that is no deferral
+// has it again.
+const HeaderOriginalPriority = "x-redeliver-priority"
+
 // HeaderNotBefore is, under every convention, when a copy may be handed to a
 // handler at the earliest, as an integer of milliseconds since 1970: a delay
 // that is longer than every hold queue takes several hops, and a copy that comes

@@ -73,7 +73,8 @@ func TestSequenceOverFailovers(t *testing.T) {
 		o.report(t)
 		lost := first.Stats().SessionsLost + second.Stats().SessionsLost
 		t.Logf("%d sessions lost", lost)
-		if most := 2 * 4 * int(lost+3) * (4 + redeliver.DefaultMaxHeld); o.again > most {
+		// One active session of each queue was cut off; a shutdown doubles nothing.
+		if most := min(keys*each/2, len(w.doc.WorkQueues())*(4+redeliver.DefaultMaxHeld)); o.again > most {
 			t.Errorf("%d messages were handled again after they had ended", o.again)
 		}
 		for _, q := range w.doc.WorkQueues() {

@@ -195,3 +195,15 @@ func TestSQSOrder(t *testing.T) {
 		t.Errorf("%+v", dead)
 	}
 }
+
+// TestSQSWaitBeyondRetention: the ninth wait of 11 hours would end after the four days for which the queue keeps a message.
+func TestSQSWaitBeyondRetention(t *testing.T) {
+	t.Parallel()
+	b := onSQS(t, redelivertest.Topic{})
+	c := b.Consume(redeliver.Config{}, &journal{says: func(*redeliver.Message) redeliver.Outcome { return redeliver.RetryAfter(11*time.Hour, nil) }})
+	b.Publish(redeliver.Message{ID: "1"})
+	b.Advance(89 * time.Hour)
+	if s := c.Stats(); s.Retried != 8 || s.TooOld != 1 || s.DeadLettered != 1 {
+		t.Errorf("%+v", s)
+	}
+}

@@ -100,9 +100,9 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 // nil; else it is received again after a pause that grows with the number of its
 // receives, from a second to five minutes. Nothing is ever given up.
 //
-// The messages of a group of a FIFO queue come in order, but one that is received
-// again comes after those that were handled meanwhile: each is dealt with by
-// itself.
+// Each dead letter is dealt with by itself, also those of one group of a FIFO
+// queue: they are handled side by side unless Consumer.Workers is 1, and one that
+// is received again comes after those that were handled meanwhile.
 //
 // Of cfg, Handler is not used, and neither are Consumer.MaxRetries,
 // MaxMessageSize and Sequence. The caller needs on the dead-letter queue what a

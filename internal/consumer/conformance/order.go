@@ -47,12 +47,13 @@ func ordered() []scene {
 		skip:  func(v variant) bool { return !v.holds() || v.convention != topology.RabbitKit },
 		topic: func(s *topology.Spec) { top := 5; s.MaxPriority = &top },
 		act: func(w *world) {
-			w.tell(redeliver.Config{}, story{id: "a", priority: 2, outcomes: says(redeliver.RetryAfter(w.v.holdFrom(), errBoom), redeliver.DeferFor(w.v.holdFrom()), ack)})
+			retried, deferred := redeliver.RetryAfter(w.v.holdFrom(), errBoom), redeliver.DeferFor(w.v.holdFrom())
+			w.tell(redeliver.Config{}, story{id: "a", priority: 2, outcomes: says(retried, deferred, deferred, retried, ack)})
 			var priorities []uint8
 			for _, c := range w.seen.calls["a"] {
 				priorities = append(priorities, c.msg.Priority)
 			}
-			if want := []uint8{2, 2, 5}; !slices.Equal(priorities, want) {
+			if want := []uint8{2, 2, 5, 5, 2}; !slices.Equal(priorities, want) {
 				w.t.Errorf("handled with the priorities %v, want %v", priorities, want)
 			}
 		},
