@@ -33,6 +33,11 @@ func TestSQSStandingWarnings(t *testing.T) {
 	expect(t, b.commandLine(b.config(few)).plan(), "Every receive counts as a retry", `acknowledge_warnings = ["few_receives"]`)
 	acknowledged := strings.Replace(few, "retry ", "acknowledge_warnings = [\"few_receives\"]\n  retry ", 1)
 	expectNot(t, b.commandLine(b.config(acknowledged)).plan(), "Every receive counts")
+
+	// With room for crashes it is said once.
+	c := b.commandLine(b.config(sqsOrders("")))
+	expect(t, c.apply(), "Every receive counts as a retry", "Defer")
+	expectNot(t, c.plan(), "Every receive counts")
 }
 
 // TestSQSShortDeadLife: a dead-letter queue that keeps messages for a shorter time than its topic is seen from its own plan

@@ -77,7 +77,7 @@ func (r *sqsTopicResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 		if attributes = r.fill(plan, spec, &resp.Diagnostics); attributes == nil {
 			return
 		}
-		plan.warn(ctx, spec, &resp.Diagnostics)
+		plan.warn(ctx, spec, state == nil, &resp.Diagnostics)
 	}
 	p.settle(ctx, name.ValueString(), attributes)
 	if state != nil {
@@ -103,9 +103,9 @@ func (r *sqsTopicResource) fill(m *sqsTopicModel, spec topology.SQSSpec, diags *
 }
 
 // warn adds the topic's standing warnings that are not acknowledged.
-func (m *sqsTopicModel) warn(ctx context.Context, spec topology.SQSSpec, diags *diag.Diagnostics) {
+func (m *sqsTopicModel) warn(ctx context.Context, spec topology.SQSSpec, creating bool, diags *diag.Diagnostics) {
 	acknowledged := stringsOf(ctx, m.AcknowledgeWarnings)
-	for _, w := range spec.Warnings() {
+	for _, w := range spec.Warnings(creating) {
 		if !slices.Contains(acknowledged, w.ID) {
 			diags.AddWarning(w.Summary, fmt.Sprintf("%s If it is meant, say so with acknowledge_warnings = [%q].", w.Detail, w.ID))
 		}

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -146,5 +148,31 @@ func TestAccount(t *testing.T) {
 	}
 	if id, err := c.Account(t.Context()); id != "111122223333" {
 		t.Errorf("%s, %v", id, err)
+	}
+}
+
+// TestProfile: requests are signed with a profile's keys, for its region.
+func TestProfile(t *testing.T) {
+	signed := make(chan string, 1)
+	queues := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		signed <- r.Header.Get("Authorization")
+		_, _ = fmt.Fprint(w, "{}")
+	}))
+	t.Cleanup(queues.Close)
+	alone(t, queues.URL)
+	file := filepath.Join(t.TempDir(), "config")
+	if err := os.WriteFile(file, []byte("[profile shop]\nregion = eu-north-1\naws_access_key_id = SHOP\naws_secret_access_key = s\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("AWS_CONFIG_FILE", file)
+	c, err := New(t.Context(), Config{Profile: "shop", Endpoint: queues.URL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Attributes(t.Context(), Address{URL: queues.URL + "/123456789012/orders"}); err != nil {
+		t.Fatal(err)
+	}
+	if got := <-signed; !strings.Contains(got, "Credential=SHOP/") || !strings.Contains(got, "/eu-north-1/") {
+		t.Errorf("the request is signed as %s", got)
 	}
 }

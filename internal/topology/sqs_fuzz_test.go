@@ -102,6 +102,6 @@ func FuzzSQSSpec(f *testing.F) {
 		if settings := SQSSettingsOf(m.WorkQueue.Attributes, RoleWork); settings.Retention != 0 && settings.Retention != s.Retention {
 			t.Fatalf("retention %s is read as %s", s.Retention, settings.Retention)
 		}
-		s.Warnings()
+		s.Warnings(false)
 	})
 }

@@ -210,13 +210,13 @@ func TestSQSWarnings(t *testing.T) {
 		"plain":           {func(*SQSSpec) {}, "", nil},
 		"few retries":     {func(s *SQSSpec) { s.Retry.MaxRetries = 2 }, WarnFewReceives, []string{`"orders"`, "received 3 times", "retry.max_retries = 2", "Defer"}},
 		"no retries":      {func(s *SQSSpec) { s.Retry = RetryPolicy{} }, WarnFewReceives, []string{"received 1 times"}},
-		"few, FIFO":       {func(s *SQSSpec) { s.FIFO, s.DeadLetterQueue, s.Retry.MaxRetries = true, "orders-dlq.fifo", 2 }, WarnFewReceives, []string{"also one after a crash"}},
+		"few, FIFO":       {func(s *SQSSpec) { s.FIFO, s.DeadLetterQueue, s.Retry.MaxRetries = true, "orders-dlq.fifo", 2 }, WarnFewReceives + " " + WarnFIFORedrive, []string{"also one after a crash", `dead_letter_via = "send"`}},
 		"nothing to lose": {func(s *SQSSpec) { s.Retry.MaxRetries, s.DeadLetterQueue, s.AllowMessageLoss = 2, "", true }, "", nil},
 		"long waits":      {func(s *SQSSpec) { s.Retry.Delays, s.Retry.Jitter = durations(t, "10m"), 0 }, WarnInFlight, []string{"up to 1h40m", "120000", "From 20 failing messages a second"}},
 		"very long waits": {func(s *SQSSpec) { s.Retry.Delays, s.Retry.Jitter = durations(t, "9h"), 0 }, WarnInFlight, []string{"up to 3d18h", "From 0.4 failing messages"}},
 		"dead soon":       {func(s *SQSSpec) { s.Retry.Delays, s.Retry.Jitter, s.DeadLetterRetention = durations(t, "9h"), 0, 4*Day }, WarnInFlight + " " + WarnShortDeadLife, []string{"is there for 6h"}},
 		"dead soon, FIFO": {func(s *SQSSpec) {
-			s.FIFO, s.DeadLetterQueue, s.DeadLetterRetention = true, "orders-dlq.fifo", time.Hour
+			s.FIFO, s.DeadLetterQueue, s.DeadLetterRetention, s.DeadLetterVia = true, "orders-dlq.fifo", time.Hour, ViaSend
 		}, "", nil},
 		"dead late enough": {func(s *SQSSpec) { s.DeadLetterRetention = MaxRetention }, "", nil},
 	} {
@@ -226,7 +226,7 @@ func TestSQSWarnings(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 		var ids, texts []string
-		for _, w := range s.Warnings() {
+		for _, w := range s.Warnings(false) {
 			ids, texts = append(ids, w.ID), append(texts, w.Detail)
 			if !slices.Contains(SQSWarningIDs(), w.ID) {
 				t.Errorf("%s: warning %q is not listed", name, w.ID)

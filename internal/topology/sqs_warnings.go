@@ -20,15 +20,19 @@ const (
 	WarnFewReceives   = "few_receives"
 	WarnInFlight      = "waiting_in_flight"
 	WarnShortDeadLife = "short_dead_letter_retention"
+	WarnFIFORedrive   = "fifo_redrive"
 )
 
 // SQSWarningIDs lists the ids of all warnings.
-func SQSWarningIDs() []string { return []string{WarnFewReceives, WarnInFlight, WarnShortDeadLife} }
+func SQSWarningIDs() []string {
+	return []string{WarnFewReceives, WarnInFlight, WarnShortDeadLife, WarnFIFORedrive}
+}
 
-// Warnings are what works and may not be meant. Those of a topic that [SQSSpec.Validate] refuses make no sense.
-func (s SQSSpec) Warnings() []SQSWarning {
+// Warnings are what works and may not be meant. Those of a topic that [SQSSpec.Validate] refuses make no sense. Of a topic that
+// is to be created it is said how SQS counts, whatever its budget.
+func (s SQSSpec) Warnings(creating bool) []SQSWarning {
 	var out []SQSWarning
-	if count := s.MaxReceiveCount(); count > 0 && s.Retry.MaxRetries < fewRetries {
+	if count := s.MaxReceiveCount(); count > 0 && (creating || s.Retry.MaxRetries < fewRetries) {
 		deferred := "Defer, "
 		if s.FIFO {
 			deferred = "" // waits in the same receive, as a retry does
@@ -54,6 +58,13 @@ func (s SQSSpec) Warnings() []SQSWarning {
 			fmt.Sprintf("The retries of topic %q take up to %s, and its dead-letter queue %q keeps a message for %s from when it was first sent: what used up its retries is there for %s. "+
 				"Raise the dead-letter queue's retention (up to %s).", s.Topic, formatWait(life), s.DeadLetterQueue, FormatDuration(s.DeadLetterRetention),
 				formatWait(max(0, left)), FormatDuration(MaxRetention)),
+		})
+	}
+	if s.FIFO && s.MaxReceiveCount() > 1 && s.deadLetterVia() == ViaRedrive {
+		out = append(out, SQSWarning{
+			WarnFIFORedrive, "A message that failed for good may be handled again, out of order",
+			fmt.Sprintf("SQS moves a message of topic %q after %d receives, and on a FIFO queue its retries take one. The consumer that gave it up goes on with its successors, and another process "+
+				"that receives it before it is moved hands it to its handler again. With more than one consuming process, set dead_letter_via = %q.", s.Topic, s.MaxReceiveCount(), ViaSend),
 		})
 	}
 	return out
