@@ -45,6 +45,7 @@ func TestExamplesOfNewerCommandLinesAreValid(t *testing.T) {
 					p.validAction(block)
 				case "import":
 					p.validImport(block)
+				case "resource": // what an action refers to
 				default:
 					t.Errorf("a block %q, which is not known here", block.Type)
 				}

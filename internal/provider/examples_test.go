@@ -1,7 +1,6 @@
 package provider
 
 import (
-	"encoding/json"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -100,8 +99,8 @@ func exampleLine(t *testing.T, path string) *commandLine {
 		b.vhost = brokertest.VHost(t, b.broker)
 	}
 	c := b.commandLine("")
-	if actionBlock.MatchString(text) && !c.hasActions() {
-		t.Skip("this command line knows no actions, which are from terraform 1.14 on")
+	if actionBlock.MatchString(text) {
+		c.newer()
 	}
 	// The addresses of the example's broker are the only thing that is not taken as it is written.
 	text = strings.NewReplacer(
@@ -147,17 +146,4 @@ func sqsExampleLine(t *testing.T, text string) *commandLine {
 	key, secret := service.Credentials()
 	c.env = append(c.env, "AWS_REGION="+service.Region(), "AWS_ENDPOINT_URL_SQS="+service.Endpoint(), "AWS_ACCESS_KEY_ID="+key, "AWS_SECRET_ACCESS_KEY="+secret, "AWS_ACCOUNT_ID="+service.Account())
 	return c
-}
-
-// hasActions reports whether the command line knows actions.
-func (c *commandLine) hasActions() bool {
-	c.b.t.Helper()
-	var version struct {
-		Terraform string `json:"terraform_version"`
-	}
-	if err := json.Unmarshal([]byte(c.must("version", "-json")), &version); err != nil {
-		c.b.t.Fatal(err)
-	}
-	parts := strings.SplitN(version.Terraform, ".", 3)
-	return len(parts) == 3 && (parts[0] != "1" || len(parts[1]) > 1 && parts[1] >= "14")
 }
