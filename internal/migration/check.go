@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -38,6 +36,7 @@ func Check(ctx context.Context, o Options, live rabbitmqadmin.LiveQueue) error {
 	if _, err := Broker(o.Client, o.VHost); err != nil {
 		return err
 	}
+	m.keepIgnored(argumentsOf(live))
 	return m.check(ctx, live)
 }
 
@@ -72,85 +71,6 @@ func (m *run) check(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
 		err = refusal{&ByNameError{Queue: m.Queue.Name, By: by}}
 	}
 	return err
-}
-
-// checkLength refuses a queue that would drop messages that are there, in the queue or in the migrating queue.
-func (m *run) checkLength(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
-	settings := m.Queue.Settings()
-	if overflow := settings[topology.ArgOverflow]; overflow == "reject-publish" || overflow == "reject-publish-dlx" {
-		return nil
-	}
-	refused := live.Arguments[topology.ArgOverflow] != nil && live.Arguments[topology.ArgOverflow] != "drop-head"
-	tightens := func(key string) (limit int64, tighter bool) {
-		limit, limited := settings[key].(int64)
-		before, dropped := live.Arguments[key].(int64)
-		return limit, limited && (!dropped || refused || limit < before)
-	}
-	length, shorter := tightens(topology.ArgMaxLength)
-	size, smaller := tightens(topology.ArgMaxLengthBytes)
-	if !shorter && !smaller {
-		return nil
-	}
-	depths, total, err := m.depths(ctx)
-	const advice = "let consumers drain it first, set a higher limit, or have it refuse what is too much (" + topology.ArgOverflow + " = reject-publish)"
-	switch {
-	case err != nil:
-		return err
-	case shorter && total > length:
-		return refusef("%s, and with %s = %d the broker would drop the oldest of them: %s", depths, topology.ArgMaxLength, length, advice)
-	case smaller && total > 0:
-		return refusef("%s, and with %s = %d the broker may drop the oldest of them, since it does not tell in time how many bytes there are: %s", depths, topology.ArgMaxLengthBytes, size, advice)
-	}
-	return nil
-}
-
-// depths says what the queue and the migrating queue hold. A run asks over AMQP too, because the counts of a quorum queue are
-// some seconds old.
-func (m *run) depths(ctx context.Context) (text string, total int64, err error) {
-	names := []string{m.Queue.Name, m.names.Queue.Name}
-	depths, err := m.Client.Depths(ctx, m.VHost, names)
-	if err != nil {
-		return "", 0, err
-	}
-	texts := make([]string, 0, len(depths))
-	for _, d := range depths {
-		if !d.Exists {
-			continue
-		}
-		if m.broker != nil {
-			ready, err := m.ready(ctx, d.Queue)
-			if err != nil {
-				return "", 0, err
-			}
-			d.Known, d.Ready = true, ready
-			d.Total = max(d.Total, d.Ready+d.Unacknowledged)
-		}
-		if !d.Known {
-			return "", 0, fmt.Errorf("the broker does not tell how many messages queue %q holds: try again when the queue has a leader", d.Queue)
-		}
-		if total += d.Total; d.Total > 0 {
-			texts = append(texts, d.String())
-		}
-	}
-	return strings.Join(texts, ", "), total, nil
-}
-
-// ready counts the messages of a queue that nobody holds.
-func (m *run) ready(ctx context.Context, queue string) (int64, error) {
-	conn, err := m.broker.Dial(ctx, "")
-	if err != nil {
-		return 0, err
-	}
-	defer conn.Close(ctx)
-	ch, err := conn.Channel()
-	if err != nil {
-		return 0, err
-	}
-	q, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)
-	if err != nil {
-		return 0, fmt.Errorf("asking how many messages queue %q holds: %w", queue, amqp.Said(err))
-	}
-	return int64(q.Messages), nil
 }
 
 // checkSources refuses exchanges that do more than route to each binding by itself: what they do for others would

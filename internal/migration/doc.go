@@ -9,6 +9,7 @@
 //	lock.go       one run at a time
 //	astray.go     bindings of the migration's that somebody else has changed
 //	check.go      what is refused before anything is changed
+//	room.go       length limits: what would not fit is refused, and what returns waits for room
 //	dial.go       the client's broker over AMQP
 //
 // # The switch
@@ -85,6 +86,9 @@
 // dead-letter to in this way; that takes [Options.AllowDefaultExchangeLoss]. A queue that dead-letters at least once is no
 // such publisher: it keeps what finds no target and tries again, after three minutes. No broker tells which applications
 // publish by name; [transfer.Replay] is one of them, and loses what arrives between the last look and the deletion.
+//
+// Room is counted in messages. A queue that is bounded in bytes overflows, as it is configured to, where more has come during
+// the migration than it holds; and so may any bounded queue under its publishers while the last messages return.
 //
 // A binding that somebody makes in the moment of the deletion is made again after it, at the switch.
 package migration

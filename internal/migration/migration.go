@@ -27,13 +27,18 @@ type Options struct {
 	//
 	// Required.
 	Queue topology.Queue
-	// Ignore are arguments that may be what they are.
+	// Ignore are arguments that may be what they are: the new queue has them as the old one had.
 	Ignore []string
 	// Keep changes nothing: it finishes or undoes what is under way, and Queue need have no more than a name.
 	Keep bool
 	// AllowDefaultExchangeLoss accepts that what others dead-letter to the queue by its name, through the default exchange,
 	// is lost while there is no such queue: about a second.
 	AllowDefaultExchangeLoss bool
+	// AllowOverflow accepts that a full queue drops its oldest messages for those that return. Without it they wait for room.
+	AllowOverflow bool
+	// Replaced, where it is set, is called when the queue is as it is to be and before messages return to it, by every run that
+	// gets there. That is when its policy is written: the old queue, which may stay, is not to be under it.
+	Replaced func(context.Context) error
 	// Progress, where it is set, is told a few times in a second how far the run is. The run waits for it.
 	Progress func(Progress)
 }
@@ -116,6 +121,8 @@ type run struct {
 	broker *amqp.Broker
 	report Report
 	step   Step
+	// capacity is that of the queue while messages return to it.
+	capacity topology.Capacity
 	// late are bindings that the queue had when it was deleted: they were made at that very moment.
 	late []topology.Binding
 }
@@ -146,6 +153,7 @@ func (m *run) run(ctx context.Context) error {
 	}
 	m.report.Resumed = s.begun
 	if s.begun {
+		m.keepIgnored(s.replacing)
 		if s, err = m.resume(ctx, s); err != nil {
 			return err
 		}
@@ -153,10 +161,11 @@ func (m *run) run(ctx context.Context) error {
 	if !s.begun {
 		switch {
 		case s.queue == nil:
-			return errors.New("there is no such queue")
+			return errors.New("there is no such queue: somebody has deleted it, and the next plan makes it again")
 		case m.isWanted(*s.queue):
 			return nil
 		}
+		m.keepIgnored(argumentsOf(*s.queue))
 		if err := m.check(ctx, *s.queue); err != nil {
 			return err
 		}
@@ -215,7 +224,7 @@ func (m *run) resume(ctx context.Context, s scene) (scene, error) {
 // replaceUnlessRefused replaces the queue, unless what is wanted by now would lose messages: then the queue is as it was.
 func (m *run) replaceUnlessRefused(ctx context.Context, s scene) (undone, err error) {
 	if s.temp && !m.Keep {
-		live := rabbitmqadmin.LiveQueue{Name: m.Queue.Name, Arguments: s.replacing}
+		live := rabbitmqadmin.LiveQueue{Name: m.Queue.Name, Type: m.before(s.replacing).Type, Arguments: s.replacing}
 		if s.queue != nil {
 			live = *s.queue
 		}
@@ -258,11 +267,32 @@ func compared(live rabbitmqadmin.LiveQueue) topology.LiveQueue {
 	}
 }
 
+// argumentsOf are those with which a queue is made again as it is.
+func argumentsOf(live rabbitmqadmin.LiveQueue) topology.Arguments {
+	args := topology.Arguments{}
+	maps.Copy(args, live.Arguments)
+	args[topology.ArgQueueType] = string(live.Type)
+	return args
+}
+
+// keepIgnored has the queue that is to be take over the ignored arguments of the one that was, and lack those that it lacked.
+func (m *run) keepIgnored(was topology.Arguments) {
+	m.Queue.Arguments = maps.Clone(m.Queue.Arguments)
+	for _, key := range m.Ignore {
+		delete(m.Queue.Arguments, key)
+		if value, ok := was[key]; ok {
+			m.Queue.Arguments[key] = value
+		}
+		if key == topology.ArgQueueType {
+			m.Queue.Type = m.before(was).Type
+		}
+	}
+	m.names = m.Queue.Migrating()
+}
+
 // begin makes the switch, by which later runs know that there is something to go on with.
 func (m *run) begin(ctx context.Context, s *scene) error {
-	s.replacing = topology.Arguments{}
-	maps.Copy(s.replacing, s.queue.Arguments)
-	s.replacing[topology.ArgQueueType] = string(s.queue.Type)
+	s.replacing = argumentsOf(*s.queue)
 	return m.Client.CreateExchange(ctx, m.VHost, rabbitmqadmin.LiveExchange{
 		Name: m.names.Switch, Type: fanout, Durable: true, Arguments: m.names.SwitchArguments(s.replacing),
 	})

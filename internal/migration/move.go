@@ -62,11 +62,8 @@ func (m *run) clear(ctx context.Context, s scene) error {
 // bringBack moves everything back into the queue, which is what it is to be or what it was, gives it its bindings and
 // removes what the migration made.
 func (m *run) bringBack(ctx context.Context, s scene) error {
-	if s.queue == nil {
-		// It was deleted by somebody else since.
-		if made, err := m.create(ctx, m.wantedOr(s.replacing)); err != nil || !made {
-			return errors.Join(err, errors.New("the queue is gone and could not be made again"))
-		}
+	if err := m.prepareReturn(ctx, s); err != nil {
+		return err
 	}
 	if s.temp {
 		m.tell(StepReturn)
@@ -85,6 +82,22 @@ func (m *run) bringBack(ctx context.Context, s scene) error {
 		}
 	}
 	return m.restore(ctx)
+}
+
+// prepareReturn has the queue be there, under its policy.
+func (m *run) prepareReturn(ctx context.Context, s scene) error {
+	q := m.wantedOr(s.replacing)
+	if s.queue != nil {
+		q = m.before(argumentsOf(*s.queue))
+	} else if made, err := m.create(ctx, q); err != nil || !made { // it was deleted by somebody else since
+		return errors.Join(err, errors.New("the queue is gone and could not be made again"))
+	}
+	if m.Replaced != nil && (s.queue == nil || m.isWanted(*s.queue)) {
+		if err := m.Replaced(ctx); err != nil {
+			return err
+		}
+	}
+	return m.limitTo(ctx, q)
 }
 
 // dropProbe deletes a migrating queue that nothing leads to, which was made to see whether the broker takes the arguments. One
@@ -157,17 +170,32 @@ func (m *run) emptyOnce(ctx context.Context, queue string, stop func() error) er
 	return err
 }
 
-// move moves what is ready in a queue to where the branch leads, as long as that is where it is to lead. What others than the
-// messages are the reason for is tried again.
+// move moves as many messages as are ready in a queue: out of the queue at once, and back as there is room.
 func (m *run) move(ctx context.Context, queue string, meanwhile func(context.Context) error) (transfer.Report, error) {
+	r, filled, err := m.moveSome(ctx, queue, meanwhile)
+	for left := r.Found - r.Moved; err == nil && filled && left > 0; left -= r.Moved {
+		r, filled, err = m.moveSome(ctx, queue, meanwhile)
+	}
+	return r, err
+}
+
+// moveSome moves what is ready in a queue to where the branch leads, as long as that is where it is to lead; filled says that
+// there was room for no more. What others than the messages are the reason for is tried again.
+func (m *run) moveSome(ctx context.Context, queue string, meanwhile func(context.Context) error) (_ transfer.Report, filled bool, err error) {
 	for tries := 1; ; tries++ {
+		room := 0
+		if queue != m.Queue.Name {
+			if room, err = m.room(ctx); err != nil {
+				return transfer.Report{}, false, err
+			}
+		}
 		if err := m.straight(ctx, queue); err != nil {
-			return transfer.Report{}, err
+			return transfer.Report{}, false, err
 		}
 		moving, stop := context.WithCancelCause(ctx)
 		var astray *AstrayError
 		r, err := transfer.Move(moving, transfer.Options{
-			Dial: m.broker.Dial, Source: queue, Exchange: m.names.Branch,
+			Dial: m.broker.Dial, Source: queue, Exchange: m.names.Branch, Limit: room,
 			Route: func(d *amqp091.Delivery) string { return d.RoutingKey },
 			Edit:  keep,
 			Progress: func(r transfer.Report) {
@@ -186,19 +214,19 @@ func (m *run) move(ctx context.Context, queue string, meanwhile func(context.Con
 		}
 		switch {
 		case astray != nil: // seen after the last message, it is no less of a reason
-			return r, fmt.Errorf("moving messages of queue %q: %w", queue, astray)
+			return r, false, fmt.Errorf("moving messages of queue %q: %w", queue, astray)
 		case err == nil:
-			return r, nil
+			return r, room > 0 && r.Moved == room, nil
 		case ctx.Err() != nil, errors.Is(err, amqp.ErrForbidden), errors.Is(err, amqp.ErrNoExchange):
-			return r, fmt.Errorf("moving messages of queue %q: %w", queue, err)
+			return r, false, fmt.Errorf("moving messages of queue %q: %w", queue, err)
 		case r.Moved > 0:
 			tries = 0
 		case tries >= moveTries:
-			return r, fmt.Errorf("moving messages of queue %q: after %d tries: %w", queue, tries, err)
+			return r, false, fmt.Errorf("moving messages of queue %q: after %d tries: %w", queue, tries, err)
 		}
 		m.progress(Progress{Left: max(0, r.Left), Waiting: err.Error()})
 		if pause(ctx, movePause) != nil {
-			return r, fmt.Errorf("moving messages of queue %q: %w", queue, err)
+			return r, false, fmt.Errorf("moving messages of queue %q: %w", queue, err)
 		}
 	}
 }

@@ -47,6 +47,10 @@ func TestRefused(t *testing.T) {
 			y.fill(3)
 			o.Queue.Arguments[topology.ArgMaxLength] = int64(2)
 		}, []string{"holds 3 messages", "would drop the oldest"}},
+		"it would not take its messages back": {func(y *yard, o *Options) {
+			y.fill(3)
+			o.Queue.Arguments[topology.ArgMaxLength], o.Queue.Arguments[topology.ArgOverflow] = int64(2), "reject-publish"
+		}, []string{"holds 3 messages", "would not take all of them"}},
 		"it may drop messages": {func(y *yard, o *Options) {
 			y.fill(3)
 			o.Queue.Arguments[topology.ArgMaxLengthBytes] = int64(1 << 20)
@@ -242,5 +246,26 @@ func TestBindingsMadeOnTheWayBack(t *testing.T) {
 				t.Errorf("%d messages were published meanwhile, and %d are there", published, arrived)
 			}
 		})
+	}
+}
+
+// TestIgnoredArgumentsStay: what is ignored is neither changed, added nor taken away, also where the old queue is gone already.
+func TestIgnoredArgumentsStay(t *testing.T) {
+	t.Parallel()
+	for _, resumed := range []bool{false, true} {
+		y := newYard(t, brokertest.Shared(t), topology.Classic, 0)
+		if resumed {
+			l := y.left(y.before())
+			l.diverted(1)
+			l.deleted()
+		}
+		o := y.options()
+		o.Ignore = []string{topology.ArgMessageTTL, topology.ArgMaxLengthBytes, topology.ArgMaxPriority}
+		o.Queue.Arguments[topology.ArgMaxPriority] = int64(5)
+		delete(o.Queue.Arguments, topology.ArgMaxLengthBytes)
+		y.runTo(o)
+		want := y.before()
+		want.Arguments[topology.ArgMaxLength] = o.Queue.Arguments[topology.ArgMaxLength]
+		y.settled(want)
 	}
 }

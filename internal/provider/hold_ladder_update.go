@@ -129,7 +129,7 @@ func (r *holdLadderResource) apply(ctx context.Context, admin *rabbitmqadmin.Cli
 	if _, err := r.rt.create(ctx, request); err != nil {
 		return err
 	}
-	if err := r.rt.repairPolicies(ctx, request.vhost, request.merge, change.kept); err != nil {
+	if err := r.rt.repairPolicies(ctx, request.vhost, request.merge, deleteNonEmpty, change.kept); err != nil {
 		return err
 	}
 	if len(change.removed) == 0 {

@@ -124,7 +124,7 @@ func (p migrationPlan) vhost() string { return p.part.VHost.ValueString() }
 func (p migrationPlan) options(ctx context.Context, client *rabbitmqadmin.Client) migration.Options {
 	return migration.Options{
 		Client: client, VHost: p.vhost(), Queue: p.queue, Ignore: stringsOf(ctx, p.part.IgnoreArguments),
-		AllowDefaultExchangeLoss: p.plan.AllowDefaultExchangeLoss.ValueBool(), Progress: logProgress(ctx, p.queue.Name),
+		AllowDefaultExchangeLoss: p.plan.AllowDefaultExchangeLoss.ValueBool(), AllowOverflow: p.part.DeleteNonEmpty.ValueBool(), Progress: logProgress(ctx, p.queue.Name),
 	}
 }
 
@@ -158,7 +158,8 @@ func (rt *runtime) planMigration(ctx context.Context, p migrationPlan, resp *res
 	differences := describeQueue(p.queue, p.differences(ctx))
 	text := fmt.Sprintf("RabbitMQ cannot change a queue's arguments:\n%s\nApply moves the messages of queue %q in vhost %q to queue %q, makes the queue anew, and moves them back. "+
 		"What is published to its exchanges meanwhile waits with them, and consumers get it when it is back; they are cancelled once, and have to subscribe again. "+
-		"Messages keep all but how often they were delivered: retries in place begin again.", differences, p.queue.Name, p.vhost(), p.queue.Migrating().Queue.Name)
+		"Messages keep all but how often they were delivered: retries in place begin again. "+
+		"Applications that publish by the queue's name, through the default exchange, lose what they publish in the second in which it is away, and no broker tells who does.", differences, p.queue.Name, p.vhost(), p.queue.Migrating().Queue.Name)
 	for _, d := range rt.holding(ctx, p.vhost(), []string{p.queue.Name}) {
 		text += fmt.Sprintf(" Now %s.", d)
 	}
@@ -229,15 +230,17 @@ func (rt *runtime) migrate(ctx context.Context, p migrationPlan, diags *diag.Dia
 	if p.shown == nil || len(p.differences(ctx)) == 0 && !p.state.Migrating.ValueBool() {
 		return nil
 	}
-	if p.part.viaPolicy() {
-		// No message is in a queue before its policy is, whose settings the old queue has too.
-		if err := rt.repairPolicies(ctx, p.vhost(), p.part.MergePolicy.ValueBool(), []topology.Queue{p.queue}); err != nil {
-			return err
-		}
-	}
 	admin, err := rt.admin()
 	if err != nil {
 		return err
+	}
+	queues, merge := []topology.Queue{p.queue}, p.part.MergePolicy.ValueBool()
+	if _, _, err := differingPolicies(ctx, admin, p.vhost(), merge, queues); err != nil {
+		return err // and not when the messages are elsewhere
+	}
+	options := p.options(ctx, admin)
+	options.Replaced = func(ctx context.Context) error {
+		return rt.repairPolicies(ctx, p.vhost(), merge, options.AllowOverflow, queues)
 	}
 	limit, failed := p.plan.Timeouts.Update(ctx, defaultMigrationTimeout)
 	if diags.Append(failed...); failed.HasError() {
@@ -246,7 +249,7 @@ func (rt *runtime) migrate(ctx context.Context, p migrationPlan, diags *diag.Dia
 	defer rt.locks.lock(objectKey("queue", p.vhost(), p.queue.Name))()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	report, err := migration.Run(ctx, p.options(ctx, admin))
+	report, err := migration.Run(ctx, options)
 	if err != nil {
 		return unfinished(err, p.vhost(), p.queue, report, fmt.Sprintf("timeouts.update is %s", limit))
 	}
@@ -273,6 +276,12 @@ func unfinished(err error, vhost string, queue topology.Queue, report migration.
 	if !errors.As(err, &undone) {
 		text += fmt.Sprintf(". What is not back yet is in queue %q, if there is one: apply again, which goes on from there", queue.Migrating().Queue.Name)
 	}
+	if full := (*migration.FullError)(nil); errors.As(err, &full) {
+		text += ". Start the queue's consumers first"
+		if !full.Capacity.Refuses {
+			text += ", or set delete_non_empty = true, with which it drops its oldest messages"
+		}
+	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		text += "; " + bound
 	}
@@ -286,7 +295,7 @@ func (rt *runtime) removeMigrated(ctx context.Context, m *migrateModel, request 
 		return err
 	}
 	for _, queue := range request.Queues {
-		if err := rt.finishMigration(ctx, admin, m, request.VHost, queue); err != nil {
+		if err := rt.finishMigration(ctx, admin, m, request.VHost, queue, request.DeleteNonEmpty); err != nil {
 			return err
 		}
 	}
@@ -311,7 +320,7 @@ func (rt *runtime) removeMigrated(ctx context.Context, m *migrateModel, request 
 
 // finishMigration brings everything back into a queue that is to be deleted, so that what it holds is seen and nothing is left
 // behind.
-func (rt *runtime) finishMigration(ctx context.Context, admin *rabbitmqadmin.Client, m *migrateModel, vhost, name string) error {
+func (rt *runtime) finishMigration(ctx context.Context, admin *rabbitmqadmin.Client, m *migrateModel, vhost, name string, deleteNonEmpty bool) error {
 	migrating, err := isMigrating(ctx, admin.View(), vhost, name)
 	if err != nil || !migrating {
 		return err
@@ -324,7 +333,7 @@ func (rt *runtime) finishMigration(ctx context.Context, admin *rabbitmqadmin.Cli
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	queue := topology.Queue{Name: name}
-	report, err := migration.Run(ctx, migration.Options{Client: admin, VHost: vhost, Queue: queue, Keep: true, Progress: logProgress(ctx, name)})
+	report, err := migration.Run(ctx, migration.Options{Client: admin, VHost: vhost, Queue: queue, Keep: true, AllowOverflow: deleteNonEmpty, Progress: logProgress(ctx, name)})
 	if err != nil {
 		err = fmt.Errorf("an interrupted migration has to be finished before the queue is deleted: %w", err)
 		return unfinished(err, vhost, queue, report, fmt.Sprintf("timeouts.delete is %s", limit))

@@ -551,3 +551,25 @@ resource "redeliver_rabbitmq_binding" %q {
 		"binding amq.topic -> orders (order.*)", "binding amq.direct -> orders (stays)")
 	expect(t, c.plan(), "No changes")
 }
+
+// TestRefusedMigrationWritesNoPolicy: the queue has outgrown, since the plan, the limit that its policy was to set.
+func TestRefusedMigrationWritesNoPolicy(t *testing.T) {
+	b := setup(t)
+	c := b.commandLine(b.provider + shovePair(""))
+	c.apply()
+	c.configure(b.provider + shovePair(`on_argument_change = "migrate"
+  settings_via    = "policy"
+  extra_arguments = { "x-max-length" = 2 }
+  bindings        = [{ exchange = redeliver_rabbitmq_exchange.first.name, routing_key = "" }]`) + `
+resource "redeliver_rabbitmq_exchange" "first" { # after its first write an apply checks no plan
+  name = "first"
+  type = "fanout"
+}`)
+	c.plan("-out=saved")
+	b.sendTo("", "orders", 0, 5)
+	expect(t, c.applyFails("saved"), "Could not update", "would drop the oldest")
+	if policies := b.policies(); len(policies) > 0 {
+		t.Errorf("there are the policies %v", policies)
+	}
+	b.holdsEach("orders", 5)
+}

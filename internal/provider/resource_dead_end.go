@@ -181,9 +181,9 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 			return
 		}
 		r.fill(plan, objects)
-		r.warn(ctx, plan, extra, &resp.Diagnostics)
 		acknowledged := stringsOf(ctx, plan.AcknowledgeWarnings)
 		objects, unmerged := r.rt.withPolicies(ctx, &plan.partModel, acknowledged, objects, &resp.Diagnostics)
+		r.warn(ctx, plan, objects.Queues[0].Settings(), &resp.Diagnostics)
 		if !r.rt.checkPlan(ctx, planned{
 			vhost: plan.VHost.ValueString(), convention: topology.Convention(plan.Convention.ValueString()), objects: objects, exists: state != nil, replacing: replacing,
 			adopt: plan.AdoptExisting.ValueBool(), ignore: stringsOf(ctx, plan.IgnoreArguments), acknowledged: acknowledged, merge: plan.MergePolicy.ValueBool(),
@@ -219,9 +219,9 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 	}
 }
 
-// warn adds the queue's standing warning unless it is acknowledged.
-func (r *deadEndResource) warn(ctx context.Context, m *deadEndModel, extra topology.Arguments, diags *diag.Diagnostics) {
-	dropping := topology.Convention(m.Convention.ValueString()).Dropping(extra)
+// warn adds the queue's standing warning unless it is acknowledged. Among its settings are those of a merged policy.
+func (r *deadEndResource) warn(ctx context.Context, m *deadEndModel, settings topology.Arguments, diags *diag.Diagnostics) {
+	dropping := topology.Convention(m.Convention.ValueString()).Dropping(settings)
 	if len(dropping) == 0 || slices.Contains(stringsOf(ctx, m.AcknowledgeWarnings), warningBounded) {
 		return
 	}
@@ -375,7 +375,7 @@ func (r *deadEndResource) Update(ctx context.Context, req resource.UpdateRequest
 		err = r.rt.repairRoutes(ctx, plan.VHost.ValueString(), objects)
 	}
 	if err == nil {
-		err = r.rt.repairPolicies(ctx, plan.VHost.ValueString(), plan.MergePolicy.ValueBool(), objects.Queues)
+		err = r.rt.repairPolicies(ctx, plan.VHost.ValueString(), plan.MergePolicy.ValueBool(), plan.DeleteNonEmpty.ValueBool(), objects.Queues)
 	}
 	if err != nil {
 		addError(&resp.Diagnostics, "Could not update the "+r.noun(), err)

@@ -339,7 +339,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 		err = r.rt.repairRoutes(ctx, vhost, objects)
 	}
 	if err == nil {
-		err = r.rt.repairPolicies(ctx, vhost, plan.MergePolicy.ValueBool(), objects.Queues)
+		err = r.rt.repairPolicies(ctx, vhost, plan.MergePolicy.ValueBool(), plan.DeleteNonEmpty.ValueBool(), objects.Queues)
 	}
 	if err == nil && !noted(ctx, req.Private, importedKey) { // see warnOfKeptBindings
 		// Bindings are not authoritative: only those that this resource made and makes no more are removed.

@@ -159,6 +159,7 @@ func (rt *runtime) planPolicies(ctx context.Context, m *partModel, queues []topo
 		}
 		if differences := topology.DiffPolicy(q.Policy, have[q.Name]); len(differences) > 0 {
 			texts = append(texts, fmt.Sprintf("%q:\n%s", q.Name, describe(differences)))
+			rt.warnOfDropped(ctx, m, q, diags)
 			delays = delays || q.Role == topology.RoleHold && topology.DelayChanges(differences)
 			if differ == "" {
 				differ = topology.OwnPolicyName(q.Name)
@@ -181,6 +182,24 @@ func (rt *runtime) planPolicies(ctx context.Context, m *partModel, queues []topo
 		}
 	}
 	return planned
+}
+
+// warnOfDropped says where a change of a queue's own policy would drop messages.
+func (rt *runtime) warnOfDropped(ctx context.Context, m *partModel, q topology.Queue, diags *diag.Diagnostics) {
+	view, err := rt.view()
+	if err != nil || rt.applying.Load() {
+		return
+	}
+	consequence := "Apply will refuse while they are there. " + makeRoom
+	if m.DeleteNonEmpty.ValueBool() {
+		consequence = "delete_non_empty is true: they will be lost"
+	}
+	switch loss, err := droppedByPolicy(ctx, view, view.Depths, m.VHost.ValueString(), q); {
+	case err != nil:
+		rt.sayUnchecked(diags, err)
+	case loss != "":
+		diags.AddWarning(fmt.Sprintf("Queue %q has no room for its messages", q.Name), fmt.Sprintf("In vhost %q %s. %s.", m.VHost.ValueString(), loss, consequence))
+	}
 }
 
 var errNoPolicymaker = errors.New("the provider's user lacks the tag \"policymaker\" (or \"administrator\"), with which RabbitMQ lets policies be written; nothing was changed: " +
@@ -271,94 +290,6 @@ func (m *partModel) recogniseVia(ctx context.Context, admin broker, shown map[st
 		}
 	}
 	return settings, copied, nil
-}
-
-// policyBefore is what a queue's own policy was before it was written; nil where there was none.
-type policyBefore struct {
-	queue string
-	was   *topology.Policy
-}
-
-// putPolicies writes the queues' own policies that are not what they are to be, and deletes those that are not to be. Nothing
-// is written where another policy would not let them apply, or theirs displace it. before is what was changed so far.
-func (rt *runtime) putPolicies(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, merge bool, queues []topology.Queue) (before []policyBefore, err error) {
-	wanted := slices.ContainsFunc(queues, func(q topology.Queue) bool { return q.Policy != nil })
-	policies, err := admin.View().Policies(ctx, vhost)
-	if err != nil {
-		if !wanted {
-			return nil, nil // there is none to delete, as far as anybody knows
-		}
-		return nil, err
-	}
-	var differ []topology.Queue
-	for _, q := range queues {
-		if err := refuseOthers(q, policies, "", vhost, merge); err != nil {
-			return nil, err
-		}
-		if own := topology.OwnPolicy(q.Name, policies); !samePolicy(own, q.Policy) {
-			differ = append(differ, q)
-			before = append(before, policyBefore{q.Name, own})
-		}
-	}
-	if len(differ) == 0 {
-		return nil, nil
-	}
-	if err := mayWritePolicies(ctx, admin); err != nil {
-		return nil, err
-	}
-	for i, q := range differ {
-		if q.Policy == nil {
-			err = admin.DeletePolicy(ctx, vhost, topology.OwnPolicyName(q.Name))
-		} else {
-			err = admin.PutPolicy(ctx, vhost, *q.Policy)
-		}
-		if err != nil {
-			return before[:i+1], err // this one, too, may be written
-		}
-	}
-	return before, nil
-}
-
-// repairPolicies is putPolicies for queues that are there.
-func (rt *runtime) repairPolicies(ctx context.Context, vhost string, merge bool, queues []topology.Queue) error {
-	admin, err := rt.admin()
-	if err != nil {
-		return err
-	}
-	_, err = rt.putPolicies(ctx, admin, vhost, merge, queues)
-	return err
-}
-
-func samePolicy(a, b *topology.Policy) bool {
-	if a == nil || b == nil {
-		return a == b
-	}
-	return maps.Equal(a.Canonical(), b.Canonical())
-}
-
-// mayWritePolicies refuses before anything is changed what the broker would refuse halfway. Who cannot be told from
-// the broker's answer is told by it.
-func mayWritePolicies(ctx context.Context, admin *rabbitmqadmin.Client) error {
-	if may, err := admin.MayWritePolicies(ctx); err == nil && !may {
-		return errNoPolicymaker
-	}
-	return nil
-}
-
-// restorePolicies puts policies back as they were, but for those of queues that stay.
-func restorePolicies(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, before []policyBefore, stay []string) (failed error) {
-	for _, b := range before {
-		var err error
-		switch {
-		case slices.Contains(stay, b.queue):
-		case b.was == nil:
-			err = admin.DeletePolicy(ctx, vhost, topology.OwnPolicyName(b.queue))
-		default:
-			err = admin.PutPolicy(ctx, vhost, *b.was)
-		}
-		failed = errors.Join(failed, err)
-	}
-	return failed
 }
 
 // ownedPolicies are the queues that have a policy of their own; none where that cannot be read, which fails the refresh of

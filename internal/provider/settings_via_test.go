@@ -172,6 +172,7 @@ func TestOtherPoliciesBesideAQueuesOwn(t *testing.T) {
 	c.configure(config("merge_policy = true"))
 	out := c.apply()
 	expect(t, out, "Warning: A merged policy contradicts the configuration", `queue "orders": policy "everything" sets overflow to "drop-head", and the queue's own policy keeps "reject-publish"`)
+	expect(t, out, "Warning: Messages that were set aside can be dropped", "x-max-length", `"orders-dlq"`)
 	b.sets("orders", `{"dead-letter-exchange":"orders-retry","dead-letter-routing-key":"orders-dlq","dead-letter-strategy":"at-least-once","delivery-limit":50,"max-length":5000,"overflow":"reject-publish"}`)
 	b.sets("orders-dlq", `{"delivery-limit":1000000,"max-length":5000,"overflow":"drop-head"}`)
 	expect(t, c.plan(), "No changes")
@@ -332,4 +333,28 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	if left := b.policies(); len(left) > 0 {
 		t.Errorf("policies are left: %v", left)
 	}
+}
+
+func TestLowerLimitInAPolicyDropsNothingUnasked(t *testing.T) {
+	b := setup(t)
+	config := func(more string) string { return b.provider + viaPolicy(shovePair(more)) }
+	const two = `extra_arguments = { "x-max-length" = 2 }`
+	c := b.commandLine(config(""))
+	c.apply()
+	b.publish("orders", 5)
+	b.waitCounted("orders", 5)
+	c.configure(config(two))
+	expect(t, c.applyFails(), `Warning: Queue "orders" has no room for its messages`, "Apply will refuse",
+		"Error:", "was not written", "holds 5 messages", "would drop the oldest")
+	refusing := config(`extra_arguments = { "x-max-length" = 2, "x-overflow" = "reject-publish" }`)
+	c.configure(refusing)
+	expect(t, c.applyFails(), "was not written") // the limit would apply first
+	c.configure(config(`extra_arguments = { "x-overflow" = "reject-publish" }`))
+	c.apply()
+	c.configure(refusing)
+	c.apply()
+	brokertest.WaitDepth(t, b.broker, b.vhost, "orders", 5)
+	c.configure(config(two + "\ndelete_non_empty = true"))
+	expect(t, c.apply(), "they will be lost")
+	brokertest.WaitDepth(t, b.broker, b.vhost, "orders", 2)
 }

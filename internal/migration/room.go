@@ -1,0 +1,125 @@
+package migration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// roomWithin is how long a full queue is waited for: consumers that were cancelled are back by then.
+const roomWithin = time.Minute
+
+// checkLength refuses a queue that has no room for the messages that are there, in the queue or in the migrating queue.
+func (m *run) checkLength(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
+	policies, err := m.Client.View().Policies(ctx, m.VHost)
+	if err != nil {
+		return err
+	}
+	before, after := m.before(argumentsOf(live)).Capacity(policies), m.Queue.Capacity(policies)
+	if !after.Below(before) {
+		return nil
+	}
+	depths, total, err := m.depths(ctx)
+	if why := after.Shortfall(before, total); err == nil && why != "" {
+		return refusef("%s, and %s: let consumers drain it first, or set a higher limit", depths, why)
+	}
+	return err
+}
+
+// limitTo notes how many messages the queue takes that they return to.
+func (m *run) limitTo(ctx context.Context, q topology.Queue) error {
+	policies, err := m.Client.View().Policies(ctx, m.VHost)
+	m.capacity = q.Capacity(policies)
+	return err
+}
+
+// room waits until the queue has room for messages that return, and says for how many; 0 is for all. The migrating queue has no
+// limit and has taken what consumers would have, and a full queue that drops its oldest messages confirms what pushes them out.
+func (m *run) room(ctx context.Context) (int, error) {
+	if m.capacity.Messages == topology.Unlimited || m.AllowOverflow && !m.capacity.Refuses {
+		return 0, nil
+	}
+	for begun := time.Now(); ; {
+		ready, err := m.ready(ctx, m.Queue.Name)
+		if err != nil || ready < m.capacity.Messages {
+			return int(min(m.capacity.Messages-ready, math.MaxInt32)), err
+		}
+		left, err := m.ready(ctx, m.names.Queue.Name)
+		if err != nil || left == 0 {
+			return 1, err
+		}
+		full := &FullError{Queue: m.Queue.Name, Migrating: m.names.Queue.Name, Capacity: m.capacity, Left: left}
+		m.progress(Progress{Left: int(left), Waiting: full.Error()})
+		if err := pause(ctx, movePause); err != nil || time.Since(begun) > roomWithin {
+			return 0, errors.Join(full, err)
+		}
+	}
+}
+
+// FullError says that Left messages wait in the migrating queue, because the queue has no room for them.
+type FullError struct {
+	Queue, Migrating string
+	Capacity         topology.Capacity
+	Left             int64
+}
+
+func (e *FullError) Error() string {
+	return fmt.Sprintf("queue %q is full (%s = %d), and %d messages wait in queue %q for consumers to make room",
+		e.Queue, topology.ArgMaxLength, e.Capacity.Messages, e.Left, e.Migrating)
+}
+
+// depths says what the queue and the migrating queue hold. A run asks over AMQP too, because the counts of a quorum queue are
+// some seconds old.
+func (m *run) depths(ctx context.Context) (text string, total int64, err error) {
+	names := []string{m.Queue.Name, m.names.Queue.Name}
+	depths, err := m.Client.Depths(ctx, m.VHost, names)
+	if err != nil {
+		return "", 0, err
+	}
+	texts := make([]string, 0, len(depths))
+	for _, d := range depths {
+		if !d.Exists {
+			continue
+		}
+		if m.broker != nil {
+			ready, err := m.ready(ctx, d.Queue)
+			if err != nil {
+				return "", 0, err
+			}
+			d.Known, d.Ready = true, ready
+			d.Total = max(d.Total, d.Ready+d.Unacknowledged)
+		}
+		if !d.Known {
+			return "", 0, fmt.Errorf("the broker does not tell how many messages queue %q holds: try again when the queue has a leader", d.Queue)
+		}
+		if total += d.Total; d.Total > 0 {
+			texts = append(texts, d.String())
+		}
+	}
+	return strings.Join(texts, ", "), total, nil
+}
+
+// ready counts the messages of a queue that nobody holds.
+func (m *run) ready(ctx context.Context, queue string) (int64, error) {
+	conn, err := m.broker.Dial(ctx, "")
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close(ctx)
+	ch, err := conn.Channel()
+	if err != nil {
+		return 0, err
+	}
+	q, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)
+	if err != nil {
+		return 0, fmt.Errorf("asking how many messages queue %q holds: %w", queue, amqp.Said(err))
+	}
+	return int64(q.Messages), nil
+}

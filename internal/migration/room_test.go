@@ -1,0 +1,63 @@
+package migration
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// overfull is a run that was killed when the new queue, which holds 10 messages, was there; 35 have come since.
+func overfull(t *testing.T, kind topology.QueueType, overflow string) (y *yard, o Options, ids []string) {
+	t.Helper()
+	y = newYard(t, brokertest.Shared(t), kind, 0)
+	l := y.left(y.before())
+	ids = l.diverted(35)
+	l.deleted()
+	o = y.options()
+	o.Queue.Arguments[topology.ArgMaxLength], o.Queue.Arguments[topology.ArgOverflow] = int64(10), overflow
+	must(t, l.admin.CreateQueue(t.Context(), y.vhost, o.Queue))
+	return y, o, ids
+}
+
+func TestMessagesWaitForRoom(t *testing.T) {
+	t.Parallel()
+	for overflow, kind := range map[string]topology.QueueType{"drop-head": topology.Classic, "reject-publish": topology.Quorum} {
+		t.Run(overflow, func(t *testing.T) {
+			t.Parallel()
+			y, o, ids := overfull(t, kind, overflow)
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			o.Progress = func(p Progress) {
+				if p.Waiting != "" {
+					cancel()
+				}
+			}
+			var full *FullError
+			if _, err := Run(ctx, o); !errors.As(err, &full) || full.Left != 25 {
+				t.Fatalf("without consumers: %v", err)
+			}
+			var got []amqp091.Delivery
+			o.Progress = func(p Progress) {
+				if p.Step == StepReturn && p.Waiting != "" {
+					got = append(got, y.deliveries()...)
+				}
+			}
+			y.runTo(o)
+			y.settled(o.Queue)
+			y.exactly(append(got, y.deliveries()...), ids, 0)
+		})
+	}
+}
+
+func TestOverflowIsAccepted(t *testing.T) {
+	t.Parallel()
+	y, o, ids := overfull(t, topology.Classic, "drop-head")
+	o.AllowOverflow = true
+	y.runTo(o)
+	y.exactly(y.deliveries(), ids[25:], 0)
+}

@@ -1,0 +1,35 @@
+package topology
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestShortfall(t *testing.T) {
+	t.Parallel()
+	length := func(n int64, overflow string) Arguments { return Arguments{ArgMaxLength: n, ArgOverflow: overflow} }
+	five := []Policy{{Name: "five", Pattern: ".*", Definition: Arguments{"max-length": int64(5)}}}
+	for name, tc := range map[string]struct {
+		before, after Arguments
+		policies      []Policy
+		want          string // of 10 messages
+	}{
+		"no limit":          {},
+		"just enough":       {after: length(10, "drop-head")},
+		"one too few":       {after: length(9, "drop-head"), want: "would drop"},
+		"none at all":       {after: Arguments{ArgMaxLength: int64(0)}, want: "would drop"},
+		"refuses":           {after: length(9, "reject-publish-dlx"), want: "would not take"},
+		"unchanged":         {before: length(9, "drop-head"), after: length(9, "drop-head")},
+		"drops from now on": {before: length(9, "reject-publish"), after: length(9, "drop-head"), want: "would drop"},
+		"a policy is lower": {after: length(9, "drop-head"), policies: five},
+		"bytes":             {after: Arguments{ArgMaxLengthBytes: int64(1 << 30)}, want: "may drop"},
+		"bytes, refuses":    {after: Arguments{ArgMaxLengthBytes: int64(1 << 30), ArgOverflow: "reject-publish"}},
+	} {
+		of := func(args Arguments) Capacity {
+			return Queue{Name: "q", Type: Classic, Arguments: args}.Capacity(tc.policies)
+		}
+		if got := of(tc.after).Shortfall(of(tc.before), 10); !strings.Contains(got, tc.want) || (got == "") != (tc.want == "") {
+			t.Errorf("%s: %q, want %q", name, got, tc.want)
+		}
+	}
+}
