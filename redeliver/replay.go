@@ -46,8 +46,15 @@ type ReplayOptions struct {
 	// of the default exchange, the queue does not exist, or the user may not write to
 	// it. (Whether another exchange leads to a queue is known only when something is
 	// published.) Every message is looked at and given back, which before RabbitMQ 4.3 spends one of its deliveries on a
-	// quorum queue: the dead-letter queues of this product have a million of them.
+	// quorum queue; see AcceptLoss.
 	DryRun bool
+
+	// AcceptLoss replays a quorum queue of RabbitMQ although its delivery limit is
+	// low, which is refused otherwise: what is looked at, fails or is interrupted is
+	// given back, and dropped when it is over the limit. The convention redeliver
+	// allows a million deliveries; others may have the broker's 20 (since 4.0). The
+	// limit is the manifest's: AMQP does not show a policy that lowers or raises it.
+	AcceptLoss bool
 
 	// KeepCount replays messages with the count of their retries and their age.
 	// Without it both begin again: the convention's count is removed, and so is an

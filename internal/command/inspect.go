@@ -81,7 +81,7 @@ func (a *app) inspectCommand(s setAside) *cobra.Command {
 }
 
 func addAcceptLoss(cmd *cobra.Command, accept *bool) {
-	cmd.Flags().BoolVar(accept, "accept-loss", false, "look even where the broker may drop a message that was delivered too often, or where nobody can be asked whether it does")
+	cmd.Flags().BoolVar(accept, "accept-loss", false, "go on even where the broker may drop a message that was delivered too often, or where nobody can be asked whether it does")
 }
 
 // messageView is a message as JSON. Its body is in one of the fields that begin so.

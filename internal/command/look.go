@@ -3,7 +3,6 @@ package command
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -17,29 +16,24 @@ const (
 	// given back behind what was given back before, so that a look at some of those that an earlier look gave back would
 	// change their order. Looking at all keeps it.
 	lookAtAll = 10_000
-	// enoughDeliveries is a delivery limit that looks do not use up.
-	enoughDeliveries = 100_000
-	// defaultDeliveryLimit is that of quorum queues since RabbitMQ 4.0.
-	defaultDeliveryLimit = 20
+	// elseAccept is the other way out of topology.ErrMayLose.
+	elseAccept = "or accept the loss with --accept-loss"
 )
 
 // look is what a broker makes of messages that are looked at and given back.
 type look struct {
-	vhost string
-	queue topology.Queue
+	deliveries topology.Deliveries
 	// found is how many messages are there.
 	found int
 	// version is the broker's, and major and minor the numbers that it begins with.
 	version      string
 	major, minor int
-	// limit is how often a quorum queue delivers a message before it drops it, 0 is no limit. Where the live queue and its
-	// policies could not be asked, unknown says why, and limit is only what the manifest says.
-	limit   int64
+	// unknown says why the live queue and its policies could not be asked: deliveries is then what the manifest says.
 	unknown error
 }
 
 func (r *rabbitMQ) look(ctx context.Context, dial transfer.Dial, vhost string, queue topology.ManifestQueue) (look, error) {
-	l := look{vhost: vhost, queue: topology.Queue{Name: queue.Name, Type: queue.Type, Arguments: queue.Arguments}}
+	l := look{}
 	conn, err := dial(ctx, " (look)")
 	if err != nil {
 		return l, err
@@ -55,50 +49,20 @@ func (r *rabbitMQ) look(ctx context.Context, dial transfer.Dial, vhost string, q
 	if l.found, _, err = transfer.Ready(ctx, dial, queue.Name); err != nil {
 		return l, err
 	}
-	live, policies, err := r.live(ctx, vhost, queue.Name)
-	switch {
-	case ctx.Err() != nil:
-		return l, context.Cause(ctx)
-	case err != nil:
-		l.unknown = err
-	default:
-		l.queue.Type, l.queue.Arguments = live.Type, live.Arguments
-	}
-	l.limit = deliveryLimit(l.queue, policies, live.Policy, l.major)
-	return l, nil
+	l.deliveries, l.unknown = r.deliveries(ctx, vhost, queue)
+	return l, context.Cause(ctx)
 }
 
-// live is a queue as it is, and the policies of its vhost, which only the management API tells.
-func (r *rabbitMQ) live(ctx context.Context, vhost, queue string) (rabbitmqadmin.LiveQueue, []topology.Policy, error) {
+// deliveries asks the management API, which alone knows. With an error it is what the manifest says.
+func (r *rabbitMQ) deliveries(ctx context.Context, vhost string, queue topology.ManifestQueue) (topology.Deliveries, error) {
 	client, err := r.admin(ctx)
 	if err != nil {
-		return rabbitmqadmin.LiveQueue{}, nil, err
+		return queue.Deliveries(), err
 	}
-	live, err := client.View().Queue(ctx, vhost, queue)
-	if err != nil {
-		return live, nil, err
-	}
-	policies, err := client.View().Policies(ctx, vhost)
-	return live, policies, err
+	return client.View().Deliveries(ctx, vhost, queue)
 }
 
-// deliveryLimit is the one that applies to a queue.
-func deliveryLimit(q topology.Queue, policies []topology.Policy, policy string, major int) int64 {
-	for _, e := range q.Effects(policies, policy) {
-		if limit, err := strconv.ParseInt(e.Effective, 10, 64); e.Key == topology.ArgDeliveryLimit && err == nil {
-			return limit
-		}
-	}
-	if limit, ok := q.Arguments[topology.ArgDeliveryLimit].(int64); ok {
-		return limit
-	}
-	if major >= 4 {
-		return defaultDeliveryLimit
-	}
-	return 0
-}
-
-func (l look) quorum() bool { return l.queue.Type == topology.Quorum }
+func (l look) quorum() bool { return l.deliveries.Queue.Type == topology.Quorum }
 
 // counts says whether each look spends a delivery: on a quorum queue, until 4.3 tells a look from a failure.
 func (l look) counts() bool { return l.quorum() && (l.major < 4 || l.major == 4 && l.minor < 3) }
@@ -113,15 +77,12 @@ func (l look) refuse(accepted bool) error {
 		return fmt.Errorf("looking at queue %q may lose messages: a quorum queue drops a message that was delivered too often, a message that is looked at and given back was delivered, "+
 			"and how many deliveries the live queue and its policies allow only RabbitMQ's management API says, which could not be asked: %w. "+
 			"Let it be asked (--management-url or %s, by a user with the tag management), or accept the loss with --accept-loss",
-			l.queue.Name, l.unknown, rabbitmqadmin.EnvName("endpoints"))
+			l.deliveries.Queue.Name, l.unknown, rabbitmqadmin.EnvName("endpoints"))
 	}
-	unlimited := l.limit == 0 || l.limit < 0 && l.major >= 4
-	if !l.quorum() || unlimited || l.limit >= enoughDeliveries {
-		return nil
+	if err := l.deliveries.Check(l.version); err != nil {
+		return fmt.Errorf("%w; %s", err, elseAccept)
 	}
-	return fmt.Errorf("looking at queue %q may lose messages: a quorum queue of RabbitMQ %s drops a message after %d deliveries, a message that is looked at and given back was delivered, and what was delivered by the topic's own queue counts too. "+
-		"Give the queue a limit that nobody reaches, which a policy can (definition {\"delivery-limit\":1000000} for pattern %q in vhost %q), or accept it with --accept-loss",
-		l.queue.Name, l.version, l.limit, "^"+regexp.QuoteMeta(l.queue.Name)+"$", l.vhost)
+	return nil
 }
 
 // wanted is how many messages are looked at where so many are wanted; 0 is all.
@@ -139,21 +100,22 @@ func (l look) notes(given int, all bool) []string {
 		return nil
 	}
 	var out []string
+	limit, limited := l.deliveries.Limit(l.version)
 	if l.counts() {
 		of := "which has no limit of them"
 		switch {
-		case l.unknown != nil && l.limit > 0:
-			of = "of the " + count(l.limit) + " that the queue is assumed to allow: so its manifest says, and the live queue was not asked"
+		case l.unknown != nil && limited:
+			of = "of the " + count(limit) + " that the queue is assumed to allow: so its manifest says, and the live queue was not asked"
 		case l.unknown != nil:
 			of = "and how many the queue allows was not asked"
-		case l.limit > 0:
-			of = "of the " + count(l.limit) + " that the queue allows"
+		case limited:
+			of = "of the " + count(limit) + " that the queue allows"
 		}
 		out = append(out, fmt.Sprintf("RabbitMQ %s counts a look as a delivery: %s %s spent one, %s.", l.version, messages(given), plural(given, "has", "have each"), of))
 	}
 	switch {
 	case all:
-	case l.major < 4 && l.limit == 0:
+	case l.major < 4 && !limited:
 		out = append(out, fmt.Sprintf("RabbitMQ %s puts what is given back to a quorum queue without a delivery limit behind everything else: these messages are now the last ones.", l.version))
 	default:
 		out = append(out, "RabbitMQ puts what is given back to a quorum queue behind what was given back before, and not all messages were looked at: if some had been given back earlier, these are now behind them.")

@@ -200,6 +200,12 @@ func (r *rabbitMQ) Move(ctx context.Context, m topology.Manifest, queue topology
 		Dial: dial, Source: queue.Name, Exchange: o.Exchange, RoutingKey: o.RoutingKey, Limit: o.Limit, Rate: o.Rate,
 		DryRun: o.DryRun, Filter: filterOf(m, o.Filter), Progress: o.Progress,
 	}
+	if !o.AcceptLoss { // what fails or is interrupted is given back too
+		limited, cancel := context.WithTimeout(ctx, handedOutWithin)
+		known, _ := r.deliveries(limited, m.VHost, queue) // with AMQP alone, the manifest is believed
+		cancel()
+		options.Guard = &known
+	}
 	if o.Queue != "" {
 		options.Exchange, options.RoutingKey = "", o.Queue
 	}
@@ -219,7 +225,7 @@ func (r *rabbitMQ) Move(ctx context.Context, m topology.Manifest, queue topology
 	return report, advised(m, queue, err)
 }
 
-// handedOutWithin is how long the management API may take to say how many messages are handed out, which nothing depends on.
+// handedOutWithin is how long the management API may take to say what a run can do without: how many messages are handed out, or a live limit.
 const handedOutWithin = 5 * time.Second
 
 // HandedOut asks the management API, where there is one. A quorum queue's count is up to 10 seconds old; without a consumer
@@ -279,6 +285,8 @@ func advised(m topology.Manifest, queue topology.ManifestQueue, err error) error
 	switch {
 	case err == nil, errors.Is(err, amqp.ErrNoExchange), errors.Is(err, amqp.ErrUnroutable):
 		return transfer.Advise(err)
+	case errors.Is(err, topology.ErrMayLose):
+		advice = elseAccept
 	case errors.Is(err, amqp.ErrForbidden):
 		advice = `the user lacks write permission on that exchange ("amq.default" is the name of the default one): ` + elseAs
 	case errors.As(err, &dialled) && amqp.AtLimit(err):

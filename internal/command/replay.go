@@ -28,12 +28,14 @@ func (f *moveFlags) add(cmd *cobra.Command) {
 }
 
 const moveHelp = `A message leaves the queue when the broker has confirmed its copy and a queue has taken it, and not before: whatever is interrupted
-when, nothing is lost, and the same command goes on where it ended. At most what was on its way may be there twice: it is counted as
-doubtful. Messages that cannot be moved stay where they are and are counted. Messages that somebody has been handed are not looked at,
+when, nothing is lost, and the same command goes on where it ended. What was on its way may be there twice, and is counted as doubtful;
+after kill -9 nobody counts it, and it is one prefetch at most: 256 messages, or 10 on Amazon SQS.
+Messages that cannot be moved stay where they are and are counted. Messages that somebody has been handed are not looked at,
 and are counted where the management API tells. The first Ctrl-C ends it in good order, a second one at once.
 
 With --dry-run or a filter, messages are looked at and given back as inspect does: what the broker cannot promise of that is said below
-the result, and where it could lose a message it is refused.
+the result, and where it could lose a message it is refused. Every run gives back what fails or is interrupted, so a quorum queue with a
+low delivery limit is always refused without --accept-loss; where the management API cannot be asked, a plain run believes the manifest.
 
 On Amazon SQS the replay of a whole dead-letter queue is the service's own message-move task, which Ctrl-C cancels; with a filter, a
 limit, a rate or --to, and from a parked queue, each message is sent and, when SQS has taken it, deleted. There are no exchanges, and
@@ -205,6 +207,8 @@ func (a *app) printMove(m topology.Manifest, q topology.ManifestQueue, f *moveFl
 			shown(q.Name), messages(elsewhere), plural(elsewhere, "was", "were"), plural(elsewhere, "it", "them"))
 	}
 	switch {
+	case errors.Is(r.err, ErrInterrupted) && f.o.AcceptLoss:
+		return fmt.Errorf("queue %q: %w; what was given back may have been dropped (--accept-loss), and the same command goes on with the rest", q.Name, r.err)
 	case errors.Is(r.err, ErrInterrupted):
 		return fmt.Errorf("queue %q: %w; nothing is lost, and the same command goes on with the rest", q.Name, r.err)
 	case r.err != nil:

@@ -366,3 +366,16 @@ func TestNoSuchQueue(t *testing.T) {
 	b.manifest(b.spec(func(s *topology.Spec) { s.ParkedQueue = "" }))
 	b.run("parked", "inspect", "orders.json").exits(2).says(`topic "orders" has no parked queue`)
 }
+
+// TestReplayRefusesALowLimit: a plain run gives messages back too, and 0 is a limit.
+func TestReplayRefusesALowLimit(t *testing.T) {
+	b := setup(t)
+	b.provision(b.spec())
+	b.request("PUT", "policies", "strict", map[string]any{"pattern": "^orders-dlq$", "apply-to": "queues", "definition": map[string]any{"delivery-limit": 0}})
+	b.publish("orders-dlq", "one", "two")
+	b.run("dlq", "replay", "orders.json").exits(2).says("may lose messages", "after 0 deliveries", "--accept-loss")
+	b.run("dlq", "inspect", "orders.json").exits(2)
+	b.run("dlq", "replay", "orders.json", "--accept-loss", "--limit", "1").exits(0).says("1 replayed")
+	b.setenv("endpoints", "") // the manifest is believed
+	b.run("dlq", "replay", "orders.json").exits(0).says("1 replayed")
+}

@@ -2,6 +2,7 @@ package provider
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/float64validator"
@@ -32,12 +33,13 @@ var _ action.ActionWithConfigure = (*replayAction)(nil)
 func newReplayAction() action.Action { return &replayAction{} }
 
 type replayModel struct {
-	Manifest  types.String  `tfsdk:"manifest"`
-	From      types.String  `tfsdk:"from"`
-	Limit     types.Int64   `tfsdk:"limit"`
-	Rate      types.Float64 `tfsdk:"rate"`
-	DryRun    types.Bool    `tfsdk:"dry_run"`
-	KeepCount types.Bool    `tfsdk:"keep_count"`
+	Manifest   types.String  `tfsdk:"manifest"`
+	From       types.String  `tfsdk:"from"`
+	Limit      types.Int64   `tfsdk:"limit"`
+	Rate       types.Float64 `tfsdk:"rate"`
+	DryRun     types.Bool    `tfsdk:"dry_run"`
+	KeepCount  types.Bool    `tfsdk:"keep_count"`
+	AcceptLoss types.Bool    `tfsdk:"accept_loss"`
 }
 
 func (*replayAction) Metadata(_ context.Context, _ action.MetadataRequest, resp *action.MetadataResponse) {
@@ -70,8 +72,12 @@ func (*replayAction) Schema(_ context.Context, _ action.SchemaRequest, resp *act
 			},
 			"dry_run": schema.BoolAttribute{
 				Optional: true,
-				MarkdownDescription: "Replay nothing and report what would be. Every message is looked at and given back, which before RabbitMQ 4.3 spends one of its deliveries on a quorum queue; those of this provider have a million. " +
+				MarkdownDescription: "Replay nothing and report what would be. Every message is looked at and given back, which before RabbitMQ 4.3 spends one of its deliveries on a quorum queue; see `accept_loss`. " +
 					"Defaults to `false`.",
+			},
+			"accept_loss": schema.BoolAttribute{
+				Optional:            true,
+				MarkdownDescription: "Go on although the queue is a quorum queue with a low delivery limit, or its limit cannot be read, which is refused otherwise: what is looked at, fails or is interrupted is given back, and dropped when it is over the limit. Defaults to `false`.",
 			},
 			"keep_count": schema.BoolAttribute{
 				Optional:            true,
@@ -90,7 +96,7 @@ func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, res
 	if resp.Diagnostics.Append(req.Config.Get(ctx, &m)...); resp.Diagnostics.HasError() {
 		return
 	}
-	options, ok := a.options(&m, &resp.Diagnostics)
+	options, ok := a.options(ctx, &m, &resp.Diagnostics)
 	if !ok {
 		return
 	}
@@ -108,14 +114,20 @@ func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, res
 		resp.Diagnostics.AddWarning("Messages were not replayed",
 			fmt.Sprintf("%d messages stay in queue %q, the first of them with id %q: %s", f.Count, options.Source, f.MessageID, sentence(transfer.Advise(f.Err))))
 	}
-	if err != nil {
+	loss := "Nothing is lost"
+	if m.AcceptLoss.ValueBool() {
+		loss = "What was given back may have been dropped (accept_loss)"
+	}
+	if errors.Is(err, topology.ErrMayLose) {
+		addError(&resp.Diagnostics, "Could not replay", fmt.Errorf("%w; or set accept_loss", err))
+	} else if err != nil {
 		addError(&resp.Diagnostics, "The replay ended early",
-			fmt.Errorf("replaying queue %q: %w.\nUntil then: %s. Nothing is lost: invoke it again to go on", options.Source, transfer.Advise(err), report))
+			fmt.Errorf("replaying queue %q: %w.\nUntil then: %s. %s: invoke it again to go on", options.Source, transfer.Advise(err), report, loss))
 	}
 }
 
 // options are what is moved where.
-func (a *replayAction) options(m *replayModel, diags *diag.Diagnostics) (transfer.Options, bool) {
+func (a *replayAction) options(ctx context.Context, m *replayModel, diags *diag.Diagnostics) (transfer.Options, bool) {
 	manifest, err := topology.DecodeManifest([]byte(m.Manifest.ValueString()))
 	if err == nil {
 		err = manifest.RequireBroker(topology.BrokerRabbitMQ)
@@ -143,7 +155,15 @@ func (a *replayAction) options(m *replayModel, diags *diag.Diagnostics) (transfe
 	if addError(diags, "Could not replay", err); err != nil {
 		return transfer.Options{}, false
 	}
+	var guard *topology.Deliveries
+	if !m.AcceptLoss.ValueBool() {
+		known, err := client.View().Deliveries(ctx, manifest.VHost, from.ManifestQueue)
+		if addError(diags, "Could not read the queue's delivery limit", err); err != nil {
+			return transfer.Options{}, false
+		}
+		guard = &known
+	}
 	return transfer.Replay(manifest, transfer.Options{
-		Dial: broker.Dial, Source: from.Name, Limit: int(m.Limit.ValueInt64()), Rate: m.Rate.ValueFloat64(), DryRun: m.DryRun.ValueBool(),
+		Dial: broker.Dial, Source: from.Name, Guard: guard, Limit: int(m.Limit.ValueInt64()), Rate: m.Rate.ValueFloat64(), DryRun: m.DryRun.ValueBool(),
 	}, m.KeepCount.ValueBool()), true
 }

@@ -102,6 +102,22 @@ func TestReplayAction(t *testing.T) {
 	_, diagnostics = b.protocolAs(user, password, []any{b.amqpEndpoint()}).invoke(action, map[string]any{"manifest": manifest})
 	p.fails(diagnostics, "The replay ended early", "grant the user write permission", "Nothing is lost")
 	brokertest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
+
+	// A live queue that drops what is given back.
+	channel := brokertest.Channel(t, b.broker, b.vhost)
+	if _, err := channel.QueueDelete("orders-parked", false, false, false); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := channel.QueueDeclare("orders-parked", true, false, false, false, amqp091.Table{"x-queue-type": "quorum", "x-delivery-limit": 0}); err != nil {
+		t.Fatal(err)
+	}
+	brokertest.Publish(t, b.broker, b.vhost, "", "orders-parked", amqp091.Publishing{})
+	p = b.protocol()
+	_, diagnostics = p.invoke(action, map[string]any{"manifest": manifest, "from": "parked_queue", "dry_run": true})
+	p.fails(diagnostics, "Could not replay", "may lose messages", "accept_loss")
+	_, diagnostics = p.invoke(action, map[string]any{"manifest": manifest, "from": "parked_queue", "accept_loss": true})
+	p.noErrors(diagnostics)
+	brokertest.WaitDepth(t, b.broker, b.vhost, "orders", 2)
 	c.apply("-destroy")
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // DefaultPrefetch is how many messages are on their way at a time.
@@ -27,6 +28,10 @@ type Options struct {
 	//
 	// Required.
 	Source string
+
+	// Guard, where it is set, is what is known of the source's delivery limit. Any run may give messages back: where that
+	// could drop one, none is touched, and the error is topology.ErrMayLose.
+	Guard *topology.Deliveries
 
 	// Exchange and RoutingKey are what the copies are published with. With an empty exchange, the default one, the routing
 	// key is the name of a queue.

@@ -2,6 +2,7 @@ package rabbitmq
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -21,7 +22,8 @@ import (
 //
 // What is not replayed stays in the queue. It looks at no more messages than
 // there were when it began, so that one which fails again meanwhile is not
-// replayed twice.
+// replayed twice. A queue that may drop what is given back is refused: see
+// [redeliver.ReplayOptions.AcceptLoss].
 //
 // The error says why the replay ended before it had looked at all: ctx was done,
 // a connection was lost, or the target takes nothing. Messages that fail by
@@ -49,7 +51,14 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	log.Info("replaying", "dry_run", o.DryRun, "limit", o.Limit)
 	t := replayOf(doc, o, queue.Name, broker)
 	report.Exchange, report.RoutingKey = t.Exchange, t.RoutingKey
+	if !o.AcceptLoss {
+		known := queue.Deliveries()
+		t.Guard = &known
+	}
 	moved, err := transfer.Move(ctx, t)
+	if errors.Is(err, topology.ErrMayLose) {
+		err = fmt.Errorf("%w; set AcceptLoss where a policy does so, which AMQP does not show, or to accept the loss", err)
+	}
 	fill(&report, moved)
 	for _, f := range report.Failures {
 		log.Warn("messages were not replayed and stay in the queue", "count", f.Count, "first_message_id", f.MessageID, "error", f.Err)

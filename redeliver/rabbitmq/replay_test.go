@@ -340,3 +340,17 @@ func TestReplayWhoseFilterPanics(t *testing.T) {
 	}
 	w.drained("orders-dlq", all...)
 }
+
+// TestReplayRefusesALowLimit: the broker's own, which it has since 4.0.
+func TestReplayRefusesALowLimit(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, onClassic, func(s *topology.Spec) { s.QueueType = topology.Quorum })
+	w.die("one")
+	_, err := rabbitmq.Replay(t.Context(), w.operator(), redeliver.ReplayOptions{DryRun: true})
+	if errors.Is(err, topology.ErrMayLose) != brokertest.HasVersion(w.broker, "4.0") {
+		t.Errorf("a dry run: %v", err)
+	}
+	if r, err := rabbitmq.Replay(t.Context(), w.operator(), redeliver.ReplayOptions{AcceptLoss: true}); err != nil || r.Replayed != 1 {
+		t.Errorf("%+v, %v", r, err)
+	}
+}

@@ -1,0 +1,20 @@
+package rabbitmqadmin
+
+import (
+	"context"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Deliveries is what decides how often the live queue delivers a message. With an error it is what the manifest says.
+func (v *View) Deliveries(ctx context.Context, vhost string, q topology.ManifestQueue) (topology.Deliveries, error) {
+	live, err := v.Queue(ctx, vhost, q.Name)
+	if err != nil {
+		return q.Deliveries(), err
+	}
+	policies, err := v.Policies(ctx, vhost)
+	if err != nil {
+		return q.Deliveries(), err
+	}
+	return topology.Deliveries{Queue: topology.Queue{Name: q.Name, Type: live.Type, Arguments: live.Arguments}, Policies: policies, Policy: live.Policy}, nil
+}
