@@ -311,3 +311,45 @@ func TestReplayRefused(t *testing.T) {
 		})
 	}
 }
+
+// TestReplayCancelledAtItsStart: a task whose start was not answered yet is cancelled too.
+func TestReplayCancelledAtItsStart(t *testing.T) {
+	inFake(t, func(w *world) {
+		w.bury(ids(50)...)
+		ctx, stop := context.WithCancel(w.t.Context())
+		defer stop()
+		w.between = func(r *http.Request, do send) (*http.Response, error) {
+			answer, err := do(r)
+			if strings.HasSuffix(r.Header.Get("X-Amz-Target"), "StartMessageMoveTask") {
+				stop()
+			}
+			return answer, errors.Join(err, r.Context().Err())
+		}
+		_, err := w.replay(ctx, redeliver.ReplayOptions{Rate: 5})
+		if n := w.fake.Requests()["CancelMessageMoveTask"]; n != 1 || !errors.Is(err, context.Canceled) {
+			t.Errorf("%d tasks cancelled, %v", n, err)
+		}
+	})
+}
+
+// TestReplayBehindNewerMessages: they do not hide older ones, and a run ends although they do not.
+func TestReplayBehindNewerMessages(t *testing.T) {
+	inFake(t, func(w *world) {
+		for _, newer := range []int{3, math.MaxInt} {
+			w.bury("old")
+			polls := 0
+			w.between = func(r *http.Request, do send) (*http.Response, error) {
+				if !strings.HasSuffix(r.Header.Get("X-Amz-Target"), "ReceiveMessage") || polls == newer {
+					return do(r)
+				}
+				polls++
+				body := fmt.Sprintf(`{"Messages":[{"MessageId":"new%d","ReceiptHandle":"h","Attributes":{"SentTimestamp":"%d"}}]}`, polls, time.Now().Add(time.Hour).UnixMilli())
+				return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(body))}, nil
+			}
+			report, err := w.replay(w.t.Context(), redeliver.ReplayOptions{Limit: 5})
+			if ends := newer == 3; (err == nil) != ends || (report.Replayed == 1) != ends {
+				t.Errorf("behind %d: %+v, %v", newer, report, err)
+			}
+		}
+	})
+}

@@ -22,6 +22,8 @@ const (
 	// queue may have messages on machines that were not asked.
 	pollWait   = 2
 	emptyPolls = 2
+	// newerPolls is how many receives may bring only newer messages before the search for older ones is given up.
+	newerPolls = 100
 	// clockSlack is how much the service's clock may be ahead of this machine's.
 	clockSlack = 5 * time.Second
 	// tries is how often a request is made in vain before the run ends.
@@ -59,7 +61,7 @@ func Move(ctx context.Context, o Options) (Report, error) {
 
 // all moves messages until there are no more, or enough.
 func (r *run) all(ctx context.Context) error {
-	for empty := 0; empty < emptyPolls; {
+	for empty, newer := 0, 0; empty < emptyPolls; {
 		n := r.wanted()
 		if n == 0 {
 			return nil
@@ -71,12 +73,20 @@ func (r *run) all(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		before := r.looked
+		looked, seen := r.looked, len(r.seen)
 		if err := r.deal(ctx, messages); err != nil {
 			return err
 		}
-		if empty++; r.looked > before {
+		switch {
+		case r.looked > looked:
+			empty, newer = 0, 0
+		case len(r.seen) > seen && r.looked != r.Found: // older ones may be behind these
 			empty = 0
+			if newer++; newer == newerPolls {
+				return fmt.Errorf("queue %q keeps giving out messages that came after the run began, and older ones may be unseen: run it again", r.Source.Name)
+			}
+		default:
+			empty++
 		}
 		r.tell(false)
 		if err := r.kept.extend(ctx, time.Now()); err != nil {

@@ -45,7 +45,13 @@ func Task(ctx context.Context, o Options) (Report, error) {
 		in.MaxNumberOfMessagesPerSecond = aws.Int32(int32(o.Rate))
 	}
 	before := newestTask(ctx, o).StartedTimestamp
-	started, err := o.Client.StartMessageMoveTask(ctx, in, sqsapi.Once)
+	if err := ctx.Err(); err != nil {
+		return r, err
+	}
+	// The request is not cut off when ctx ends: its answer has the handle that cancels the task.
+	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), sqsapi.Timeout)
+	started, err := o.Client.StartMessageMoveTask(limited, in, sqsapi.Once)
+	cancel()
 	if err != nil {
 		r.Left = left(ctx, o)
 		err = fmt.Errorf("starting a message-move task from queue %q to queue %q: %w", o.Source.Name, o.Target.Name, sqsapi.Said(err))
