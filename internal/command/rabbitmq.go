@@ -211,9 +211,11 @@ func (r *rabbitMQ) Move(ctx context.Context, m topology.Manifest, queue topology
 	}
 	if o.Replay {
 		options = transfer.Replay(m, options, o.KeepCount)
+	} else {
+		options.Edit = transfer.KeepHistory
 	}
 	if o.Exchange != "" && o.RoutingKey == "" && options.Route == nil { // each message's own
-		options.Route = func(d *amqp091.Delivery) string { return m.Headers.OriginOf(amqp.PlainHeaders(d.Headers)).RoutingKey }
+		options = transfer.ByOriginalKey(m.Headers, options)
 	}
 	report, err := transfer.Move(ctx, options)
 	for _, note := range looked.notes(givenBack(report, o), report.Moved+report.Skipped+report.Failed+report.Doubtful >= report.Found) {

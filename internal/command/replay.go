@@ -21,7 +21,7 @@ func (f *moveFlags) add(cmd *cobra.Command) {
 	cmd.Flags().IntVar(&f.o.Limit, "limit", 0, "how many messages at most; 0 is all that are there when it begins")
 	cmd.Flags().Float64Var(&f.o.Rate, "rate", 0, "how many messages in a second at most; 0 is no limit")
 	cmd.Flags().BoolVar(&f.o.DryRun, "dry-run", false, "look at the messages, move none, and say how many would be")
-	cmd.Flags().StringVar(&f.o.Exchange, "to-exchange", "", "publish them to this exchange, with the routing key that each had unless --routing-key says another")
+	cmd.Flags().StringVar(&f.o.Exchange, "to-exchange", "", "publish them to this exchange, with the routing key that each had unless --routing-key says another; one whose key is unknown stays")
 	cmd.Flags().StringVar(&f.o.RoutingKey, "routing-key", "", "the routing key that goes with --to-exchange")
 	addAcceptLoss(cmd, &f.o.AcceptLoss)
 	f.filters.add(cmd)
@@ -66,7 +66,7 @@ func (a *app) moveCommand(s setAside) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "move MANIFEST", Short: "Move the messages of the " + s.noun + " to another queue or exchange",
 		Long: "Move moves messages to the queue that --to names, or to an exchange. Their headers stay as they are, but for the broker's own of the old\n" +
-			"delivery.\n\n" + moveHelp + "\n\n" + filterHelp,
+			"delivery; x-death is kept as " + topology.HeaderMovedDeath + ", which inspect, filters and replay read.\n\n" + moveHelp + "\n\n" + filterHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s move orders.json --to orders-to-look-at --older-than 7d", s.use),
 		Args:    manifestArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -286,6 +286,10 @@ func TestMove(t *testing.T) {
 	// One that no queue takes stays, and is counted.
 	b.request("PUT", "exchanges", "loose", map[string]any{"type": "direct", "durable": true})
 	b.publish("orders-dlq", "one")
+	b.run("dlq", "move", "orders.json", "--to-exchange", "loose").exits(1).says("1 failed and stay", "which routing key")
+	b.drained("orders-dlq")
+	b.publish("orders", "one")
+	b.reject("orders", "orders-dlq", 1)
 	b.run("dlq", "move", "orders.json", "--to-exchange", "loose").exits(1).says("1 failed and stay", "no queue took it")
 	b.waitDepth("orders-dlq", 1)
 }
@@ -378,4 +382,18 @@ func TestReplayRefusesALowLimit(t *testing.T) {
 	b.run("dlq", "replay", "orders.json", "--accept-loss", "--limit", "1").exits(0).says("1 replayed")
 	b.setenv("endpoints", "") // the manifest is believed
 	b.run("dlq", "replay", "orders.json").exits(0).says("1 replayed")
+}
+
+// TestMoveKeepsTheHistory through any number of moves, until a replay.
+func TestMoveKeepsTheHistory(t *testing.T) {
+	b := setup(t)
+	b.provision(b.spec())
+	b.deadOrders()
+	b.run("dlq", "move", "orders.json", "--to", "orders-parked").exits(0)
+	b.run("parked", "move", "orders.json", "--to", "orders-dlq").exits(0)
+	b.run("dlq", "inspect", "orders.json", "-o", "json").exits(0).says(`"reason": "rejected"`, `"original_routing_key": "orders"`, "set_aside_at")
+	b.run("dlq", "replay", "orders.json").exits(0)
+	if d, ok := brokertest.Get(t, b.broker, b.vhost, "orders"); !ok || d.Headers["x-redeliver-death"] != nil {
+		t.Errorf("%+v", d)
+	}
 }

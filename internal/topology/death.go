@@ -20,6 +20,19 @@ const (
 // how every message leaves a hold queue.
 const DeathExpired = "expired"
 
+// HeaderMovedDeath is the x-death of a message that an operator moved. Under its own
+// name the broker would take it for a cycle, and could drop the message.
+const HeaderMovedDeath = "x-redeliver-death"
+
+// History is a message's x-death as it is written, or what a move kept of it.
+func History(headers map[string]any) []any {
+	entries, ok := headers[HeaderDeath].([]any)
+	if !ok {
+		entries, _ = headers[HeaderMovedDeath].([]any)
+	}
+	return entries
+}
+
 // Death is one entry of a message's dead-letter history.
 type Death struct {
 	// Queue is the queue it left, and Reason why: "rejected", "expired", "maxlen" or "delivery_limit".
@@ -38,9 +51,8 @@ type Death struct {
 // that copies messages kept only those. It takes nothing on trust: publishers can
 // send headers of these names with anything in them. Tables are plain maps.
 func Deaths(headers map[string]any) []Death {
-	entries, _ := headers[HeaderDeath].([]any)
 	var list []Death
-	for _, entry := range entries {
+	for _, entry := range History(headers) {
 		table, _ := entry.(map[string]any)
 		if d := death(table); d.Reason != "" { // every death that the broker wrote has one
 			list = append(list, d)
@@ -80,6 +92,8 @@ type Origin struct {
 	// Queue is the queue that it failed in, Exchange and RoutingKey what it had been published with when it came there.
 	// Empty where nothing says so.
 	Queue, Exchange, RoutingKey string
+	// KeyKnown tells an empty routing key from an unknown one.
+	KeyKnown bool
 }
 
 // OriginOf reads where a message failed: in its dead-letter history, and in the
@@ -89,12 +103,13 @@ func (h Headers) OriginOf(headers map[string]any) Origin {
 	if failed, ok := failedIn(Deaths(headers), h.Error != "" && HeaderText(headers[h.Error]) != ""); ok {
 		o.Queue, o.Exchange = failed.Queue, failed.Exchange
 		if len(failed.RoutingKeys) > 0 {
-			o.RoutingKey = failed.RoutingKeys[0]
+			o.RoutingKey, o.KeyKnown = failed.RoutingKeys[0], true
 		}
 	}
 	for name, value := range map[string]*string{h.OriginalQueue: &o.Queue, h.OriginalExchange: &o.Exchange, h.OriginalRoutingKey: &o.RoutingKey} {
 		if header, ok := headers[name]; ok && name != "" {
 			*value = HeaderText(header)
+			o.KeyKnown = o.KeyKnown || name == h.OriginalRoutingKey
 		}
 	}
 	return o

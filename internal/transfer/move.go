@@ -261,13 +261,16 @@ func (m *mover) delivered(d *amqp091.Delivery, ok bool) error {
 	if m.o.Each != nil {
 		m.o.Each(d)
 	}
+	refused := m.refused
+	if refused == nil && m.o.Check != nil {
+		refused = m.o.Check(d)
+	}
 	switch {
+	case refused != nil:
+		m.report.fail(d.MessageId, refused)
+		s.hold(d.DeliveryTag)
 	case m.o.DryRun:
-		if m.refused != nil {
-			m.report.fail(d.MessageId, m.refused)
-		} else {
-			m.report.Moved++
-		}
+		m.report.Moved++
 		s.hold(d.DeliveryTag)
 	default:
 		m.publish(d)

@@ -40,6 +40,9 @@ type Options struct {
 	// Route, where it is set, says the routing key of each copy instead of RoutingKey.
 	Route func(*amqp091.Delivery) string
 
+	// Check, where it is set, says why a message cannot be moved: it fails and stays, in a dry run too.
+	Check func(*amqp091.Delivery) error
+
 	// Limit is how many messages are moved at most.
 	//
 	// Defaults to 0: as many as there are.

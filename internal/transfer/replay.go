@@ -22,7 +22,7 @@ func Replay(m topology.Manifest, o Options, keepCount bool) Options {
 	case o.hasTarget():
 	case m.Sequence != nil && m.Sequence.Exchange != "":
 		o.Exchange = m.Sequence.Exchange
-		o.Route = func(d *amqp091.Delivery) string { return m.Headers.OriginOf(amqp.PlainHeaders(d.Headers)).RoutingKey } // dead-lettering has replaced it
+		o = ByOriginalKey(m.Headers, o)
 	default:
 		o.RoutingKey = m.WorkQueue.Name
 	}
@@ -30,6 +30,29 @@ func Replay(m topology.Manifest, o Options, keepCount bool) Options {
 		o.Edit = func(_ *amqp091.Delivery, made *amqp091.Publishing) { startAgain(m, made, time.Now()) }
 	}
 	return o
+}
+
+var errNoKey = errors.New("no header says which routing key the message had: name an exchange together with a routing key, or a queue (the command's --to-exchange with --routing-key, or --to)")
+
+// ByOriginalKey has each copy published with the routing key that dead-lettering
+// has replaced. A message that does not say which that was fails.
+func ByOriginalKey(h topology.Headers, o Options) Options {
+	o.Route = func(d *amqp091.Delivery) string { return h.OriginOf(amqp.PlainHeaders(d.Headers)).RoutingKey }
+	o.Check = func(d *amqp091.Delivery) error {
+		if !h.OriginOf(amqp.PlainHeaders(d.Headers)).KeyKnown {
+			return errNoKey
+		}
+		return nil
+	}
+	return o
+}
+
+// KeepHistory is an Edit after which a copy still says why, when and where its
+// message was dead-lettered.
+func KeepHistory(of *amqp091.Delivery, made *amqp091.Publishing) {
+	if history := topology.History(of.Headers); history != nil {
+		made.Headers[topology.HeaderMovedDeath] = history
+	}
 }
 
 // startAgain takes what counts a message's retries and its age from a copy.
