@@ -51,6 +51,10 @@ type snapshot struct {
 
 // queueState is how one queue is. What the broker does not tell is nil.
 type queueState struct {
+	// Delays: the broker delays retries in it, which only its total counts. Migration tells of one that is not finished.
+	Delays    bool
+	Migration string
+
 	Role  topology.Role
 	Name  string
 	Delay time.Duration // of a hold queue

@@ -61,6 +61,9 @@ func (a *app) inspectCommand(s setAside) *cobra.Command {
 			}
 			got, err := b.Browse(ctx, m, q, browseOptions{Limit: limit, Filter: filter, AcceptLoss: acceptLoss})
 			if err != nil {
+				for _, note := range got.Notes {
+					a.say("note: %s", note)
+				}
 				return err
 			}
 			filters.sayMisfits(a)

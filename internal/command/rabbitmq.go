@@ -96,6 +96,11 @@ func (r *rabbitMQ) Snapshot(ctx context.Context, m topology.Manifest) (snapshot,
 	s := snapshot{Queues: queuesOf(m)}
 	for i := range s.Queues {
 		q := &s.Queues[i]
+		q.Delays = q.Role == topology.RoleWork && m.Retry.Strategy == topology.BrokerDelayed
+		var err error
+		if q.Migration, err = verify.Migration(ctx, client.Exchange, m.VHost, q.Name); err != nil {
+			return snapshot{}, err
+		}
 		stats, err := client.Stats(ctx, m.VHost, q.Name)
 		switch {
 		case errors.Is(err, rabbitmqadmin.ErrNotFound):
@@ -174,11 +179,11 @@ func (r *rabbitMQ) Browse(ctx context.Context, m topology.Manifest, queue topolo
 		},
 	}
 	report, err := transfer.Move(ctx, options)
-	if err != nil {
-		return browsed{}, fmt.Errorf("looking at queue %q: %w", queue.Name, advised(m, queue, err))
-	}
 	out.Found, out.Looked = report.Found, report.Moved+report.Skipped
 	out.Notes = look.notes(out.Looked, out.Looked >= out.Found)
+	if err != nil { // the notes hold all the same
+		return out, fmt.Errorf("looking at queue %q: %w", queue.Name, advised(m, queue, err))
+	}
 	return out, nil
 }
 

@@ -26,7 +26,7 @@ Counts and rates are the broker's statistics, up to 10 seconds late. Amazon SQS 
 and is delayed, and nothing else.
 
 The exit code is 1 where something needs a human or could not be seen, and 0 where nothing does; a watch that was ended has 0. Messages
-in a dead-letter or parked queue need a human (redeliver dlq list counts them, and has 0).`,
+in a dead-letter or parked queue need a human (redeliver dlq list counts them, and has 0), and so does a migration that is not finished.`,
 		Example: `  redeliver status orders.json
   redeliver status --watch manifests/*.json`,
 		Args: manifestArgs(1, 0),
@@ -151,6 +151,9 @@ func needs(s snapshot) []string {
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	for _, q := range s.Queues {
 		held := q.Messages != nil && *q.Messages > 0
+		if q.Migration != "" {
+			say("queue %q: %s", q.Name, q.Migration)
+		}
 		switch {
 		case q.Missing:
 			say("%s %q is missing: redeliver verify says what else is, and terraform apply makes it", roleName(q.Role), q.Name)
@@ -179,7 +182,7 @@ func needs(s snapshot) []string {
 				say("parked queue %q holds %s that nobody could read: redeliver parked inspect shows them", q.Name, messages(*q.Messages))
 			}
 		}
-		if n := waiting(q); n > 0 && q.Role != topology.RoleDeadLetter && q.Role != topology.RoleParked {
+		if n := waiting(q); n > 0 && !q.Delays && q.Role != topology.RoleDeadLetter && q.Role != topology.RoleParked {
 			say("%s of queue %q %s to be dead-lettered: the target may be missing, which redeliver verify says", messages(n), q.Name, plural(n, "waits", "wait"))
 		}
 	}

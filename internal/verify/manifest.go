@@ -116,6 +116,9 @@ func (v *verification) queues(want []topology.Queue) error {
 		if err := v.queue(&o, q, policies); err != nil {
 			return err
 		}
+		if err := v.migration(&o); err != nil {
+			return err
+		}
 		v.report.Objects = append(v.report.Objects, o)
 	}
 	return nil

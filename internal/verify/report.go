@@ -36,6 +36,8 @@ const (
 	KeyConsumers = "consumers"
 	// KeyWaiting: messages wait to be dead-lettered to a target that is not there.
 	KeyWaiting = "messages_waiting"
+	// KeyMigrating: a migration of the queue is not finished.
+	KeyMigrating = "migrating"
 	// KeyRedriveTarget: a queue of Amazon SQS leads to a dead-letter queue that is not there.
 	KeyRedriveTarget = "redrive_target"
 	// KeyType and KeyInternal are properties of an exchange.

@@ -1,0 +1,56 @@
+package command_test
+
+import (
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+func TestUnfinishedMigration(t *testing.T) {
+	b := setup(t)
+	b.provision(b.spec())
+	b.request("PUT", "exchanges", "orders-migrating", map[string]any{"type": "fanout", "durable": true})
+	b.run("status", "orders.json").exits(1).says("migration is not finished", "orders-migrating")
+	b.run("verify", "orders.json").exits(1).says("migration is not finished", "orders-migrating")
+}
+
+// TestStatusOfDelayedRetries: they are only in the total, and need nobody. Before 4.3 nothing is delayed.
+func TestStatusOfDelayedRetries(t *testing.T) {
+	b := setup(t)
+	b.provision(b.spec(func(s *topology.Spec) {
+		s.HoldDelays, s.Retry = nil, topology.RetryPolicy{Strategy: topology.BrokerDelayed, MaxRetries: 3, DelayMin: time.Minute, DelayMax: time.Hour}
+	}))
+	b.publish("orders", "one")
+	deliveries, err := brokertest.Channel(t, b.broker, b.vhost).Consume("orders", "", false, false, false, false, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := (<-deliveries).Reject(true); err != nil {
+		t.Fatal(err)
+	}
+	brokertest.WaitFor(t, func() (bool, string) {
+		r := b.run("status", "orders.json", "-o", "json")
+		return r.code == 0 && contains(r.out, `"messages": 1`), r.out
+	})
+}
+
+func TestStatusRates(t *testing.T) {
+	b := setup(t)
+	b.provision(b.spec())
+	deliveries, err := brokertest.Channel(t, b.broker, b.vhost).Consume("orders", "", false, false, false, false, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	positive := regexp.MustCompile(`"(in|out|acked)_per_second": [0.]*[1-9]`)
+	brokertest.WaitFor(t, func() (bool, string) {
+		b.publish("orders", "one")
+		if err := (<-deliveries).Ack(false); err != nil {
+			t.Fatal(err)
+		}
+		r := b.run("status", "orders.json", "-o", "json")
+		return len(positive.FindAllString(r.out, -1)) == 3, r.out
+	})
+}
