@@ -208,7 +208,7 @@ func (a *app) printMessages(m topology.Manifest, q topology.ManifestQueue, got b
 
 // ownHeader reports whether a header is the broker's, whose content is shown in other words or is about the look itself.
 func ownHeader(name string) bool {
-	return name == consumer.HeaderDeadLetterSource || name == topology.HeaderDeath || name == topology.HeaderDeliveryCount || name == topology.HeaderAcquiredCount || strings.HasPrefix(name, topology.PrefixFirstDeath) || strings.HasPrefix(name, topology.PrefixLastDeath)
+	return name == consumer.HeaderDeadLetterSource || name == topology.HeaderDeath || name == topology.HeaderMovedDeath || name == topology.HeaderDeliveryCount || name == topology.HeaderAcquiredCount || strings.HasPrefix(name, topology.PrefixFirstDeath) || strings.HasPrefix(name, topology.PrefixLastDeath)
 }
 
 func (a *app) printMessage(n int, v *messageView, body []byte, full bool) {

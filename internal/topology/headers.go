@@ -68,7 +68,7 @@ func CopyHeaders(headers map[string]any, expiration, userID string, set map[stri
 
 func belongsToDelivery(header string) bool {
 	switch header {
-	case HeaderDeliveryCount, HeaderAcquiredCount, HeaderDeath, HeaderCC, HeaderBCC:
+	case HeaderDeliveryCount, HeaderAcquiredCount, HeaderDeath, HeaderMovedDeath, HeaderCC, HeaderBCC:
 		return true
 	default:
 		return strings.HasPrefix(header, PrefixFirstDeath) || strings.HasPrefix(header, PrefixLastDeath)
