@@ -32,7 +32,7 @@ func TestStatusOfDelayedRetries(t *testing.T) {
 		t.Fatal(err)
 	}
 	brokertest.WaitFor(t, func() (bool, string) {
-		r := b.run("status", "orders.json", "-o", "json")
+		r := b.run("status", "orders.json", "-o", "json").lacks("to be dead-lettered")
 		return r.code == 0 && contains(r.out, `"messages": 1`), r.out
 	})
 }
