@@ -98,7 +98,7 @@ func (r *rabbitMQ) Snapshot(ctx context.Context, m topology.Manifest) (snapshot,
 		q := &s.Queues[i]
 		q.Delays = q.Role == topology.RoleWork && m.Retry.Strategy == topology.BrokerDelayed
 		var err error
-		if q.Migration, err = verify.Migration(ctx, client.Exchange, m.VHost, q.Name); err != nil {
+		if q.Migration, err = verify.Migration(ctx, client, m.VHost, q.Name); err != nil {
 			return snapshot{}, err
 		}
 		stats, err := client.Stats(ctx, m.VHost, q.Name)
@@ -193,6 +193,7 @@ func (r *rabbitMQ) Move(ctx context.Context, m topology.Manifest, queue topology
 		return transfer.Report{Left: -1}, err
 	}
 	var looked look
+	var guard *topology.Deliveries
 	if o.DryRun || o.Filter != nil { // what is looked at is given back
 		if looked, err = r.look(ctx, dial, m.VHost, queue); err != nil {
 			return transfer.Report{Left: -1}, advised(m, queue, err)
@@ -200,16 +201,15 @@ func (r *rabbitMQ) Move(ctx context.Context, m topology.Manifest, queue topology
 		if err := looked.refuse(o.AcceptLoss); err != nil {
 			return transfer.Report{Left: -1}, err
 		}
-	}
-	options := transfer.Options{
-		Dial: dial, Source: queue.Name, Exchange: o.Exchange, RoutingKey: o.RoutingKey, Limit: o.Limit, Rate: o.Rate,
-		DryRun: o.DryRun, Filter: filterOf(m, o.Filter), Progress: o.Progress,
-	}
-	if !o.AcceptLoss { // what fails or is interrupted is given back too
+	} else if !o.AcceptLoss { // and so is what fails or is interrupted
 		limited, cancel := context.WithTimeout(ctx, handedOutWithin)
 		known, _ := r.deliveries(limited, m.VHost, queue) // with AMQP alone, the manifest is believed
 		cancel()
-		options.Guard = &known
+		guard = &known
+	}
+	options := transfer.Options{
+		Dial: dial, Source: queue.Name, Guard: guard, Exchange: o.Exchange, RoutingKey: o.RoutingKey, Limit: o.Limit, Rate: o.Rate,
+		DryRun: o.DryRun, Filter: filterOf(m, o.Filter), Progress: o.Progress,
 	}
 	if o.Queue != "" {
 		options.Exchange, options.RoutingKey = "", o.Queue

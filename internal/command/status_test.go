@@ -12,7 +12,7 @@ import (
 func TestUnfinishedMigration(t *testing.T) {
 	b := setup(t)
 	b.provision(b.spec())
-	b.request("PUT", "exchanges", "orders-migrating", map[string]any{"type": "fanout", "durable": true})
+	b.request("PUT", "exchanges", "orders-migrating", map[string]any{"type": "fanout", "durable": true, "arguments": map[string]any{"x-redeliver-replacing": "{}"}})
 	b.run("status", "orders.json").exits(1).says("migration is not finished", "orders-migrating")
 	b.run("verify", "orders.json").exits(1).says("migration is not finished", "orders-migrating")
 }

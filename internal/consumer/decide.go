@@ -160,14 +160,10 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 	}
 }
 
-// retentionSlack is how much of its retention a message has left when it comes back, to be received, handled and given
-// up in; of a short retention, a tenth.
-const retentionSlack = 5 * time.Minute
-
 // retained gives a message up that the broker would delete while it waits. A plan sees to it that the schedule fits into
 // the retention, and knows neither backlogs nor the delays that handlers ask for.
 func (p *Policy) retained(f Facts, a Action) Action {
-	if p.Retention > 0 && f.AgeKnown && a.Fate.waits() && f.Age > p.Retention-a.Delay-min(retentionSlack, p.Retention/10) {
+	if p.Retention > 0 && f.AgeKnown && a.Fate.waits() && f.Age > topology.WaitsUntil(p.Retention)-a.Delay {
 		return p.final(CauseRetention, a.Reason)
 	}
 	return a

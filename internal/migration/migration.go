@@ -37,8 +37,9 @@ type Options struct {
 	// AllowOverflow accepts that a full queue drops its oldest messages for those that return. Without it they wait for room.
 	AllowOverflow bool
 	// Replaced, where it is set, is called when the queue is as it is to be and before messages return to it, by every run that
-	// gets there. That is when its policy is written: the old queue, which may stay, is not to be under it.
-	Replaced func(context.Context) error
+	// gets there. That is when its policy is written: the old queue, which may stay, is not to be under it. made says that this
+	// run has made the queue; any other may hold messages that nobody has counted.
+	Replaced func(ctx context.Context, made bool) error
 	// Progress, where it is set, is told a few times in a second how far the run is. The run waits for it.
 	Progress func(Progress)
 }
@@ -121,6 +122,8 @@ type run struct {
 	broker *amqp.Broker
 	report Report
 	step   Step
+	// made: this run has replaced the queue.
+	made bool
 	// capacity is that of the queue while messages return to it.
 	capacity topology.Capacity
 	// late are bindings that the queue had when it was deleted: they were made at that very moment.
@@ -170,6 +173,9 @@ func (m *run) run(ctx context.Context) error {
 			return err
 		}
 		if err := m.checkName(ctx); err != nil {
+			return err
+		}
+		if err := m.checkFull(ctx); err != nil {
 			return err
 		}
 		if err := m.begin(ctx, &s); err != nil {
@@ -315,6 +321,7 @@ func (m *run) replace(ctx context.Context, s scene) (undone, err error) {
 		made, err := m.create(ctx, m.wantedOr(s.replacing))
 		switch {
 		case made:
+			m.made = true
 			return nil, m.rebindLate(ctx)
 		case refusesArguments(err):
 			return err, m.recreate(ctx, s.replacing, err)

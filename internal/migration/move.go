@@ -93,7 +93,7 @@ func (m *run) prepareReturn(ctx context.Context, s scene) error {
 		return errors.Join(err, errors.New("the queue is gone and could not be made again"))
 	}
 	if m.Replaced != nil && (s.queue == nil || m.isWanted(*s.queue)) {
-		if err := m.Replaced(ctx); err != nil {
+		if err := m.Replaced(ctx, m.made); err != nil {
 			return err
 		}
 	}
@@ -126,8 +126,14 @@ func (m *run) moveMost(ctx context.Context, queue string, meanwhile func(context
 			return err
 		}
 		r, err := m.move(ctx, queue, meanwhile)
-		if err != nil || r.Left <= few || before >= 0 && r.Left > before/2 {
+		if err != nil || r.Left <= 0 {
 			return err
+		}
+		if r.Left <= few || before >= 0 && r.Left > before/2 {
+			// Once the switch is thrown, what is left competes with publishers for room.
+			if room, err := m.room(ctx, queue); err != nil || room == 0 || r.Left <= room {
+				return err
+			}
 		}
 		before = r.Left
 	}
@@ -181,13 +187,11 @@ func (m *run) move(ctx context.Context, queue string, meanwhile func(context.Con
 
 // moveSome moves what is ready in a queue to where the branch leads, as long as that is where it is to lead; filled says that
 // there was room for no more. What others than the messages are the reason for is tried again.
-func (m *run) moveSome(ctx context.Context, queue string, meanwhile func(context.Context) error) (_ transfer.Report, filled bool, err error) {
+func (m *run) moveSome(ctx context.Context, queue string, meanwhile func(context.Context) error) (_ transfer.Report, filled bool, _ error) {
 	for tries := 1; ; tries++ {
-		room := 0
-		if queue != m.Queue.Name {
-			if room, err = m.room(ctx); err != nil {
-				return transfer.Report{}, false, err
-			}
+		room, err := m.room(ctx, queue)
+		if err != nil {
+			return transfer.Report{}, false, err
 		}
 		if err := m.straight(ctx, queue); err != nil {
 			return transfer.Report{}, false, err

@@ -22,7 +22,7 @@ func (m *run) checkLength(ctx context.Context, live rabbitmqadmin.LiveQueue) err
 	if err != nil {
 		return err
 	}
-	before, after := m.before(argumentsOf(live)).Capacity(policies), m.Queue.Capacity(policies)
+	before, after := m.before(argumentsOf(live)).Capacity(policies), m.Queue.PlannedCapacity(policies)
 	if !after.Below(before) {
 		return nil
 	}
@@ -33,6 +33,26 @@ func (m *run) checkLength(ctx context.Context, live rabbitmqadmin.LiveQueue) err
 	return err
 }
 
+// checkFull refuses to begin with a queue that will be full: one message more, and the migration could not end.
+func (m *run) checkFull(ctx context.Context) error {
+	policies, err := m.Client.View().Policies(ctx, m.VHost)
+	capacity := m.Queue.PlannedCapacity(policies)
+	if err != nil || !m.waitsFor(capacity) {
+		return err
+	}
+	ready, err := m.ready(ctx, m.Queue.Name)
+	if err == nil && ready >= capacity.Messages {
+		return refusef("with %s = %d it is full, and has no room for what is published while it is migrated: take messages out of it first, or set a higher limit",
+			topology.ArgMaxLength, capacity.Messages)
+	}
+	return err
+}
+
+// waitsFor reports whether messages wait for room in a queue of this capacity.
+func (m *run) waitsFor(c topology.Capacity) bool {
+	return c.Messages != topology.Unlimited && (c.Refuses || !m.AllowOverflow)
+}
+
 // limitTo notes how many messages the queue takes that they return to.
 func (m *run) limitTo(ctx context.Context, q topology.Queue) error {
 	policies, err := m.Client.View().Policies(ctx, m.VHost)
@@ -40,10 +60,10 @@ func (m *run) limitTo(ctx context.Context, q topology.Queue) error {
 	return err
 }
 
-// room waits until the queue has room for messages that return, and says for how many; 0 is for all. The migrating queue has no
+// room waits until there is room for the messages of a queue, and says for how many; 0 is for all. The migrating queue has no
 // limit and has taken what consumers would have, and a full queue that drops its oldest messages confirms what pushes them out.
-func (m *run) room(ctx context.Context) (int, error) {
-	if m.capacity.Messages == topology.Unlimited || m.AllowOverflow && !m.capacity.Refuses {
+func (m *run) room(ctx context.Context, from string) (int, error) {
+	if from == m.Queue.Name || !m.waitsFor(m.capacity) {
 		return 0, nil
 	}
 	for begun := time.Now(); ; {
@@ -79,7 +99,11 @@ func (e *FullError) Error() string {
 // some seconds old.
 func (m *run) depths(ctx context.Context) (text string, total int64, err error) {
 	names := []string{m.Queue.Name, m.names.Queue.Name}
-	depths, err := m.Client.Depths(ctx, m.VHost, names)
+	count := m.Client.Depths
+	if m.broker != nil {
+		count = m.Client.ExactDepths
+	}
+	depths, err := count(ctx, m.VHost, names)
 	if err != nil {
 		return "", 0, err
 	}
@@ -87,14 +111,6 @@ func (m *run) depths(ctx context.Context) (text string, total int64, err error) 
 	for _, d := range depths {
 		if !d.Exists {
 			continue
-		}
-		if m.broker != nil {
-			ready, err := m.ready(ctx, d.Queue)
-			if err != nil {
-				return "", 0, err
-			}
-			d.Known, d.Ready = true, ready
-			d.Total = max(d.Total, d.Ready+d.Unacknowledged)
 		}
 		if !d.Known {
 			return "", 0, fmt.Errorf("the broker does not tell how many messages queue %q holds: try again when the queue has a leader", d.Queue)

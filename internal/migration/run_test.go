@@ -51,6 +51,10 @@ func TestRefused(t *testing.T) {
 			y.fill(3)
 			o.Queue.Arguments[topology.ArgMaxLength], o.Queue.Arguments[topology.ArgOverflow] = int64(2), "reject-publish"
 		}, []string{"holds 3 messages", "would not take all of them"}},
+		"it would be full": {func(y *yard, o *Options) {
+			y.fill(3)
+			o.Queue.Arguments[topology.ArgMaxLength] = int64(3)
+		}, []string{"x-max-length = 3 it is full"}},
 		"it may drop messages": {func(y *yard, o *Options) {
 			y.fill(3)
 			o.Queue.Arguments[topology.ArgMaxLengthBytes] = int64(1 << 20)

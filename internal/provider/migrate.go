@@ -208,23 +208,6 @@ func (rt *runtime) checkMigration(ctx context.Context, p migrationPlan) error {
 	return migration.Check(ctx, p.options(ctx, client), live)
 }
 
-// isMigrating reports whether a migration of a queue was begun and not finished. Where that cannot be told, nothing may be
-// concluded from a queue that is not there: its messages may be in another one.
-func isMigrating(ctx context.Context, at interface {
-	Exchange(ctx context.Context, vhost, name string) (rabbitmqadmin.LiveExchange, error)
-}, vhost, queue string,
-) (bool, error) {
-	hub, err := at.Exchange(ctx, vhost, topology.Queue{Name: queue}.Migrating().Switch)
-	switch {
-	case errors.Is(err, rabbitmqadmin.ErrNotFound):
-		return false, nil
-	case err != nil:
-		return false, fmt.Errorf("it cannot be told whether a migration of queue %q was interrupted: %w; nothing was changed, try again when the broker answers", queue, err)
-	}
-	_, begun := topology.Replacing(hub.Arguments)
-	return begun, nil
-}
-
 // migrate does what a plan said about a queue that is to be migrated, or whose migration is to be finished.
 func (rt *runtime) migrate(ctx context.Context, p migrationPlan, diags *diag.Diagnostics) error {
 	if p.shown == nil || len(p.differences(ctx)) == 0 && !p.state.Migrating.ValueBool() {
@@ -239,8 +222,8 @@ func (rt *runtime) migrate(ctx context.Context, p migrationPlan, diags *diag.Dia
 		return err // and not when the messages are elsewhere
 	}
 	options := p.options(ctx, admin)
-	options.Replaced = func(ctx context.Context) error {
-		return rt.repairPolicies(ctx, p.vhost(), merge, options.AllowOverflow, queues)
+	options.Replaced = func(ctx context.Context, made bool) error {
+		return rt.repairPolicies(ctx, p.vhost(), merge, made || options.AllowOverflow, queues)
 	}
 	limit, failed := p.plan.Timeouts.Update(ctx, defaultMigrationTimeout)
 	if diags.Append(failed...); failed.HasError() {
@@ -277,7 +260,7 @@ func unfinished(err error, vhost string, queue topology.Queue, report migration.
 		text += fmt.Sprintf(". What is not back yet is in queue %q, if there is one: apply again, which goes on from there", queue.Migrating().Queue.Name)
 	}
 	if full := (*migration.FullError)(nil); errors.As(err, &full) {
-		text += ". Start the queue's consumers first"
+		text += ". Start the queue's consumers first, or take messages out of it (redeliver dlq move)"
 		if !full.Capacity.Refuses {
 			text += ", or set delete_non_empty = true, with which it drops its oldest messages"
 		}
@@ -306,7 +289,7 @@ func (rt *runtime) removeMigrated(ctx context.Context, m *migrateModel, request 
 	// because its messages are elsewhere. To keep such an apply away by its lock would take a connection for every queue that
 	// is deleted. To look again does: a run that begins after that finds no queue and has none of its messages.
 	for _, queue := range request.Queues {
-		switch migrating, err := isMigrating(ctx, admin, request.VHost, queue); {
+		switch migrating, err := rabbitmqadmin.IsMigrating(ctx, admin, request.VHost, queue); {
 		case err != nil:
 			return fmt.Errorf("queue %q in vhost %q was deleted, and the resource is kept all the same: %w", queue, request.VHost, err)
 		case migrating:
@@ -321,7 +304,7 @@ func (rt *runtime) removeMigrated(ctx context.Context, m *migrateModel, request 
 // finishMigration brings everything back into a queue that is to be deleted, so that what it holds is seen and nothing is left
 // behind.
 func (rt *runtime) finishMigration(ctx context.Context, admin *rabbitmqadmin.Client, m *migrateModel, vhost, name string, deleteNonEmpty bool) error {
-	migrating, err := isMigrating(ctx, admin.View(), vhost, name)
+	migrating, err := rabbitmqadmin.IsMigrating(ctx, admin.View(), vhost, name)
 	if err != nil || !migrating {
 		return err
 	}

@@ -72,11 +72,11 @@ func (rt *runtime) repairPolicies(ctx context.Context, vhost string, merge, dele
 		if deleteNonEmpty {
 			break
 		}
-		switch loss, err := droppedByPolicy(ctx, admin.View(), admin.Depths, vhost, q); {
+		switch loss, err := droppedByPolicy(ctx, admin.View(), admin.ExactDepths, vhost, q); {
 		case err != nil:
 			return err
 		case loss != "":
-			return fmt.Errorf("policy %q was not written: in vhost %q %s. %s", q.Policy.Name, vhost, loss, makeRoom)
+			return fmt.Errorf("policy %q was not written: in vhost %q %s. %s", topology.OwnPolicyName(q.Name), vhost, loss, makeRoom)
 		}
 	}
 	_, err = rt.putPolicies(ctx, admin, vhost, merge, queues)
@@ -85,17 +85,17 @@ func (rt *runtime) repairPolicies(ctx context.Context, vhost string, merge, dele
 
 const makeRoom = "Let consumers drain the queue first, set a higher limit, or set delete_non_empty = true to lose them"
 
-// droppedByPolicy says what the broker drops when a queue's own policy is written; "" is nothing. Messages are counted only where
+// droppedByPolicy says what the broker drops when a queue's own policy is written or deleted; "" is nothing. Messages are counted only where
 // a limit is lowered.
 func droppedByPolicy(ctx context.Context, view *rabbitmqadmin.View, count func(context.Context, string, []string) ([]rabbitmqadmin.Depth, error), vhost string, q topology.Queue) (string, error) {
-	if q.Policy == nil {
-		return "", nil
-	}
 	policies, err := view.Policies(ctx, vhost)
+	if q.Policy == nil && topology.OwnPolicy(q.Name, policies) == nil {
+		return "", nil // there is none to delete, as far as anybody knows
+	}
 	if err != nil {
 		return "", err
 	}
-	after := q.Capacity(policies)
+	after := q.PlannedCapacity(policies)
 	q.Policy = nil
 	before := q.Capacity(policies)
 	// A classic queue applies a policy's new limit before its new overflow (measured on 3.10): it has to refuse already.

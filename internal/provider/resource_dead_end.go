@@ -302,7 +302,7 @@ func (r *deadEndResource) Read(ctx context.Context, req resource.ReadRequest, re
 	live, err := admin.Queue(ctx, vhost, state.Name.ValueString())
 	gone, migrating := errors.Is(err, rabbitmqadmin.ErrNotFound), false
 	if err == nil || gone {
-		migrating, err = isMigrating(ctx, admin, vhost, state.Name.ValueString())
+		migrating, err = rabbitmqadmin.IsMigrating(ctx, admin, vhost, state.Name.ValueString())
 	}
 	if addError(&resp.Diagnostics, "Could not read the "+r.noun(), err); err != nil {
 		return

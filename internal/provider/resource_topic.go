@@ -259,7 +259,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	}
 	migrating := false
 	if state.SequenceShards.ValueInt64() == 0 { // shards are never migrated
-		migrating, err = isMigrating(ctx, admin, vhost, state.Name.ValueString())
+		migrating, err = rabbitmqadmin.IsMigrating(ctx, admin, vhost, state.Name.ValueString())
 		if addError(&resp.Diagnostics, "Could not read the topic", err); err != nil {
 			return
 		}

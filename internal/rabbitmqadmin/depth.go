@@ -79,6 +79,27 @@ func (c *Client) DepthsNow(ctx context.Context, vhost string, queues []string) (
 	return publicDepths(c.depths(ctx, vhost, queues, time.Now(), 0))
 }
 
+// ExactDepths is [Client.Depths] with the messages that are ready at this moment, where there are AMQP endpoints.
+func (c *Client) ExactDepths(ctx context.Context, vhost string, queues []string) ([]Depth, error) {
+	depths, err := c.Depths(ctx, vhost, queues)
+	if err != nil || c.amqp == nil {
+		return depths, err
+	}
+	exact, err := c.amqp.depths(ctx, vhost, queues)
+	for i, name := range queues {
+		if exact[name].exists {
+			depths[i].setReady(exact[name].messages)
+		}
+	}
+	return depths, err
+}
+
+// setReady corrects counts by what the queue itself has said.
+func (d *Depth) setReady(n int) {
+	d.Exists, d.Known, d.Ready = true, true, int64(n)
+	d.Total = max(d.Total, d.Ready+d.Unacknowledged)
+}
+
 func publicDepths(depths []depth, err error) ([]Depth, error) {
 	out := make([]Depth, len(depths))
 	for i, d := range depths {

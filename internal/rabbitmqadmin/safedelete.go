@@ -201,8 +201,7 @@ func (d *deletion) exactDepths(ctx context.Context) (busy bool, err error) {
 		return busy, err
 	}
 	for i, name := range full {
-		depths[i].Exists, depths[i].Known, depths[i].Ready = true, true, int64(exact[name].messages)
-		depths[i].Total = max(depths[i].Total, depths[i].Ready+depths[i].Unacknowledged)
+		depths[i].setReady(exact[name].messages)
 	}
 	return busy, d.notEmpty(depths, func(depth) bool { return true })
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 )
 
 // Unlimited is a limit that a queue does not have.
@@ -32,6 +33,11 @@ func (q Queue) Capacity(policies []Policy) Capacity {
 	}
 	overflow := settings[ArgOverflow]
 	return Capacity{Messages: limit(ArgMaxLength), Bytes: limit(ArgMaxLengthBytes), Refuses: overflow != nil && overflow != "drop-head"}
+}
+
+// PlannedCapacity is what it will be when the queue's own policy among them is written or, where it is to have none, deleted.
+func (q Queue) PlannedCapacity(policies []Policy) Capacity {
+	return q.Capacity(slices.DeleteFunc(slices.Clone(policies), func(p Policy) bool { return p.owner() == q.Name }))
 }
 
 // Shortfall says why so many messages of a queue that had the capacity before do not fit into c; "" where they do.

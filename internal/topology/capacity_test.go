@@ -33,3 +33,16 @@ func TestShortfall(t *testing.T) {
 		}
 	}
 }
+
+// TestPlannedCapacity: without its own policy a queue is under the one that was displaced.
+func TestPlannedCapacity(t *testing.T) {
+	t.Parallel()
+	q := Queue{Name: "q", Type: Classic}
+	policies := []Policy{
+		{Name: OwnPolicyName("q"), Pattern: exactly([]string{"q"}), Priority: 1, Definition: Arguments{"overflow": "reject-publish"}},
+		{Name: "five", Pattern: ".*", Definition: Arguments{"max-length": int64(5)}},
+	}
+	if now, then := q.Capacity(policies), q.PlannedCapacity(policies); now != (Capacity{Unlimited, Unlimited, true}) || then != (Capacity{5, Unlimited, false}) {
+		t.Errorf("now %+v, then %+v", now, then)
+	}
+}

@@ -193,11 +193,11 @@ func (s SQSSpec) validateRetention() error {
 			s.DeadLetterQueue, FormatDuration(s.DeadLetterRetention), s.Topic, FormatDuration(s.retention()), FormatDuration(s.retention()), FormatDuration(MaxRetention))
 	}
 	longest := s.longestLife()
-	if longest < float64(s.retention()) {
+	if longest < float64(WaitsUntil(s.retention())) {
 		return nil
 	}
 	way := "no retention that SQS has is long enough"
-	if longest < float64(MaxRetention) {
+	if longest < float64(WaitsUntil(MaxRetention)) {
 		way = fmt.Sprintf("raise retention to %s or more", FormatDuration(retentionFor(longest)))
 	}
 	return fmt.Errorf("topic %q: its retries take up to %s with jitter%s, and the queue keeps a message for %s: SQS would delete it silently before it is dead-lettered; "+
@@ -214,7 +214,17 @@ func (s SQSSpec) andHandlers() string {
 
 // retentionFor is the least retention, in whole minutes, in which a message can wait so long, in nanoseconds.
 func retentionFor(ns float64) time.Duration {
-	return min(MaxRetention, (time.Duration(ns)/time.Minute+1)*time.Minute)
+	retention := time.Duration(ns).Truncate(time.Minute)
+	for float64(WaitsUntil(retention)) <= ns {
+		retention += time.Minute
+	}
+	return retention
+}
+
+// WaitsUntil is the age until which a message may wait in a queue of this retention. The rest, five minutes or a tenth of a
+// short one, is for being received, handled and dead-lettered.
+func WaitsUntil(retention time.Duration) time.Duration {
+	return retention - min(5*time.Minute, retention/10)
 }
 
 // longestLife is how old a message can become before its retries are spent, in nanoseconds: its delay before the first

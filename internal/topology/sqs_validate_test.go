@@ -64,9 +64,9 @@ func TestSQSSpecRefused(t *testing.T) {
 
 		"retention": {
 			func(s *SQSSpec) { s.Retry = RetryPolicy{MaxRetries: 10, Delays: durations(t, "11h")} },
-			[]string{`topic "orders"`, "up to 4d14h", "for 4d", "silently", "raise retention to 4d14h1m or more"},
+			[]string{`topic "orders"`, "up to 4d14h", "for 4d", "silently", "raise retention to 4d14h6m or more"},
 		},
-		"retention, jitter": {func(s *SQSSpec) { s.Retry = RetryPolicy{MaxRetries: 10, Delays: durations(t, "9h"), Jitter: 0.2} }, []string{"up to 4d12h", "4d12h1m or more"}},
+		"retention, jitter": {func(s *SQSSpec) { s.Retry = RetryPolicy{MaxRetries: 10, Delays: durations(t, "9h"), Jitter: 0.2} }, []string{"up to 4d12h", "4d12h6m or more"}},
 		"retention, handlers": {func(s *SQSSpec) {
 			s.Retry = RetryPolicy{MaxRetries: 10, Delays: durations(t, "9h")}
 			s.HandlerTimeout, s.VisibilityTimeout = time.Hour, time.Hour

@@ -9,20 +9,20 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Migration says, in words, that a migration of a queue is not finished; "" where none is seen. Exchanges are read with read.
-func Migration(ctx context.Context, read func(ctx context.Context, vhost, name string) (rabbitmqadmin.LiveExchange, error), vhost, queue string) (string, error) {
-	m := topology.Queue{Name: queue}.Migrating()
-	switch _, err := read(ctx, vhost, m.Switch); {
-	case errors.Is(err, rabbitmqadmin.ErrNotFound), errors.Is(err, rabbitmqadmin.ErrUnauthorized), errors.Is(err, rabbitmqadmin.ErrVHostUnreadable):
+// Migration says, in words, that a migration of a queue is not finished; "" where none is seen.
+func Migration(ctx context.Context, at rabbitmqadmin.ExchangeReader, vhost, queue string) (string, error) {
+	switch migrating, err := rabbitmqadmin.IsMigrating(ctx, at, vhost, queue); {
+	case errors.Is(err, rabbitmqadmin.ErrUnauthorized), errors.Is(err, rabbitmqadmin.ErrVHostUnreadable):
 		return "", nil
-	case err != nil:
+	case !migrating:
 		return "", err
 	}
+	m := topology.Queue{Name: queue}.Migrating()
 	return fmt.Sprintf("its migration is not finished, and messages may wait in queue %q: unless one is running, terraform apply finishes it", m.Queue.Name), nil
 }
 
 func (v *verification) migration(o *Object) error {
-	text, err := Migration(v.ctx, v.view.Exchange, v.vhost, o.Name)
+	text, err := Migration(v.ctx, v.view, v.vhost, o.Name)
 	if text == "" {
 		return err
 	}

@@ -61,6 +61,7 @@ func Move(ctx context.Context, o Options) (Report, error) {
 
 // all moves messages until there are no more, or enough.
 func (r *run) all(ctx context.Context) error {
+	counted := r.Found // which grows where the approximate count was too low
 	for empty, newer := 0, 0; empty < emptyPolls; {
 		n := r.wanted()
 		if n == 0 {
@@ -80,7 +81,7 @@ func (r *run) all(ctx context.Context) error {
 		switch {
 		case r.looked > looked:
 			empty, newer = 0, 0
-		case len(r.seen) > seen && r.looked != r.Found: // older ones may be behind these
+		case len(r.seen) > seen && r.looked != counted: // older ones may be behind these
 			empty = 0
 			if newer++; newer == newerPolls {
 				return fmt.Errorf("queue %q keeps giving out messages that came after the run began, and older ones may be unseen: run it again", r.Source.Name)
