@@ -97,11 +97,15 @@ func setReason(set map[string]any, h topology.Headers, t *task, a Action, queue 
 	if limit <= 0 {
 		limit = maxReason
 	}
-	at := now.UTC().Format(time.RFC3339)
 	put(h.Error, cutText(failure(a).Error(), limit))
-	put(h.ErrorType, errorType(a))
-	putFirst(h.FirstFailedAt, at)
-	put(h.LastFailedAt, at)
+	if h.ErrorType != "" { // most conventions have neither, and every retry comes here
+		put(h.ErrorType, errorType(a))
+	}
+	if h.FirstFailedAt != "" || h.LastFailedAt != "" {
+		at := now.UTC().Format(time.RFC3339)
+		putFirst(h.FirstFailedAt, at)
+		put(h.LastFailedAt, at)
+	}
 	putFirst(h.OriginalExchange, t.Message.Exchange)
 	putFirst(h.OriginalRoutingKey, t.Message.RoutingKey)
 	putFirst(h.OriginalQueue, queue)

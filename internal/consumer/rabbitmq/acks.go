@@ -18,6 +18,8 @@ const (
 	// flushPart is the part of the window that is acknowledged without waiting: the broker sends the next ones while the
 	// rest is handled. It is large because each acknowledgement is a command that a quorum queue commits.
 	flushPart = 2
+	// flushMost bounds that part: of a window of 1000, a quarter measured faster than half (3.10).
+	flushMost = 250
 )
 
 // acks coalesces the acknowledgements of one channel. Everything below the
@@ -48,7 +50,7 @@ type acks struct {
 	held       int
 	// fresh are the tags to be acknowledged, and aged those that a flush has passed by.
 	fresh, aged []uint64
-	// timer flushes after flushAfter; armed says that it runs.
+	// timer flushes after flushAfter; armed says that it runs for what waits now.
 	timer *time.Timer
 	armed bool
 	// closed: nothing is flushed any more. unsent counts the acknowledgements that did not get through.
@@ -148,7 +150,7 @@ func (a *acks) ack(d *consumer.Delivery) error {
 // wait says whether a part of what the broker may send while others are held
 // waits to be acknowledged. a.mu is held.
 func (a *acks) wait() bool {
-	return len(a.fresh)+len(a.aged) >= max(1, (a.prefetch-a.held)/flushPart)
+	return len(a.fresh)+len(a.aged) >= max(1, min(flushMost, (a.prefetch-a.held)/flushPart))
 }
 
 // settle writes another settlement of a delivery with send, and notes it.
@@ -179,7 +181,9 @@ func (a *acks) flush(late bool) {
 	}
 	top, covered := a.below()
 	single := a.above(late || a.wait())
-	if len(a.fresh)+len(a.aged) > 0 && !a.armed {
+	if len(a.fresh)+len(a.aged) == 0 {
+		a.armed = false // the next one has all of flushAfter: under load the timer cuts no batch short
+	} else if !a.armed {
 		a.armed = true
 		a.timer.Reset(flushAfter)
 	}
