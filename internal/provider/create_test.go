@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -323,4 +324,37 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	b.request("PUT", "exchanges/%s/orders-retry", map[string]any{"type": "direct", "durable": true})
 	b.request("POST", "bindings/%s/e/orders-retry/q/all-failures", map[string]any{"routing_key": "all-failures"})
 	expect(t, c.apply(), "1 added, 0 changed, 0 destroyed")
+}
+
+// replacesByAdoption replaces every resource by one that is created first, and so adopts what its predecessor is to destroy.
+func (b *bundle) replacesByAdoption(config string) {
+	b.t.Helper()
+	resources := regexp.MustCompile(`(?m)^resource .*\{$`)
+	c := b.commandLine(resources.ReplaceAllString(config, "$0\n  adopt_existing = true\n  lifecycle { create_before_destroy = true }"))
+	c.apply()
+	var replace []string
+	for address := range c.state() {
+		replace = append(replace, "-replace="+address)
+	}
+	expect(b.t, c.apply(replace...), "+/- create replacement and then destroy")
+	c.plan("-detailed-exitcode")
+}
+
+func TestWhatIsAdoptedIsNotDestroyed(t *testing.T) {
+	b := setup(t)
+	b.replacesByAdoption(b.provider + losing(orders("")) + `
+resource "redeliver_rabbitmq_exchange" "shop" {
+  name = "shop"
+  type = "fanout"
+}
+resource "redeliver_rabbitmq_binding" "shop" {
+  source      = redeliver_rabbitmq_exchange.shop.name
+  destination = redeliver_rabbitmq_topic.orders.name
+}
+`)
+}
+
+func TestSQSWhatIsAdoptedIsNotDestroyed(t *testing.T) {
+	b := setupSQS(t)
+	b.replacesByAdoption(b.config(sqsOrders("")))
 }

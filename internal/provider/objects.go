@@ -56,6 +56,11 @@ func (rt *runtime) create(ctx context.Context, req createRequest) (left []string
 			err = errors.Join(err, rollbackErr)
 		}
 	}
+	for _, q := range req.objects.Queues {
+		if err == nil && !slices.Contains(queueNames(c.missing), q.Name) {
+			rt.noteAdopted(objectKey("queue", req.vhost, q.Name))
+		}
+	}
 	if err != nil && len(c.carried) > 0 {
 		err = fmt.Errorf("%w\nThe queue that was to be replaced is deleted, and bindings that led to it and belong to no topic went with it; "+
 			"create these again once the queue is back:\n%s", err, listBindings(c.carried))
@@ -261,6 +266,13 @@ func (rt *runtime) remove(ctx context.Context, request rabbitmqadmin.SafeDelete,
 	}
 	keys := queueKeys(request.VHost, request.Queues)
 	defer rt.locks.lock(keys...)()
+	adopted := func(queue string) bool { return rt.wasAdopted(objectKey("queue", request.VHost, queue)) }
+	if slices.ContainsFunc(request.Queues, adopted) {
+		if request.Queues = slices.DeleteFunc(slices.Clone(request.Queues), adopted); len(request.Queues) == 0 {
+			return nil
+		}
+		request.OwnBindings = bindingsTo(request.OwnBindings, request.Queues...)
+	}
 	policies := ownedPolicies(ctx, admin, request.VHost, request.Queues)
 	if len(policies) > 0 {
 		if err := mayWritePolicies(ctx, admin); err != nil {

@@ -210,6 +210,7 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 			createRequest{resourceType: bindingTypeName, importID: plan.ID.ValueString()}.importBlock())
 	}
 	if found {
+		r.rt.noteAdopted(objectKey("binding", plan.VHost.ValueString(), plan.ID.ValueString()))
 		return nil
 	}
 	return admin.Bind(ctx, plan.VHost.ValueString(), b)
@@ -280,6 +281,9 @@ func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest
 		var b topology.Binding
 		if b, _, err = state.binding(); err == nil {
 			defer r.rt.locks.lock(objectKey("queue", state.VHost.ValueString(), b.Destination))() // which may be migrating
+			if r.rt.wasAdopted(objectKey("binding", state.VHost.ValueString(), state.ID.ValueString())) {
+				return
+			}
 			err = admin.Unbind(ctx, state.VHost.ValueString(), b)
 		}
 		if err == nil && b.DestinationType == topology.BindingToQueue {

@@ -253,6 +253,8 @@ func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) erro
 	case describeExchange(live) != describeExchange(want):
 		return fmt.Errorf("exchange %q in vhost %q exists and cannot be adopted: it is %s and the configuration says %s; RabbitMQ cannot change an exchange",
 			name, vhost, describeExchange(live), describeExchange(want))
+	default:
+		r.rt.noteAdopted(key)
 	}
 	for _, b := range r.rt.takeCarried(key) {
 		if err := admin.Bind(ctx, vhost, b); err != nil {
@@ -336,6 +338,9 @@ func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inU
 	vhost, name := state.VHost.ValueString(), state.Name.ValueString()
 	key := objectKey("exchange", vhost, name)
 	defer r.rt.locks.lock(key)()
+	if r.rt.wasAdopted(key) {
+		return nil
+	}
 	if inUse {
 		source, destination, err := admin.ExchangeBindings(ctx, vhost, name)
 		if err != nil && !errors.Is(err, rabbitmqadmin.ErrNotFound) {

@@ -48,6 +48,9 @@ type runtime struct {
 	plans map[string]*rabbitmqadmin.Plan
 	// created are the queues and exchanges that this run made, to tell "two resources with one name" from "it was there".
 	created map[string]bool
+	// adopted are the objects that this run took over, and does not delete: under create_before_destroy a replacement adopts
+	// the very object that its predecessor is then told to destroy.
+	adopted sync.Map
 	// carried are the bindings that went with what this run deleted, by its name: a replacement gets them back.
 	carried map[string][]topology.Binding
 }
@@ -164,6 +167,13 @@ func (rt *runtime) wasCreated(key string) bool {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	return rt.created[key]
+}
+
+func (rt *runtime) noteAdopted(key string) { rt.adopted.Store(key, true) }
+
+func (rt *runtime) wasAdopted(key string) bool {
+	_, adopted := rt.adopted.Load(key)
+	return adopted
 }
 
 // carry keeps the bindings of something deleted for whatever is created under its name later in this run.

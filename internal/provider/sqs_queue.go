@@ -60,6 +60,7 @@ func (rt *runtime) createSQS(ctx context.Context, place sqsPlace, m *sqsPartMode
 	case m.AdoptExisting.ValueBool() && !rt.wasCreated(key):
 		if err = place.client.Update(ctx, queue); err == nil {
 			rt.noteCreated(key) // it has an owner now
+			rt.noteAdopted(key)
 		}
 		return err == nil, err
 	case m.AdoptExisting.ValueBool():
@@ -105,6 +106,9 @@ func (rt *runtime) deleteSQS(ctx context.Context, state *sqsPartModel, name stri
 	defer cancel()
 	address := place.address(name)
 	defer rt.locks.lock(sqsKey(address.ARN))()
+	if rt.wasAdopted(sqsKey(address.ARN)) {
+		return nil
+	}
 	if err := place.client.Delete(ctx, sqsadmin.Deletion{Address: address, DeleteNonEmpty: deleteNonEmpty}); err != nil {
 		return err
 	}
