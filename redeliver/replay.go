@@ -54,6 +54,7 @@ type ReplayOptions struct {
 	// given back, and dropped when it is over the limit. The convention redeliver
 	// allows a million deliveries; others may have the broker's 20 (since 4.0). The
 	// limit is the manifest's: AMQP does not show a policy that lowers or raises it.
+	// It also replays to a work queue whose length limit would drop messages.
 	AcceptLoss bool
 
 	// KeepCount replays messages with the count of their retries and their age.

@@ -193,7 +193,6 @@ func (r *rabbitMQ) Move(ctx context.Context, m topology.Manifest, queue topology
 		return transfer.Report{Left: -1}, err
 	}
 	var looked look
-	var guard *topology.Deliveries
 	if o.DryRun || o.Filter != nil { // what is looked at is given back
 		if looked, err = r.look(ctx, dial, m.VHost, queue); err != nil {
 			return transfer.Report{Left: -1}, advised(m, queue, err)
@@ -201,14 +200,9 @@ func (r *rabbitMQ) Move(ctx context.Context, m topology.Manifest, queue topology
 		if err := looked.refuse(o.AcceptLoss); err != nil {
 			return transfer.Report{Left: -1}, err
 		}
-	} else if !o.AcceptLoss { // and so is what fails or is interrupted
-		limited, cancel := context.WithTimeout(ctx, handedOutWithin)
-		known, _ := r.deliveries(limited, m.VHost, queue) // with AMQP alone, the manifest is believed
-		cancel()
-		guard = &known
 	}
 	options := transfer.Options{
-		Dial: dial, Source: queue.Name, Guard: guard, Exchange: o.Exchange, RoutingKey: o.RoutingKey, Limit: o.Limit, Rate: o.Rate,
+		Dial: dial, Source: queue.Name, Exchange: o.Exchange, RoutingKey: o.RoutingKey, Limit: o.Limit, Rate: o.Rate,
 		DryRun: o.DryRun, Filter: filterOf(m, o.Filter), Progress: o.Progress,
 	}
 	if o.Queue != "" {
@@ -222,6 +216,9 @@ func (r *rabbitMQ) Move(ctx context.Context, m topology.Manifest, queue topology
 	if o.Exchange != "" && o.RoutingKey == "" && options.Route == nil { // each message's own
 		options = transfer.ByOriginalKey(m.Headers, options)
 	}
+	if options, err = r.guard(ctx, m, queue, options, o); err != nil {
+		return transfer.Report{Left: -1}, err
+	}
 	report, err := transfer.Move(ctx, options)
 	for _, note := range looked.notes(givenBack(report, o), report.Moved+report.Skipped+report.Failed+report.Doubtful >= report.Found) {
 		o.Note(note)
@@ -230,6 +227,38 @@ func (r *rabbitMQ) Move(ctx context.Context, m topology.Manifest, queue topology
 		report.Failures[i].Err = advised(m, queue, report.Failures[i].Err)
 	}
 	return report, advised(m, queue, err)
+}
+
+// guard keeps a run from losing messages at either end, and tells of those that a migration has elsewhere. With AMQP alone the
+// manifest is believed.
+func (r *rabbitMQ) guard(ctx context.Context, m topology.Manifest, queue topology.ManifestQueue, options transfer.Options, o moveOptions) (transfer.Options, error) {
+	ctx, cancel := context.WithTimeout(ctx, handedOutWithin)
+	defer cancel()
+	if text := r.migration(ctx, m.VHost, queue.Name); text != "" {
+		o.Note(text + ".")
+	}
+	if o.AcceptLoss {
+		return options, nil
+	}
+	if options.Exchange == "" {
+		if text := r.migration(ctx, m.VHost, options.RoutingKey); text != "" {
+			return options, fmt.Errorf("what is moved to a queue may be deleted with it, and %s; wait for that, %s", text, elseAccept)
+		}
+	}
+	return transfer.Guarded(m, queue, options, func(q topology.ManifestQueue) topology.Deliveries {
+		known, _ := r.deliveries(ctx, m.VHost, q)
+		return known
+	}), nil
+}
+
+// migration tells of one of the queue that is not finished; "" where none is seen, or nobody can be asked.
+func (r *rabbitMQ) migration(ctx context.Context, vhost, queue string) string {
+	client, err := r.admin(ctx)
+	if err != nil {
+		return ""
+	}
+	text, _ := verify.Migration(ctx, client, vhost, queue)
+	return text
 }
 
 // handedOutWithin is how long the management API may take to say what a run can do without: how many messages are handed out, or a live limit.

@@ -36,6 +36,7 @@ and are counted where the management API tells. The first Ctrl-C ends it in good
 With --dry-run or a filter, messages are looked at and given back as inspect does: what the broker cannot promise of that is said below
 the result, and where it could lose a message it is refused. Every run gives back what fails or is interrupted, so a quorum queue with a
 low delivery limit is always refused without --accept-loss; where the management API cannot be asked, a plain run believes the manifest.
+Refused too is a target queue that is being migrated, or whose length limit would drop messages. Where an exchange leads is not checked.
 
 On Amazon SQS the replay of a whole dead-letter queue is the service's own message-move task, which Ctrl-C cancels; with a filter, a
 limit, a rate or --to, and from a parked queue, each message is sent and, when SQS has taken it, deleted. There are no exchanges, and
@@ -195,14 +196,20 @@ func (a *app) printMove(m topology.Manifest, q topology.ManifestQueue, f *moveFl
 		a.printf("%s", a.notes(r.notes))
 	}
 	elsewhere := 0
-	if m.Broker == topology.BrokerRabbitMQ && r.Left > 0 { // SQS counts about
+	blocked := q.Type == topology.FIFO && (dry || r.Skipped+r.Failed > 0)
+	if (m.Broker == topology.BrokerRabbitMQ || blocked) && r.Left > 0 { // SQS counts about
 		wanted := r.Found
 		if f.o.Limit > 0 {
 			wanted = min(wanted, f.o.Limit)
 		}
 		elsewhere = wanted - r.Moved - r.Skipped - r.Failed - r.Doubtful
 	}
-	if elsewhere > 0 && r.err == nil {
+	switch {
+	case elsewhere <= 0, r.err != nil:
+	case blocked:
+		a.say("queue %s: about %s %s not seen: a FIFO queue gives out nothing of a group behind a message that stays; move that one elsewhere first",
+			shown(q.Name), messages(elsewhere), plural(elsewhere, "was", "were"))
+	default:
 		a.say("queue %s: %s %s not seen: somebody else had %s, another replay, inspect or a consumer; run it again",
 			shown(q.Name), messages(elsewhere), plural(elsewhere, "was", "were"), plural(elsewhere, "it", "them"))
 	}

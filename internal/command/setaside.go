@@ -89,6 +89,9 @@ func (a *app) listCommand(s setAside) *cobra.Command {
 					if q.Role == s.role {
 						rows = append(rows, listRow{VHost: m.VHost, Topic: m.Topic, queueView: viewOfQueue(q)})
 						missing = missing || q.Missing
+						if q.Migration != "" {
+							a.say("%s", q.Migration)
+						}
 					}
 				}
 			}

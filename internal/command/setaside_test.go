@@ -397,3 +397,19 @@ func TestMoveKeepsTheHistory(t *testing.T) {
 		t.Errorf("%+v", d)
 	}
 }
+
+// TestMoveToAShortQueue: a full queue confirms the messages that push its oldest ones out.
+func TestMoveToAShortQueue(t *testing.T) {
+	b := setup(t)
+	b.provision(b.spec())
+	b.request("PUT", "queues", "short", map[string]any{"durable": true, "arguments": map[string]any{"x-max-length": 2}})
+	b.publish("orders-dlq", "a", "b", "c")
+	move := func(more ...string) result {
+		return b.run(append([]string{"dlq", "move", "orders.json", "--to", "short"}, more...)...)
+	}
+	move().exits(2).says("would drop the oldest", "--accept-loss")
+	move("--limit", "2").exits(0).says("2 moved")
+	move("--dry-run").exits(2).says("it holds 2")
+	b.waitDepth("orders-dlq", 1)
+	move("--accept-loss").exits(0).says("1 moved")
+}

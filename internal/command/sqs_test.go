@@ -262,6 +262,7 @@ func TestSQSInspectInOrder(t *testing.T) {
 	ids := numbered("m", 8)
 	b.put(b.m.DeadLetter.URL, ids...)
 	b.run("dlq", "inspect", "orders.json", "--limit", "5").exits(0).says("group  ", "8 messages", "nobody received others of its group")
+	b.run("dlq", "replay", "orders.json", "--filter", "tenant=none").exits(1).says("not seen", "behind a message that stays")
 	b.run("dlq", "replay", "orders.json", "--limit", "8").exits(0).says("8 replayed")
 	if got := b.taken(b.m.WorkQueue.URL); !slices.Equal(got, ids) {
 		t.Errorf("%q", got)

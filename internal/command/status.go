@@ -152,7 +152,7 @@ func needs(s snapshot) []string {
 	for _, q := range s.Queues {
 		held := q.Messages != nil && *q.Messages > 0
 		if q.Migration != "" {
-			say("queue %q: %s", q.Name, q.Migration)
+			say("%s", q.Migration)
 		}
 		switch {
 		case q.Missing:

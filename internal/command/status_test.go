@@ -13,8 +13,14 @@ func TestUnfinishedMigration(t *testing.T) {
 	b := setup(t)
 	b.provision(b.spec())
 	b.request("PUT", "exchanges", "orders-migrating", map[string]any{"type": "fanout", "durable": true, "arguments": map[string]any{"x-redeliver-replacing": "{}"}})
-	b.run("status", "orders.json").exits(1).says("migration is not finished", "orders-migrating")
-	b.run("verify", "orders.json").exits(1).says("migration is not finished", "orders-migrating")
+	b.run("status", "orders.json").exits(1).says(`migration of queue "orders" is not finished`, "orders-migrating")
+	b.run("verify", "orders.json").exits(1).says(`migration of queue "orders" is not finished`, "orders-migrating")
+	b.publish("orders-dlq", "one")
+	b.run("dlq", "replay", "orders.json").exits(2).says("is not finished", "--accept-loss")
+
+	b.request("PUT", "exchanges", "orders-dlq-migrating", map[string]any{"type": "fanout", "durable": true, "arguments": map[string]any{"x-redeliver-replacing": "{}"}})
+	b.run("dlq", "list", "orders.json").says("orders-dlq-migrating")
+	b.run("dlq", "move", "orders.json", "--to", "orders-parked").exits(0).says("1 moved", "orders-dlq-migrating")
 }
 
 // TestStatusOfDelayedRetries: they are only in the total, and need nobody. Before 4.3 nothing is delayed.

@@ -50,7 +50,7 @@ func (*replayAction) Schema(_ context.Context, _ action.SchemaRequest, resp *act
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Replays a topic's dead-letter or parked queue: its messages go back to the work queue, as if they had never been tried. A message is removed when the broker has confirmed its copy and a queue has taken it, " +
 			"so that nothing is lost whatever is interrupted when, and what was interrupted is invoked again; at most those that were on their way may be there twice, which the report says. " +
-			"It looks at no more messages than there were when it began: one that fails again meanwhile is not replayed twice.\n\n" +
+			"It looks at no more messages than there were when it began: one that fails again meanwhile is not replayed twice. After Ctrl-C Terraform 1.15 says \"Apply complete\" although messages are left: invoke it again.\n\n" +
 			"Messages go to the work queue by its name, through the default exchange: do not replay while that queue is migrated (`on_argument_change`), since what comes that way between the last look whether the queue is empty and its deletion is lost with it.\n\n" +
 			"Needs the provider's `rabbitmq.amqp_endpoints`, read permission on the queue and write permission on the exchange that is published to (the function `build_permissions` has both in the role `operator`).",
 		Attributes: map[string]schema.Attribute{
@@ -77,7 +77,7 @@ func (*replayAction) Schema(_ context.Context, _ action.SchemaRequest, resp *act
 			},
 			"accept_loss": schema.BoolAttribute{
 				Optional:            true,
-				MarkdownDescription: "Go on although the queue is a quorum queue with a low delivery limit, or its limit cannot be read, which is refused otherwise: what is looked at, fails or is interrupted is given back, and dropped when it is over the limit. Defaults to `false`.",
+				MarkdownDescription: "Go on although the queue is a quorum queue with a low delivery limit, or its limit cannot be read, which is refused otherwise: what is looked at, fails or is interrupted is given back, and dropped when it is over the limit. Also replay to a work queue whose length limit would drop messages. Defaults to `false`.",
 			},
 			"keep_count": schema.BoolAttribute{
 				Optional:            true,
@@ -155,15 +155,15 @@ func (a *replayAction) options(ctx context.Context, m *replayModel, diags *diag.
 	if addError(diags, "Could not replay", err); err != nil {
 		return transfer.Options{}, false
 	}
-	var guard *topology.Deliveries
+	options := transfer.Replay(manifest, transfer.Options{
+		Dial: broker.Dial, Source: from.Name, Limit: int(m.Limit.ValueInt64()), Rate: m.Rate.ValueFloat64(), DryRun: m.DryRun.ValueBool(),
+	}, m.KeepCount.ValueBool())
 	if !m.AcceptLoss.ValueBool() {
-		known, err := client.View().Deliveries(ctx, manifest.VHost, from.ManifestQueue)
-		if addError(diags, "Could not read the queue's delivery limit", err); err != nil {
-			return transfer.Options{}, false
-		}
-		guard = &known
+		options = transfer.Guarded(manifest, from.ManifestQueue, options, func(q topology.ManifestQueue) topology.Deliveries {
+			known, err := client.View().Deliveries(ctx, manifest.VHost, q)
+			addError(diags, "Could not read the queue's limits", err)
+			return known
+		})
 	}
-	return transfer.Replay(manifest, transfer.Options{
-		Dial: broker.Dial, Source: from.Name, Guard: guard, Limit: int(m.Limit.ValueInt64()), Rate: m.Rate.ValueFloat64(), DryRun: m.DryRun.ValueBool(),
-	}, m.KeepCount.ValueBool()), true
+	return options, !diags.HasError()
 }

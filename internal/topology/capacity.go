@@ -18,6 +18,9 @@ type Capacity struct {
 	Refuses bool
 }
 
+// Boundless is the capacity of a queue without limits.
+func Boundless() Capacity { return Capacity{Messages: Unlimited, Bytes: Unlimited} }
+
 // Capacity is that of the queue under a vhost's policies.
 func (q Queue) Capacity(policies []Policy) Capacity {
 	settings := q.Settings().clone()

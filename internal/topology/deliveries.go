@@ -15,7 +15,7 @@ const (
 	limitSince4 = 20
 )
 
-// ErrMayLose says that a queue may drop messages that are taken from it and given back.
+// ErrMayLose says that a queue may drop messages that are taken from it and given back, or that it has no room for.
 var ErrMayLose = errors.New("may lose messages")
 
 // Deliveries is what decides how often a queue delivers a message, as far as it is known.

@@ -5,6 +5,7 @@
 //	options.go   what is moved where, and the report
 //	move.go      one run: take, copy, settle
 //	source.go    the queue that messages are taken from
+//	guard.go     limits of the source and the target by which the broker would drop messages
 //
 // # What it promises
 //

@@ -100,11 +100,8 @@ func (m *mover) prepare(ctx context.Context) error {
 	if m.report.Found, err = m.source.ready(); err != nil {
 		return err
 	}
-	if m.o.Guard != nil && m.report.Found > 0 {
-		version, _ := m.source.conn.Properties["version"].(string)
-		if err := m.o.Guard.Check(version); err != nil {
-			return err
-		}
+	if err := m.checkGuard(); err != nil {
+		return err
 	}
 	m.most = m.report.Found
 	if m.o.Limit > 0 && m.o.Filter == nil {

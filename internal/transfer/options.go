@@ -29,9 +29,8 @@ type Options struct {
 	// Required.
 	Source string
 
-	// Guard, where it is set, is what is known of the source's delivery limit. Any run may give messages back: where that
-	// could drop one, none is touched, and the error is topology.ErrMayLose.
-	Guard *topology.Deliveries
+	// guard is set by Guarded.
+	guard *guard
 
 	// Exchange and RoutingKey are what the copies are published with. With an empty exchange, the default one, the routing
 	// key is the name of a queue.
@@ -92,6 +91,8 @@ func (o Options) withDefaults() (Options, error) {
 		return o, errors.New("there is no source queue")
 	case !o.hasTarget() && !o.DryRun:
 		return o, errors.New("there is neither a target exchange nor a target queue")
+	case max(len(o.Exchange), len(o.RoutingKey)) > topology.MaxNameBytes:
+		return o, fmt.Errorf("the target's name or routing key is longer than the %d bytes that AMQP allows", topology.MaxNameBytes)
 	case math.IsNaN(o.Rate), o.Rate > 0 && o.Rate < slowest:
 		return o, fmt.Errorf("rate %v: use a number of messages in a second, at least %g (one a day), or 0 for no limit", o.Rate, slowest)
 	case o.Limit < 0, o.Rate < 0, o.Prefetch < 0, o.Prefetch > 65535:

@@ -106,11 +106,17 @@ func (s *source) inspect() (q amqp091.Queue, err error) {
 
 // lacks says whether there is no such queue. A refusal to say so means nothing.
 func (s *source) lacks(queue string) bool {
-	err := s.ask(func() error {
-		_, err := s.conn.FindQueue(queue)
+	_, err := s.find(queue)
+	return amqp.ReplyCode(err) == amqp091.NotFound
+}
+
+// find asks for another queue.
+func (s *source) find(queue string) (found amqp091.Queue, err error) {
+	err = s.ask(func() (err error) {
+		found, err = s.conn.FindQueue(queue)
 		return err
 	})
-	return amqp.ReplyCode(err) == amqp091.NotFound
+	return found, err
 }
 
 // consume starts the next consumer, which is sent allot messages and one for

@@ -18,7 +18,7 @@ func Migration(ctx context.Context, at rabbitmqadmin.ExchangeReader, vhost, queu
 		return "", err
 	}
 	m := topology.Queue{Name: queue}.Migrating()
-	return fmt.Sprintf("its migration is not finished, and messages may wait in queue %q: unless one is running, terraform apply finishes it", m.Queue.Name), nil
+	return fmt.Sprintf("the migration of queue %q is not finished, and messages may wait in queue %q: unless one is running, terraform apply finishes it", queue, m.Queue.Name), nil
 }
 
 func (v *verification) migration(o *Object) error {

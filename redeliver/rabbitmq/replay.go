@@ -52,8 +52,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	t := replayOf(doc, o, queue.Name, broker)
 	report.Exchange, report.RoutingKey = t.Exchange, t.RoutingKey
 	if !o.AcceptLoss {
-		known := queue.Deliveries()
-		t.Guard = &known
+		t = transfer.Guarded(doc, queue, t, topology.ManifestQueue.Deliveries)
 	}
 	moved, err := transfer.Move(ctx, t)
 	if errors.Is(err, topology.ErrMayLose) {

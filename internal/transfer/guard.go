@@ -1,0 +1,54 @@
+package transfer
+
+import (
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// guard is what is known of the limits at both ends of a run.
+type guard struct {
+	source topology.Deliveries
+	// target is the capacity of the queue that is published to by its name. Where an exchange leads is not known.
+	target topology.Capacity
+}
+
+// Guarded has a run touch no message, and fail with [topology.ErrMayLose], where the broker could drop one in spite of
+// confirms: the source what is given back, which any run may do, or a full target its oldest messages. The options have their
+// target already. know says how a queue is: as the management API tells, or [topology.ManifestQueue.Deliveries].
+func Guarded(m topology.Manifest, source topology.ManifestQueue, o Options, know func(topology.ManifestQueue) topology.Deliveries) Options {
+	o.guard = &guard{source: know(source), target: topology.Boundless()}
+	if o.Exchange == "" && o.RoutingKey != "" {
+		target := topology.ManifestQueue{Name: o.RoutingKey}
+		if target.Name == m.WorkQueue.Name {
+			target = m.WorkQueue
+		}
+		known := know(target)
+		o.guard.target = known.Queue.Capacity(known.Policies)
+	}
+	return o
+}
+
+// checkGuard refuses a run that could lose messages.
+func (m *mover) checkGuard() error {
+	g, coming := m.o.guard, m.report.Found
+	if g == nil || coming == 0 {
+		return nil
+	}
+	version, _ := m.source.conn.Properties["version"].(string)
+	if err := g.source.Check(version); err != nil || g.target.Refuses || !g.target.Below(topology.Boundless()) {
+		return err
+	}
+	if m.o.Limit > 0 {
+		coming = min(coming, m.o.Limit)
+	}
+	target, err := m.source.find(m.o.RoutingKey)
+	if err != nil {
+		return fmt.Errorf("moving to queue %q %w: it has a length limit, and does not say how much room: %w", m.o.RoutingKey, topology.ErrMayLose, err)
+	}
+	if why := g.target.Shortfall(topology.Boundless(), int64(target.Messages+coming)); why != "" {
+		return fmt.Errorf("moving to queue %q %w: it holds %d, up to %d would come, and %s. Move fewer at a time, or have the queue refuse what is too much",
+			m.o.RoutingKey, topology.ErrMayLose, target.Messages, coming, why)
+	}
+	return nil
+}
