@@ -77,9 +77,11 @@ func TestDeletedRecently(t *testing.T) {
 	}
 
 	s = newService(t, map[string][]answer{"CreateQueue": {recently}})
-	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	made, err := s.client(&log).Create(ctx, sixty(s))
+	c := s.client(&log)
+	c.cfg.Progressf = func(context.Context, string, map[string]any) { cancel() } // the time is over while it waits
+	made, err := c.Create(ctx, sixty(s))
 	if made {
 		t.Error("nothing was made")
 	}

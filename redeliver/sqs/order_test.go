@@ -124,9 +124,11 @@ func TestGroupWaits(t *testing.T) {
 			return redeliver.Ack()
 		}))
 		pass(5 * time.Minute)
+		o.mu.Lock() // handlers go on after this
 		if o.next["g0"] != 0 || o.next["g1"] != 15 {
 			t.Errorf("%v", o.next)
 		}
+		o.mu.Unlock()
 		pass(time.Hour)
 		if o.next["g0"] != 15 {
 			t.Errorf("%v", o.next)
