@@ -249,7 +249,7 @@ func text(v any) string {
 // runTo runs to the end.
 func (y *yard) runTo(o Options) Report {
 	y.t.Helper()
-	return y.runWithin(o, patience)
+	return y.runWithin(o, 5*time.Minute)
 }
 
 func (y *yard) runWithin(o Options, limit time.Duration) Report {
