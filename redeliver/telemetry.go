@@ -37,7 +37,7 @@ type Probe interface {
 	End(ctx context.Context, msg *Message, o Outcome, took time.Duration)
 
 	// Copy is called before a copy of a message is published to a queue, with the context that Begin returned, and mostly
-	// after End. It may add to the headers that are set on the copy, such as a trace context.
+	// after End. It may add to the headers that are set on the copy, such as a trace context, and must not keep the map.
 	Copy(ctx context.Context, queue string, headers map[string]any)
 
 	// Close is called once, when the consumer has ended and its Stats are final.

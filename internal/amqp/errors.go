@@ -33,6 +33,7 @@ var (
 // and headers do not fit into one frame. The broker would close the connection,
 // and with it fail every other message that is on its way.
 type TooLargeError struct {
+	msg *amqp091.Publishing // behind a pointer and unexported: who logs the error logs no body
 	// Size and Max are in bytes, framing included.
 	Size, Max int
 }
@@ -44,6 +45,9 @@ func (e *TooLargeError) Error() string {
 
 // Is reports a match with ErrUnsendable.
 func (e *TooLargeError) Is(target error) bool { return target == ErrUnsendable }
+
+// Message is the one that was not published, for whoever can make it smaller.
+func (e *TooLargeError) Message() amqp091.Publishing { return *e.msg }
 
 // DialError says that no node could be connected to.
 type DialError struct {

@@ -21,7 +21,7 @@ func copyHeaders(headers map[string]any, expiration, userID string, set map[stri
 
 // Copy is the publishing that copies a delivery: body, properties and headers,
 // without what topology.CopyHeaders leaves out and the headers in unset, and with
-// those in set.
+// those in set, which becomes its table.
 func Copy(d *amqp091.Delivery, set map[string]any, unset []string) amqp091.Publishing {
 	return amqp091.Publishing{
 		Headers:         copyHeaders(d.Headers, d.Expiration, d.UserId, set, unset),

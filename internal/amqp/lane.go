@@ -165,7 +165,7 @@ func (l *lane) next() (*link, *outgoing) {
 		default:
 			o := l.queue.pop()
 			if limit := l.link.conn.Config.FrameSize; limit > 0 && o.size > limit {
-				refused := o.finish(nil, &TooLargeError{Size: o.size, Max: limit})
+				refused := o.finish(nil, &TooLargeError{msg: &o.msg, Size: o.size, Max: limit})
 				l.p.mu.Unlock()
 				tell(refused)
 				l.p.mu.Lock()

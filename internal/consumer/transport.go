@@ -123,7 +123,7 @@ type Delivery struct {
 type Copy struct {
 	// Message is the message that is copied: body, properties and headers.
 	Message *redeliver.Message
-	// Set are headers that are added or replaced, and Unset those that are left out.
+	// Set are headers that are added or replaced, and Unset those that are left out. Set is the publisher's to change and to keep.
 	Set   map[string]any
 	Unset []string
 	// Priority is the copy's priority; nil keeps the message's.

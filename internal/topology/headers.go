@@ -1,7 +1,7 @@
 package topology
 
 import (
-	"maps"
+	"slices"
 	"strings"
 )
 
@@ -45,25 +45,29 @@ const HeaderNotBefore = "x-redeliver-not-before"
 // CopyHeaders are the headers of a copy of a message: its own, without those
 // that belong to the old delivery and those in unset, and with those in set. An
 // expiration and a user id, which a copy cannot have as properties, are kept as
-// headers. The message's own headers are not changed.
+// headers. The message's own headers are not changed; set, which may be nil,
+// becomes the result, so that a retry costs one map.
 func CopyHeaders(headers map[string]any, expiration, userID string, set map[string]any, unset []string) map[string]any {
-	made := make(map[string]any, len(headers)+len(set)+2)
-	for key, value := range headers {
-		if !belongsToDelivery(key) {
-			made[key] = value
+	if set == nil {
+		set = make(map[string]any, len(headers))
+	}
+	keep := func(key string, value any) {
+		if _, taken := set[key]; !taken && !slices.Contains(unset, key) {
+			set[key] = value
 		}
 	}
 	if expiration != "" {
-		made[HeaderOriginalExpiration] = expiration
+		keep(HeaderOriginalExpiration, expiration)
 	}
 	if userID != "" {
-		made[HeaderOriginalUserID] = userID
+		keep(HeaderOriginalUserID, userID)
 	}
-	for _, key := range unset {
-		delete(made, key)
+	for key, value := range headers {
+		if !belongsToDelivery(key) {
+			keep(key, value)
+		}
 	}
-	maps.Copy(made, set)
-	return made
+	return set
 }
 
 func belongsToDelivery(header string) bool {

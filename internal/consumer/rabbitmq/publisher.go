@@ -61,26 +61,29 @@ func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarge
 
 // Publish implements consumer.Publisher.
 func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
-	msg, target := copyOf(c), c.Target
-	tell := func(err error) {
+	p.publish(c.Target, copyOf(c), done)
+}
+
+func (p *Publisher) publish(target *topology.ManifestTarget, msg amqp091.Publishing, done func(error)) {
+	p.out.Publish(target.Exchange, target.RoutingKey, msg, func(err error) {
+		if err == nil {
+			done(nil)
+			return
+		}
+		var large *amqp.TooLargeError
+		if errors.As(err, &large) {
+			if msg := large.Message(); shorten(msg.Headers, p.broker.cfg.Headers, large.Size-large.Max) {
+				p.publish(target, msg, done)
+				return
+			}
+		}
 		switch {
 		case errors.Is(err, amqp.ErrUnsendable):
 			err = fmt.Errorf("%w: %w", consumer.ErrUnpublishable, err)
 		case errors.Is(err, amqp.ErrUnroutable), errors.Is(err, amqp.ErrNoExchange):
 			err = fmt.Errorf("%w: %w", consumer.ErrNoQueue, err)
 		}
-		if err != nil {
-			err = fmt.Errorf("publishing to queue %q through exchange %q with routing key %q: %w", target.Name, target.Exchange, target.RoutingKey, err)
-		}
-		done(err)
-	}
-	p.out.Publish(target.Exchange, target.RoutingKey, msg, func(err error) {
-		var large *amqp.TooLargeError
-		if errors.As(err, &large) && shorten(msg.Headers, p.broker.cfg.Headers, large.Size-large.Max) {
-			p.out.Publish(target.Exchange, target.RoutingKey, msg, tell)
-			return
-		}
-		tell(err)
+		done(fmt.Errorf("publishing to queue %q through exchange %q with routing key %q: %w", target.Name, target.Exchange, target.RoutingKey, err))
 	})
 }
 

@@ -68,15 +68,15 @@ func TestPublisher(t *testing.T) {
 	filled := func(bytes int) *redeliver.Message {
 		return &redeliver.Message{ID: "m", Headers: map[string]any{"fill": strings.Repeat("x", bytes)}}
 	}
-	long := map[string]any{"x-error": strings.Repeat("e", 4000)}
+	long := func() map[string]any { return map[string]any{"x-error": strings.Repeat("e", 4000)} }
 	for name, tt := range map[string]struct {
 		copy   consumer.Copy
 		want   error
 		length int // of the error that arrives
 	}{
-		"taken":           {consumer.Copy{Message: filled(1), Set: long, Target: target("", "parked")}, nil, 4000},
-		"cut":             {consumer.Copy{Message: filled(128<<10 - 2000), Set: long, Target: target("", "parked")}, nil, 1900},
-		"too large":       {consumer.Copy{Message: filled(128 << 10), Set: long, Target: target("", "parked")}, amqp.ErrUnsendable, 0},
+		"taken":           {consumer.Copy{Message: filled(1), Set: long(), Target: target("", "parked")}, nil, 4000},
+		"cut":             {consumer.Copy{Message: filled(128<<10 - 2000), Set: long(), Target: target("", "parked")}, nil, 1900},
+		"too large":       {consumer.Copy{Message: filled(128 << 10), Set: long(), Target: target("", "parked")}, amqp.ErrUnsendable, 0},
 		"no queue":        {consumer.Copy{Message: filled(1), Target: target("", "missing")}, consumer.ErrNoQueue, 0},
 		"no exchange":     {consumer.Copy{Message: filled(1), Target: target("missing", "parked")}, consumer.ErrNoQueue, 0},
 		"cannot be coded": {consumer.Copy{Message: filled(1), Set: map[string]any{"x": struct{}{}}, Target: target("", "parked")}, amqp.ErrUnsendable, 0},
