@@ -11,13 +11,17 @@ import (
 )
 
 // ByNameError says that queues dead-letter to a queue by its name, through the default exchange, and keep no message that
-// comes while there is no such queue.
+// comes while there is no such queue. Without By it is a work queue that applications can reach in no other way.
 type ByNameError struct {
 	Queue string
 	By    []string
 }
 
 func (e *ByNameError) Error() string {
+	if len(e.By) == 0 {
+		return fmt.Sprintf("queue %q is bound to no exchange that applications publish to, so they publish by its name, through the default exchange, and what comes that way is lost in the moment in which there is no such queue (about a second). "+
+			"Bind it and have them publish to that exchange, or stop them and accept it", e.Queue)
+	}
 	return fmt.Sprintf("queue %q is dead-lettered to by its name, through the default exchange, and what comes that way is lost in the moment in which there is no such queue (about a second): by %q. "+
 		"Have them dead-letter to an exchange that the queue is bound to, or wait until they are empty and accept it", e.Queue, e.By)
 }
@@ -29,15 +33,63 @@ func (r refusal) Unwrap() error { return r.error }
 
 func refusef(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
 
+// sight is where checks read: a run asks the broker anew, and a plan the view that it shares with all other resources.
+type sight interface {
+	QueueBindings(ctx context.Context, vhost, queue string) ([]topology.Binding, error)
+	DeadLetteringByName(ctx context.Context, vhost, queue string) ([]string, error)
+	Depths(ctx context.Context, vhost string, queues []string) ([]rabbitmqadmin.Depth, error)
+}
+
+// exact is the sight of a run. It counts over AMQP too, because the counts of a quorum queue are some seconds old.
+type exact struct{ *rabbitmqadmin.Client }
+
+func (e exact) Depths(ctx context.Context, vhost string, queues []string) ([]rabbitmqadmin.Depth, error) {
+	return e.ExactDepths(ctx, vhost, queues)
+}
+
 // Check refuses what [Run] would refuse before it changes anything, as far as that can be told by reading. live is the
-// queue as it is.
+// queue as it is. What passes is read in the client's view alone.
 func Check(ctx context.Context, o Options, live rabbitmqadmin.LiveQueue) error {
-	m := &run{Options: o, names: o.Queue.Migrating()}
+	m := &run{Options: o, names: o.Queue.Migrating(), sight: o.Client.View()}
 	if _, err := Broker(o.Client, o.VHost); err != nil {
 		return err
 	}
 	m.keepIgnored(argumentsOf(live))
-	return m.check(ctx, live)
+	check := m.checkBeginning
+	if begun, err := rabbitmqadmin.IsMigrating(ctx, o.Client.View(), o.VHost, o.Queue.Name); err != nil {
+		return err
+	} else if begun {
+		check = m.check
+	}
+	if check(ctx, live) == nil {
+		return nil
+	}
+	m.sight = exact{o.Client} // a queue that was drained a moment ago is not refused for what the view has of it
+	return check(ctx, live)
+}
+
+// checkBeginning is check for a run that goes on with no other.
+func (m *run) checkBeginning(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
+	if err := m.check(ctx, live); err != nil {
+		return err
+	}
+	if err := m.checkFull(ctx); err != nil {
+		return err
+	}
+	return m.checkBound(ctx)
+}
+
+// checkBound refuses a work queue whose publishers have to use the default exchange. Of one with bindings no broker tells
+// whether some do.
+func (m *run) checkBound(ctx context.Context) error {
+	if m.AllowDefaultExchangeLoss || m.Queue.Role != topology.RoleWork {
+		return nil
+	}
+	bindings, err := m.sight.QueueBindings(ctx, m.VHost, m.Queue.Name)
+	if err == nil && !slices.ContainsFunc(bindings, func(b topology.Binding) bool { return !b.LeadsHome() }) {
+		err = refusal{&ByNameError{Queue: m.Queue.Name}}
+	}
+	return err
 }
 
 // check refuses, by a [refusal], what would lose messages, in every run that is to replace the queue: what is wanted may
@@ -57,6 +109,9 @@ func (m *run) check(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
 	if err := m.checkLength(ctx, live); err != nil {
 		return err
 	}
+	if err := m.checkBytes(ctx); err != nil {
+		return err
+	}
 	if err := m.checkSources(ctx); err != nil {
 		return err
 	}
@@ -66,7 +121,7 @@ func (m *run) check(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
 	if m.AllowDefaultExchangeLoss {
 		return nil
 	}
-	by, err := m.Client.DeadLetteringByName(ctx, m.VHost, m.Queue.Name)
+	by, err := m.sight.DeadLetteringByName(ctx, m.VHost, m.Queue.Name)
 	if err == nil && len(by) > 0 {
 		err = refusal{&ByNameError{Queue: m.Queue.Name, By: by}}
 	}
@@ -76,7 +131,7 @@ func (m *run) check(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
 // checkSources refuses exchanges that do more than route to each binding by itself: what they do for others would
 // change, or what they have sent before would come again.
 func (m *run) checkSources(ctx context.Context) error {
-	bindings, err := m.Client.QueueBindings(ctx, m.VHost, m.Queue.Name)
+	bindings, err := m.sight.QueueBindings(ctx, m.VHost, m.Queue.Name)
 	if err != nil {
 		return err
 	}

@@ -83,12 +83,12 @@
 //
 // What is published to the queue by its name, through the default exchange, is lost between the deletion of the queue and
 // its creation: about a second, so that its consumers are told (see rabbitmqadmin/recreate.go). A run refuses a queue that others
-// dead-letter to in this way; that takes [Options.AllowDefaultExchangeLoss]. A queue that dead-letters at least once is no
+// dead-letter to in this way, and a work queue without bindings; that takes [Options.AllowDefaultExchangeLoss]. A queue that dead-letters at least once is no
 // such publisher: it keeps what finds no target and tries again, after three minutes. No broker tells which applications
 // publish by name; [transfer.Replay] is one of them, and loses what arrives between the last look and the deletion.
 //
-// Room is counted in messages. A queue that is bounded in bytes overflows, as it is configured to, where more has come during
-// the migration than it holds; and so may any bounded queue under its publishers while the last messages return.
+// Room is counted in messages. A queue that drops its oldest ones at a limit in bytes takes [Options.AllowOverflow].
+// Any bounded queue may overflow, as it is configured to, under its publishers while the last messages return.
 //
 // A binding that somebody makes in the moment of the deletion is made again after it, at the switch.
 package migration

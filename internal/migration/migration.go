@@ -31,7 +31,7 @@ type Options struct {
 	Ignore []string
 	// Keep changes nothing: it finishes or undoes what is under way, and Queue need have no more than a name.
 	Keep bool
-	// AllowDefaultExchangeLoss accepts that what others dead-letter to the queue by its name, through the default exchange,
+	// AllowDefaultExchangeLoss accepts that what others publish or dead-letter to the queue by its name, through the default exchange,
 	// is lost while there is no such queue: about a second.
 	AllowDefaultExchangeLoss bool
 	// AllowOverflow accepts that a full queue drops its oldest messages for those that return. Without it they wait for room.
@@ -103,7 +103,7 @@ func (e *UndoneError) Unwrap() error { return e.Err }
 // after any other error the next run goes on. A [*LockedError] says that another run works on the queue, an [*AstrayError] that
 // somebody changes the bindings by which messages are moved.
 func Run(ctx context.Context, o Options) (Report, error) {
-	m := &run{Options: o, names: o.Queue.Migrating()}
+	m := &run{Options: o, names: o.Queue.Migrating(), sight: exact{o.Client}}
 	var err error
 	if m.broker, err = Broker(o.Client, o.VHost); err == nil {
 		err = m.runAlone(ctx)
@@ -120,6 +120,7 @@ type run struct {
 	Options
 	names  topology.Migrating
 	broker *amqp.Broker
+	sight  sight
 	report Report
 	step   Step
 	// made: this run has replaced the queue.
@@ -169,13 +170,10 @@ func (m *run) run(ctx context.Context) error {
 			return nil
 		}
 		m.keepIgnored(argumentsOf(*s.queue))
-		if err := m.check(ctx, *s.queue); err != nil {
+		if err := m.checkBeginning(ctx, *s.queue); err != nil {
 			return err
 		}
 		if err := m.checkName(ctx); err != nil {
-			return err
-		}
-		if err := m.checkFull(ctx); err != nil {
 			return err
 		}
 		if err := m.begin(ctx, &s); err != nil {

@@ -28,7 +28,7 @@ func (m *run) checkLength(ctx context.Context, live rabbitmqadmin.LiveQueue) err
 	}
 	depths, total, err := m.depths(ctx)
 	if why := after.Shortfall(before, total); err == nil && why != "" {
-		return refusef("%s, and %s: let consumers drain it first, or set a higher limit", depths, why)
+		return refusef("%s, and %s: let consumers drain it first, or set a higher limit%s", depths, why, m.limitedBy(policies))
 	}
 	return err
 }
@@ -40,12 +40,33 @@ func (m *run) checkFull(ctx context.Context) error {
 	if err != nil || !m.waitsFor(capacity) {
 		return err
 	}
-	ready, err := m.ready(ctx, m.Queue.Name)
-	if err == nil && ready >= capacity.Messages {
-		return refusef("with %s = %d it is full, and has no room for what is published while it is migrated: take messages out of it first, or set a higher limit",
-			topology.ArgMaxLength, capacity.Messages)
+	depths, err := m.sight.Depths(ctx, m.VHost, []string{m.Queue.Name})
+	if err == nil && depths[0].Ready >= capacity.Messages {
+		return refusef("with %s = %d it is full, and has no room for what is published while it is migrated: take messages out of it first, or set a higher limit%s",
+			topology.ArgMaxLength, capacity.Messages, m.limitedBy(policies))
 	}
 	return err
+}
+
+// checkBytes refuses a queue that may drop messages as they return: no broker tells in time how many bytes it holds, so
+// that they cannot wait for room.
+func (m *run) checkBytes(ctx context.Context) error {
+	policies, err := m.Client.View().Policies(ctx, m.VHost)
+	if c := m.Queue.PlannedCapacity(policies); err == nil && c.Bytes != topology.Unlimited && !c.Refuses && !m.AllowOverflow {
+		return refusef("with %s = %d%s %w: set %s = \"reject-publish\"", topology.ArgMaxLengthBytes, c.Bytes, m.limitedBy(policies), ErrMayOverflow, topology.ArgOverflow)
+	}
+	return err
+}
+
+// ErrMayOverflow is a refusal that [Options.AllowOverflow] lifts.
+var ErrMayOverflow = errors.New("the queue drops its oldest messages if more than that gathers while it is migrated")
+
+// limitedBy names the policies that set limits, which no argument raises; "" where none does.
+func (m *run) limitedBy(policies []topology.Policy) (text string) {
+	for _, e := range m.Queue.PlannedLimits(policies) {
+		text += fmt.Sprintf(" (%s = %s comes from %s)", e.Key, e.Effective, e.Policy)
+	}
+	return text
 }
 
 // waitsFor reports whether messages wait for room in a queue of this capacity.
@@ -95,15 +116,10 @@ func (e *FullError) Error() string {
 		e.Queue, topology.ArgMaxLength, e.Capacity.Messages, e.Left, e.Migrating)
 }
 
-// depths says what the queue and the migrating queue hold. A run asks over AMQP too, because the counts of a quorum queue are
-// some seconds old.
+// depths says what the queue and the migrating queue hold.
 func (m *run) depths(ctx context.Context) (text string, total int64, err error) {
 	names := []string{m.Queue.Name, m.names.Queue.Name}
-	count := m.Client.Depths
-	if m.broker != nil {
-		count = m.Client.ExactDepths
-	}
-	depths, err := count(ctx, m.VHost, names)
+	depths, err := m.sight.Depths(ctx, m.VHost, names)
 	if err != nil {
 		return "", 0, err
 	}

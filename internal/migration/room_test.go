@@ -61,3 +61,19 @@ func TestOverflowIsAccepted(t *testing.T) {
 	y.runTo(o)
 	y.exactly(y.deliveries(), ids[25:], 0)
 }
+
+// TestCheckRefusesAFullQueue: a plan says what the run will, and whose limit it is.
+func TestCheckRefusesAFullQueue(t *testing.T) {
+	t.Parallel()
+	y := newYard(t, brokertest.Shared(t), topology.Classic, 0)
+	y.fill(3)
+	o := y.options()
+	must(t, o.Client.PutPolicy(t.Context(), y.vhost, topology.Policy{Name: "short", Pattern: "^orders$", ApplyTo: "queues", Definition: topology.Arguments{"max-length": int64(3)}}))
+	live, err := o.Client.Queue(t.Context(), y.vhost, o.Queue.Name)
+	must(t, err)
+	err = Check(t.Context(), o, live)
+	if err == nil {
+		t.Fatal("the check passed")
+	}
+	y.refused(o, err.Error(), "it is full", `x-max-length = 3 comes from policy "short"`)
+}

@@ -59,6 +59,9 @@ func TestRefused(t *testing.T) {
 			y.fill(3)
 			o.Queue.Arguments[topology.ArgMaxLengthBytes] = int64(1 << 20)
 		}, []string{"holds 3 messages", "x-max-length-bytes = 1048576", "may drop the oldest"}},
+		"it may overflow": {func(y *yard, o *Options) {
+			o.Queue.Arguments[topology.ArgMaxLengthBytes] = y.before().Arguments[topology.ArgMaxLengthBytes]
+		}, []string{ErrMayOverflow.Error(), "reject-publish"}},
 		"a policy bounds the migrating queue": {func(y *yard, _ *Options) {
 			y.request(http.MethodPut, "policies/%s/short", map[string]any{"pattern": "^orders-", "apply-to": "queues", "definition": map[string]any{"max-length": 10}})
 		}, []string{`"orders-migrating"`, `policy "short"`, "max-length"}},
@@ -266,7 +269,7 @@ func TestIgnoredArgumentsStay(t *testing.T) {
 		o := y.options()
 		o.Ignore = []string{topology.ArgMessageTTL, topology.ArgMaxLengthBytes, topology.ArgMaxPriority}
 		o.Queue.Arguments[topology.ArgMaxPriority] = int64(5)
-		delete(o.Queue.Arguments, topology.ArgMaxLengthBytes)
+		o.AllowOverflow = true // for the limit in bytes that it keeps
 		y.runTo(o)
 		want := y.before()
 		want.Arguments[topology.ArgMaxLength] = o.Queue.Arguments[topology.ArgMaxLength]

@@ -45,7 +45,7 @@ func (y *yard) before() topology.Queue {
 }
 
 func (y *yard) after() topology.Queue {
-	return y.queue(topology.Arguments{topology.ArgMessageTTL: int64(3600000), topology.ArgMaxLengthBytes: int64(1 << 41), topology.ArgMaxLength: int64(1 << 40)})
+	return y.queue(topology.Arguments{topology.ArgMessageTTL: int64(3600000), topology.ArgMaxLength: int64(1 << 40)})
 }
 
 func (y *yard) queue(args topology.Arguments) topology.Queue {

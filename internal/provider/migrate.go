@@ -57,7 +57,7 @@ func migrateAttributes(ctx context.Context, object string) map[string]schema.Att
 		"allow_default_exchange_loss": schema.BoolAttribute{
 			Optional: true,
 			MarkdownDescription: "With `on_argument_change = \"migrate\"`: accept that what other queues dead-letter to " + object + " by its name, through the default exchange, is lost in the moment in which there is no such queue, about a second. " +
-				"Without it such a queue is not migrated, unless they keep what finds no target (`x-dead-letter-strategy = at-least-once`). The same goes for applications that publish through the default exchange, which no broker tells of. Defaults to `false`.",
+				"Without it such a queue is not migrated, unless they keep what finds no target (`x-dead-letter-strategy = at-least-once`). Nor is a topic without bindings, whose applications publish that way; whether any of a topic with bindings do, no broker tells. Defaults to `false`.",
 		},
 		"migrating": schema.BoolAttribute{
 			Computed:            true,
@@ -68,15 +68,10 @@ func migrateAttributes(ctx context.Context, object string) map[string]schema.Att
 }
 
 func migrateTimeouts(ctx context.Context) schema.Attribute {
-	attribute := timeouts.Attributes(ctx, timeouts.Opts{
+	return timeoutsAttribute(ctx, timeouts.Opts{
 		Update: true, UpdateDescription: "How long an update may take that migrates the queue. In half of it the queue has to be empty, which takes its consumers to settle what they hold; otherwise it is undone. Defaults to an hour.",
 		Delete: true, DeleteDescription: "How long a delete may take to finish a migration that was interrupted, which comes before it. Defaults to an hour.",
 	})
-	if nested, ok := attribute.(schema.SingleNestedAttribute); ok {
-		nested.MarkdownDescription = "How long operations may take, as durations such as `30m`."
-		return nested
-	}
-	return attribute
 }
 
 // migrates reports whether a change of arguments is to be an update.
@@ -151,7 +146,11 @@ func (rt *runtime) planMigration(ctx context.Context, p migrationPlan, resp *res
 			fmt.Sprintf("In vhost %q messages of queue %q, or its bindings, are where an apply that did not come to its end left them: in queue %q, and at the exchange of that name. "+
 				"Apply moves them back, unless another one still works on the queue, which it then says. If the queue is then not as it is to be, it is changed after that.", p.vhost(), p.queue.Name, p.queue.Migrating().Queue.Name))
 	}
-	if !p.plan.migrates() || len(resp.RequiresReplace) == 0 || slices.ContainsFunc(resp.RequiresReplace, func(at path.Path) bool { return !isOfArguments(at) }) {
+	if len(resp.RequiresReplace) == 0 || replacesAnyway(resp) {
+		return
+	}
+	if !p.plan.migrates() {
+		p.plan.refuseUndecided(p.queue.Name, resp)
 		return
 	}
 	resp.RequiresReplace = nil
@@ -166,11 +165,20 @@ func (rt *runtime) planMigration(ctx context.Context, p migrationPlan, resp *res
 	resp.Diagnostics.AddAttributeWarning(path.Root("arguments"), fmt.Sprintf("Queue %q is to be migrated", p.queue.Name), text)
 	if err := rt.checkMigration(ctx, p); err != nil {
 		advice := fmt.Sprintf("\nWith on_argument_change = %q it is replaced while it is empty", onChangeReplace)
-		var byName *migration.ByNameError
-		if errors.As(err, &byName) {
-			advice += "; allow_default_exchange_loss accepts what is lost through the default exchange"
-		}
-		resp.Diagnostics.AddAttributeError(path.Root("on_argument_change"), "The queue cannot be migrated", sentence(err)+advice+".")
+		resp.Diagnostics.AddAttributeError(path.Root("on_argument_change"), "The queue cannot be migrated", sentence(err)+advice+acceptedBy(err)+".")
+	}
+}
+
+// acceptedBy names the attribute that lifts the refusal of a migration, if one does.
+func acceptedBy(err error) string {
+	var byName *migration.ByNameError
+	switch {
+	case errors.As(err, &byName):
+		return "; allow_default_exchange_loss accepts what is lost through the default exchange"
+	case errors.Is(err, migration.ErrMayOverflow):
+		return "; delete_non_empty accepts that it overflows"
+	default:
+		return ""
 	}
 }
 
@@ -178,7 +186,10 @@ func (rt *runtime) planMigration(ctx context.Context, p migrationPlan, resp *res
 // an update, which does what it turns out to take; otherwise the queue is replaced.
 func (m *migrateModel) planUnknown(queues []string, depends map[string]attr.Value, resp *resource.ModifyPlanResponse) {
 	if !m.migrates() {
-		replaceUnknown(resp, depends)
+		certain := replacesAnyway(resp)
+		if replaceUnknown(resp, depends); !certain && len(resp.RequiresReplace) > 0 {
+			m.refuseUndecided(queues[0], resp)
+		}
 		return
 	}
 	resp.RequiresReplace = slices.DeleteFunc(resp.RequiresReplace, isOfArguments)
@@ -188,6 +199,19 @@ func (m *migrateModel) planUnknown(queues []string, depends map[string]attr.Valu
 				fmt.Sprintf("An argument of the queue depends on %s, which is not known yet. If it turns out to be another one, apply migrates the queue, or refuses to.", name))
 		}
 	}
+}
+
+// refuseUndecided refuses to plan a replacement that may be meant to be a migration: an apply cannot make the one of the other.
+func (m *migrateModel) refuseUndecided(queue string, resp *resource.ModifyPlanResponse) {
+	if m.OnArgumentChange.IsUnknown() {
+		resp.Diagnostics.AddAttributeError(path.Root("on_argument_change"), "The queue cannot be migrated",
+			fmt.Sprintf("Whether queue %q is replaced or migrated depends on on_argument_change, which is not known yet. Write the value out, or first apply what it comes from (terraform apply -target=...).", queue))
+	}
+}
+
+// replacesAnyway reports whether a plan has a reason for a replacement that no migration does away with.
+func replacesAnyway(resp *resource.ModifyPlanResponse) bool {
+	return slices.ContainsFunc(resp.RequiresReplace, func(at path.Path) bool { return !isOfArguments(at) })
 }
 
 // isOfArguments reports whether a migration does what a change of this attribute takes.
@@ -268,7 +292,7 @@ func unfinished(err error, vhost string, queue topology.Queue, report migration.
 	if errors.Is(err, context.DeadlineExceeded) {
 		text += "; " + bound
 	}
-	return fmt.Errorf("%w.\nUntil then: %s", err, text)
+	return fmt.Errorf("%w%s.\nUntil then: %s", err, acceptedBy(err), text)
 }
 
 // removeMigrated deletes queues after their migrations, if any.

@@ -558,6 +558,7 @@ func TestRefusedMigrationWritesNoPolicy(t *testing.T) {
 	c := b.commandLine(b.provider + shovePair(""))
 	c.apply()
 	c.configure(b.provider + shovePair(`on_argument_change = "migrate"
+  allow_default_exchange_loss = true
   settings_via    = "policy"
   extra_arguments = { "x-max-length" = 2 }
   bindings        = [{ exchange = redeliver_rabbitmq_exchange.first.name, routing_key = "" }]`) + `
@@ -572,4 +573,51 @@ resource "redeliver_rabbitmq_exchange" "first" { # after its first write an appl
 		t.Errorf("there are the policies %v", policies)
 	}
 	b.holdsEach("orders", 5)
+}
+
+func TestPlanOfAMigration(t *testing.T) {
+	b := setup(t)
+	c := b.commandLine(b.provider + shovePair(""))
+	c.apply()
+	bounded := `extra_arguments = { "x-max-length-bytes" = 4096 }` + "\n"
+	c.configure(b.provider + shovePair(bounded+`on_argument_change = "migrate"`))
+	expect(t, c.planFails(), "x-max-length-bytes = 4096 the queue drops its oldest", "delete_non_empty accepts")
+	overflowing := bounded + migrateIt + "\n delete_non_empty = true"
+	c.configure(b.provider + shovePair(overflowing))
+	expect(t, c.planFails(), "they publish by its name", "allow_default_exchange_loss accepts")
+	c.configure(b.provider + shovePair(overflowing+"\n allow_default_exchange_loss = true"))
+	expect(t, c.plan(), "is to be migrated")
+
+	c.configure(b.provider + shovePair(bounded+"on_argument_change = terraform_data.how.output") + `resource "terraform_data" "how" { input = "migrate" }`)
+	expect(t, c.planFails(), `Whether queue "orders" is replaced or migrated`, "not known yet")
+
+	c.configure(b.provider + shovePair(`timeouts = { update = "0s" }`))
+	expect(t, c.planFails(), "A timeout of 0s is over before anything is done")
+}
+
+func TestPlansOfMigrationsShareTheirReads(t *testing.T) {
+	b := setup(t)
+	p := newProxy(t, b.broker, "")
+	var requests counting
+	p.answer(requests.record)
+	const topics = 24
+	config := func(limit int) string {
+		return b.throughProxy(p) + fmt.Sprintf(`
+resource "redeliver_rabbitmq_dead_letter_queue" "many" {
+  count              = %d
+  topic              = "orders${count.index}"
+  convention         = "shove"
+  on_argument_change = "migrate"
+  extra_arguments    = { "x-max-length" = %d }
+}`, topics, limit)
+	}
+	c := b.commandLine(config(1000))
+	c.apply()
+	c.configure(config(500))
+	requests.take()
+	expect(t, c.plan(), fmt.Sprintf("%d to change", topics), "is to be migrated")
+	// What any plan reads, and two requests for each of the first six counts and one for all others.
+	if seen := requests.take(); len(seen) > 20+13 {
+		t.Errorf("%d requests to plan %d migrations:\n%s", len(seen), topics, strings.Join(seen, "\n"))
+	}
 }

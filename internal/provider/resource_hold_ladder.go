@@ -99,14 +99,9 @@ func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 }
 
 func ladderTimeouts(ctx context.Context) schema.Attribute {
-	attribute := timeouts.Attributes(ctx, timeouts.Opts{
+	return timeoutsAttribute(ctx, timeouts.Opts{
 		Update: true, UpdateDescription: "How long an update may take, which includes waiting out removed tiers. Defaults to the longest removed delay and ten minutes.",
 	})
-	if nested, ok := attribute.(schema.SingleNestedAttribute); ok {
-		nested.MarkdownDescription = "How long operations may take, as durations such as `30m`."
-		return nested
-	}
-	return attribute
 }
 
 func (r *holdLadderResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {

@@ -138,16 +138,11 @@ func sqsPartAttributes(ctx context.Context, object, params string, retention tim
 
 func sqsTimeouts(ctx context.Context) schema.Attribute {
 	otherwise := " Defaults to `" + topology.FormatDuration(sqsTimeout) + "`."
-	attribute := timeouts.Attributes(ctx, timeouts.Opts{
+	return timeoutsAttribute(ctx, timeouts.Opts{
 		Create: true, CreateDescription: "How long a create may take, with the minute in which the name of a deleted queue cannot be used and until SQS shows the queue." + otherwise,
 		Update: true, UpdateDescription: "How long an update may take until SQS shows it." + otherwise,
 		Delete: true, DeleteDescription: "How long a delete may take, counting the queue's messages and until SQS no longer shows it." + otherwise,
 	})
-	if nested, ok := attribute.(schema.SingleNestedAttribute); ok {
-		nested.MarkdownDescription = "How long operations may take, as durations such as `10m`."
-		return nested
-	}
-	return attribute
 }
 
 // nullSQSPart is a model in which nothing is set, in the types that the framework wants.

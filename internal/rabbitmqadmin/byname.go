@@ -11,26 +11,33 @@ import (
 // what finds no target: what they send while there is no such queue is lost. They are in alphabetical order. Who publishes
 // in that way no broker tells.
 func (c *Client) DeadLetteringByName(ctx context.Context, vhost, queue string) ([]string, error) {
+	return deadLetteringByName(ctx, fresh{c}, vhost, queue)
+}
+
+// DeadLetteringByName is [Client.DeadLetteringByName] as the view knows it.
+func (v *View) DeadLetteringByName(ctx context.Context, vhost, queue string) ([]string, error) {
+	return deadLetteringByName(ctx, v, vhost, queue)
+}
+
+func deadLetteringByName(ctx context.Context, at sight, vhost, queue string) ([]string, error) {
 	var out []string
-	all, err := c.Queues(ctx, vhost)
+	all, err := at.Queues(ctx, vhost)
 	if err != nil {
 		return nil, err
 	}
-	routes, err := deadLetterRoutes(ctx, fresh{c}, vhost, all)
+	routes, err := deadLetterRoutes(ctx, at, vhost, all)
 	if err != nil {
 		return nil, err
 	}
-	policies, err := c.Policies(ctx, vhost)
+	policies, err := at.Policies(ctx, vhost)
 	if err != nil {
 		return nil, err
 	}
 	for _, q := range all {
 		route, dead := routes[q.Name]
-		points := dead && route.exchange == "" && q.Name != queue && !keepsUntilRouted(q, policies)
+		points := dead && route.exchange == "" && q.Name != queue && (route.keepsKey || route.key == queue) && !keepsUntilRouted(q, policies)
 		if points && route.keepsKey {
-			points, err = boundWithKey(ctx, fresh{c}, vhost, q.Name, queue)
-		} else if points {
-			points = route.key == queue
+			points, err = boundWithKey(ctx, at, vhost, q.Name, queue)
 		}
 		if err != nil {
 			return nil, err

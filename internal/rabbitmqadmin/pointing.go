@@ -68,8 +68,7 @@ type sight interface {
 	exchanges(ctx context.Context, vhost string) ([]LiveExchange, error)
 	QueueBindings(ctx context.Context, vhost, queue string) ([]topology.Binding, error)
 	ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []topology.Binding, err error)
-	// definitions are those of the policies by name.
-	definitions(ctx context.Context, vhost string) (map[string]topology.Arguments, error)
+	Policies(ctx context.Context, vhost string) ([]topology.Policy, error)
 }
 
 // recent is a sight whose lists may be some seconds old, if it takes long to read them. aged says that one was.
@@ -90,10 +89,6 @@ func (r *recent) exchanges(ctx context.Context, vhost string) ([]LiveExchange, e
 	return all, err
 }
 
-func (r *recent) definitions(ctx context.Context, vhost string) (map[string]topology.Arguments, error) {
-	return fresh{r.Client}.definitions(ctx, vhost)
-}
-
 // fresh is a sight that reads when it is asked.
 type fresh struct{ *Client }
 
@@ -105,21 +100,11 @@ func (f fresh) exchanges(ctx context.Context, vhost string) ([]LiveExchange, err
 	return f.exchangeList.notBefore(ctx, vhost, time.Now())
 }
 
-func (f fresh) definitions(ctx context.Context, vhost string) (map[string]topology.Arguments, error) {
-	policies, err := f.Policies(ctx, vhost)
-	return definitionsOf(policies), err
-}
-
 func (v *View) exchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
 	return v.Exchanges(ctx, vhost)
 }
 
-func (v *View) definitions(ctx context.Context, vhost string) (map[string]topology.Arguments, error) {
-	policies, err := v.Policies(ctx, vhost)
-	return definitionsOf(policies), err
-}
-
-// definitionsOf leaves operator policies out, which set nothing that routes.
+// definitionsOf are those of the policies by name. It leaves operator policies out, which set nothing that routes.
 func definitionsOf(policies []topology.Policy) map[string]topology.Arguments {
 	out := make(map[string]topology.Arguments, len(policies))
 	for _, p := range policies {
@@ -180,10 +165,11 @@ func deadLetterRoutes(ctx context.Context, at sight, vhost string, queues []Live
 		key, hasKey := q.Arguments[topology.ArgDeadLetterKey].(string)
 		if q.Policy != "" && (!hasExchange || !hasKey) {
 			if policies == nil {
-				var err error
-				if policies, err = at.definitions(ctx, vhost); err != nil {
+				all, err := at.Policies(ctx, vhost)
+				if err != nil {
 					return nil, err
 				}
+				policies = definitionsOf(all)
 			}
 			definition := policies[q.Policy]
 			if !hasExchange {

@@ -43,6 +43,11 @@ type Binding struct {
 	Arguments       Arguments
 }
 
+// LeadsHome reports whether it is the way back from hold queues under some convention, and so none for publishers.
+func (b Binding) LeadsHome() bool {
+	return b.Source != "" && slices.ContainsFunc(Conventions(), func(c Convention) bool { return c.scheme().homeExchange == b.Source })
+}
+
 // Objects are what must exist on the broker, each kind in creation order.
 // Exchanges are created first, then queues, then bindings; the work queue comes
 // last, after everything that its failed and delayed messages go to.

@@ -194,3 +194,12 @@ func TestBuildDoesNotDependOnForm(t *testing.T) {
 		t.Error("the objects share their arguments with the spec")
 	}
 }
+
+func TestLeadsHome(t *testing.T) {
+	t.Parallel()
+	own := Binding{Source: "shop", RoutingKey: "orders"}
+	bindings := Spec{Identity: Identity{Topic: "orders", Convention: AceMQ}, Bindings: []Binding{own}}.work().Bindings
+	if len(bindings) != 2 || !bindings[0].LeadsHome() || bindings[1].LeadsHome() {
+		t.Errorf("of %v the first leads home, and no other", bindings)
+	}
+}

@@ -40,7 +40,16 @@ func (q Queue) Capacity(policies []Policy) Capacity {
 
 // PlannedCapacity is what it will be when the queue's own policy among them is written or, where it is to have none, deleted.
 func (q Queue) PlannedCapacity(policies []Policy) Capacity {
-	return q.Capacity(slices.DeleteFunc(slices.Clone(policies), func(p Policy) bool { return p.owner() == q.Name }))
+	return q.Capacity(q.foreign(policies))
+}
+
+// PlannedLimits are the limits of [Queue.PlannedCapacity] that other policies than the queue's own decide.
+func (q Queue) PlannedLimits(policies []Policy) []Effect {
+	return slices.DeleteFunc(q.Effects(q.foreign(policies), ""), func(e Effect) bool { return e.Key != ArgMaxLength && e.Key != ArgMaxLengthBytes })
+}
+
+func (q Queue) foreign(policies []Policy) []Policy {
+	return slices.DeleteFunc(slices.Clone(policies), func(p Policy) bool { return p.owner() == q.Name })
 }
 
 // Shortfall says why so many messages of a queue that had the capacity before do not fit into c; "" where they do.
