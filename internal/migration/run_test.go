@@ -59,8 +59,8 @@ func TestRefused(t *testing.T) {
 			y.fill(3)
 			o.Queue.Arguments[topology.ArgMaxLengthBytes] = int64(1 << 20)
 		}, []string{"holds 3 messages", "x-max-length-bytes = 1048576", "may drop the oldest"}},
-		"it may overflow": {func(y *yard, o *Options) {
-			o.Queue.Arguments[topology.ArgMaxLengthBytes] = y.before().Arguments[topology.ArgMaxLengthBytes]
+		"it may overflow": {func(_ *yard, o *Options) {
+			o.Queue.Arguments[topology.ArgMaxLengthBytes] = int64(1 << 20)
 		}, []string{ErrMayOverflow.Error(), "reject-publish"}},
 		"a policy bounds the migrating queue": {func(y *yard, _ *Options) {
 			y.request(http.MethodPut, "policies/%s/short", map[string]any{"pattern": "^orders-", "apply-to": "queues", "definition": map[string]any{"max-length": 10}})
@@ -267,12 +267,13 @@ func TestIgnoredArgumentsStay(t *testing.T) {
 			l.deleted()
 		}
 		o := y.options()
-		o.Ignore = []string{topology.ArgMessageTTL, topology.ArgMaxLengthBytes, topology.ArgMaxPriority}
+		o.Ignore = []string{topology.ArgMessageTTL, topology.ArgMaxLength, topology.ArgMaxPriority}
 		o.Queue.Arguments[topology.ArgMaxPriority] = int64(5)
-		o.AllowOverflow = true // for the limit in bytes that it keeps
+		o.Queue.Arguments[topology.ArgOverflow] = "reject-publish"
+		delete(o.Queue.Arguments, topology.ArgMaxLength)
 		y.runTo(o)
 		want := y.before()
-		want.Arguments[topology.ArgMaxLength] = o.Queue.Arguments[topology.ArgMaxLength]
+		want.Arguments[topology.ArgOverflow] = "reject-publish"
 		y.settled(want)
 	}
 }
