@@ -12,6 +12,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -164,7 +165,7 @@ func (p *proxy) take() []request {
 func (p *proxy) close() { _ = p.server.Close() }
 
 // bareTimes are how long the same requests take that the provider sent.
-type bareTimes struct{ writes, reads time.Duration }
+type bareTimes struct{ writes, reads, deletes time.Duration }
 
 // behind is the broker behind a proxy.
 func (b *broker) behind(p *proxy) *broker {
@@ -173,22 +174,23 @@ func (b *broker) behind(p *proxy) *broker {
 
 // replay sends what an apply wrote, to another vhost, and what a plan without changes read.
 func replay(ctx context.Context, b *broker, senders int, of *measured, vhost string) (times bareTimes, err error) {
-	var writes []request
-	for _, r := range of.apply.requests {
-		if r.writes() {
-			writes = append(writes, r)
-		}
+	if times.writes, err = b.sendWrites(ctx, senders, of.vhost, vhost, of.apply, "exchanges", "queues", "bindings", "policies"); err == nil {
+		times.reads, err = b.sendAll(ctx, senders, of.vhost, vhost, of.plan.requests, "")
 	}
-	// Exchanges, then queues, then bindings: sent by several at a time, one must not come before what it needs.
-	for _, kind := range []string{"/api/exchanges/", "/api/queues/", "/api/bindings/", "/api/policies/"} {
-		took, err := b.sendAll(ctx, senders, of.vhost, vhost, writes, kind)
-		if err != nil {
-			return times, err
-		}
-		times.writes += took
-	}
-	times.reads, err = b.sendAll(ctx, senders, of.vhost, vhost, of.plan.requests, "")
 	return times, err
+}
+
+// sendWrites sends what a phase wrote, kind after kind: sent by several at a time, one must not come before what it needs.
+func (b *broker) sendWrites(ctx context.Context, senders int, from, to string, of phase, kinds ...string) (sum time.Duration, _ error) {
+	writes := slices.DeleteFunc(slices.Clone(of.requests), func(r request) bool { return !r.writes() })
+	for _, kind := range kinds {
+		took, err := b.sendAll(ctx, senders, from, to, writes, "/api/"+kind+"/")
+		if err != nil {
+			return 0, err
+		}
+		sum += took
+	}
+	return sum, nil
 }
 
 // sendAll sends those requests whose path begins so, to another vhost.
@@ -200,7 +202,7 @@ func (b *broker) sendAll(ctx context.Context, senders int, from, to string, requ
 		if !strings.HasPrefix(r.path, prefix) {
 			continue
 		}
-		r.path = strings.Replace(r.path, "/"+from+"/", "/"+to+"/", 1)
+		r.path = strings.Replace(r.path, "/"+from, "/"+to, 1) // the path of a list ends with the vhost
 		group.Go(func() error {
 			_, err := b.send(ctx, r)
 			return err

@@ -116,7 +116,7 @@ func (p phase) kinds() string {
 	return text.String()
 }
 
-// measure applies the estate, plans it again and destroys it, with a provider that is this program. Through no proxy
+// measure applies the estate, plans it again and destroys what is real of it, with a provider that is this program. Through no proxy
 // there is no broker either, and the provider does nothing: then states is a file that an earlier measurement wrote.
 func measure(ctx context.Context, o options, messages io.Writer, b *broker, dir, program, states string, through *proxy) (_ *measured, err error) {
 	m := &measured{vhost: vhostPrefix + filepath.Base(dir)}
@@ -142,7 +142,7 @@ func measure(ctx context.Context, o options, messages io.Writer, b *broker, dir,
 		{&m.plan, []string{"plan", "-detailed-exitcode"}}, // a change is an error
 		{&m.destroy, []string{"destroy", "-auto-approve"}},
 	} {
-		if p.into == &m.destroy && o.keep {
+		if p.into == &m.destroy && (o.keep || through == nil) { // no goal needs terraform's own, the longest of all
 			continue
 		}
 		if *p.into, err = t.run(ctx, p.args...); err != nil {

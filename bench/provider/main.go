@@ -108,10 +108,13 @@ func run(ctx context.Context, o options, out, messages io.Writer) (err error) {
 	if err != nil {
 		return fmt.Errorf("sending the same requests bare: %w", err)
 	}
-	fmt.Fprintf(messages, "bench-provider: load average %s; terraform alone\n", results.LoadAverage())
+	fmt.Fprintf(messages, "bench-provider: writes %.1f s, reads %.1f s; load average %s; terraform alone\n", bare.writes.Seconds(), bare.reads.Seconds(), results.LoadAverage())
 	idle, err := measure(ctx, o, messages, b, filepath.Join(dir, "idle"), own, states, nil)
 	if err != nil {
 		return fmt.Errorf("with a provider that does nothing: %w", err)
+	}
+	if bare.deletes, err = b.behind(proxy).sendWrites(ctx, o.parallelism, real.vhost, vhost, real.destroy, "bindings", "queues", "exchanges", "policies"); err != nil {
+		return fmt.Errorf("sending the same deletes bare: %w", err)
 	}
 	return report(o, out, b, real, idle, bare)
 }

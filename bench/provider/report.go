@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
@@ -28,20 +29,23 @@ func report(o options, out io.Writer, b *broker, real, idle *measured, bare bare
 		return f
 	}
 	own, writes := idle.apply.took.Seconds(), bare.writes.Seconds()
+	goalApply := own + goalTimes*writes
 	figures := []results.Figure{
 		figure("plan_requests", float64(len(real.plan.requests)), "requests; baseline: resources", resources),
 		figure("apply_wall", real.apply.took.Seconds(), "s; baseline: terraform's own time and the bare writes", own+writes),
+		figure("apply_wall_to_goal", real.apply.took.Seconds(), "s; baseline: the goal", goalApply),
 		figure("plan_wall", real.plan.took.Seconds(), "s; baseline: terraform's own time and the bare reads", idle.plan.took.Seconds()+bare.reads.Seconds()),
-		figure("destroy_wall", real.destroy.took.Seconds(), "s; baseline: terraform's own time", idle.destroy.took.Seconds()),
+		figure("destroy_wall", real.destroy.took.Seconds(), "s; baseline: the bare deletes", bare.deletes.Seconds()),
+		figure("destroy_requests", float64(len(real.destroy.requests)), "requests; baseline: resources", resources),
 		figure("peak_memory", float64(real.memory), "bytes; baseline: a provider that does nothing", float64(idle.memory)),
 	}
 	if o.keep {
-		figures = slices.DeleteFunc(figures, func(f results.Figure) bool { return f.Name == "destroy_wall" })
+		figures = slices.DeleteFunc(figures, func(f results.Figure) bool { return strings.HasPrefix(f.Name, "destroy_") })
 	}
 	memory := figures[len(figures)-1].Value
 	goals := map[string]string{
 		"plan_requests": verdict(figures[0].Value, goalRequests, "%.0f"),
-		"apply_wall":    verdict(figures[1].Value, own+goalTimes*writes, "%.1f"),
+		"apply_wall":    verdict(figures[1].Value, goalApply, "%.1f"),
 		"peak_memory":   verdict(memory, goalMemory, "%.0f"),
 	}
 	applied := map[bool]int{}
