@@ -8,7 +8,7 @@
 //	              does not mean that it has left, and only a confirm says that it has arrived
 //	errors.go     what can become of a publish, and how a broker's reply reads
 //	publisher.go  the pipelined, confirming publisher: its connection, its timeouts
-//	lane.go       the copies on their way to one exchange or queue, and their writer
+//	lane.go       the copies on their way to one exchange or queue, their writer, and the channels that they take
 //	link.go       a channel in confirm mode: confirms, returns, its end
 //	size.go       how large a message's header frame is
 //	headers.go    a copy of a message, and which headers it keeps

@@ -22,6 +22,9 @@ import (
 // hurried shortens the confirm timeout.
 func hurried(p *Publisher) { p.timeout = time.Second }
 
+// patient gives up nothing before a test does.
+func patient(p *Publisher) { p.timeout = 2 * waitTimeout }
+
 // keep publishes messages with these ids, some at a time, until the test calls
 // stop, which returns how many.
 func (f *fates) keep(exchange, key, prefix string, limit int) (stop func() int) {
@@ -58,7 +61,7 @@ func TestStuckQueue(t *testing.T) {
 		vhost := brokertest.VHost(t, b)
 		declare(t, b, vhost, "stuck-a", quorum)
 		declare(t, b, vhost, "free", quorum)
-		f := publish(t, Options{Dial: dialer(t, b, vhost), PerKey: true}, hurried)
+		f := publish(t, Options{Dial: dialer(t, b, vhost), PerKey: true, Channels: 5}, hurried)
 		f.send("", "stuck-a", "first")
 		f.send("", "free", "also first")
 		f.await(2)
@@ -115,6 +118,56 @@ func TestStuckQueue(t *testing.T) {
 		f.await(101 + len(late))
 		f.want(late, nil)
 		holds(t, b, vhost, "stuck-b", append(late, "first")...)
+	})
+}
+
+// TestStuckQueueThatWasBusy: it holds up no other one either, whatever its channels have carried.
+func TestStuckQueueThatWasBusy(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Dedicated(t, brokertest.Options{})
+	t.Run("however little credit its channel has left", func(t *testing.T) {
+		t.Parallel()
+		vhost := brokertest.VHost(t, b)
+		declare(t, b, vhost, "stuck-c", quorum)
+		declare(t, b, vhost, "free", quorum)
+		var publishers []*fates
+		for used := 5; used < 200; used += 10 { // see DefaultWindow
+			f := publish(t, Options{Dial: dialer(t, b, vhost), PerKey: true}, patient)
+			f.send("", "stuck-c", ids("before", used)...)
+			f.await(used)
+			publishers = append(publishers, f)
+		}
+		defer suspend(t, b, "stuck-c")()
+		for _, f := range publishers {
+			before := len(f.await(0))
+			f.send("", "stuck-c", ids("stuck", DefaultWindow)...)
+			f.awaitLane("stuck-c", "all to be written", func(l *lane) bool { return l.queue.n == 0 })
+			f.send("", "free", "free")
+			f.await(before + 1)
+			f.want([]string{"free"}, nil)
+		}
+	})
+	t.Run("under load", func(t *testing.T) {
+		t.Parallel()
+		vhost := brokertest.VHost(t, b)
+		const window = 5
+		declare(t, b, vhost, "stuck-d", quorum)
+		declare(t, b, vhost, "free", quorum)
+		f := publish(t, Options{Dial: dialer(t, b, vhost), PerKey: true, Window: window, Channels: 3})
+		stop := f.flood("stuck-d", 40*window)
+		f.awaitChannels("stuck-d", 3)
+		resume := suspend(t, b, "stuck-d")
+		f.send("", "free", "free")
+		sent := stop()
+		f.await(len(sent) + 1)
+		f.want([]string{"free"}, nil)
+		f.want(sent, nil, ErrUnconfirmed)
+		resume()
+		there := drained(t, b, vhost, "stuck-d")
+		f.kept(there, sent)
+		if confirmed := len(sent) - f.failed(); confirmed == len(sent) || len(there) > confirmed+3*window+5 {
+			t.Errorf("%d messages were published, %d confirmed, and %d taken: want some, and a window for each channel at most, in doubt", len(sent), confirmed, len(there))
+		}
 	})
 }
 

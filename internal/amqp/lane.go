@@ -29,8 +29,9 @@ type outgoing struct {
 
 // finished is a message whose fate is known, which is still to be told.
 type finished struct {
-	done func(error)
-	err  error
+	done  func(error)
+	err   error
+	since time.Time // the message's
 }
 
 // finish takes what is to be told about a message, once.
@@ -38,7 +39,7 @@ func (o *outgoing) finish(list []finished, err error) []finished {
 	if o.done == nil {
 		return list
 	}
-	list = append(list, finished{o.done, err})
+	list = append(list, finished{o.done, err, o.since})
 	o.done = nil
 	return list
 }
@@ -112,18 +113,23 @@ func (l *outgoings) giveUp(list []finished, err error) []finished {
 }
 
 // lane is the messages on their way to one exchange, or with one routing key of
-// it, and the goroutine that writes them. Its channel carries no others, since an
+// it, and the goroutine that writes them. Its channels carry no others, since an
 // exchange that is not there, or may not be written to, closes the channel.
 type lane struct {
 	p        *Publisher
 	exchange string
 	wake     *sync.Cond // on the publisher's lock: there may be something to write
 
-	queue   outgoings // not written yet
-	link    *link     // where they are written; nil before the first and after a channel ended
-	retired []*link   // links on which a message was not confirmed in time, while others may be
-	room    int       // how many may be in flight
-	heard   time.Time // when the broker last confirmed or refused one
+	queue outgoings // not written yet
+	// links are where they are written, the one in use first. There is none before the first message and after the channels
+	// have ended, and more than one only under load: see widen.
+	links    []*link
+	widening bool       // another one is being opened
+	retired  []*link    // links that are written to no more, while messages may still be confirmed on them
+	ahead    []finished // decided before an older message of another link: see inOrder
+	room     int        // how many may be in flight on a link
+	prompt   int        // how many messages in a row were decided promptly, since the last widening
+	heard    time.Time  // when the broker last confirmed or refused one
 }
 
 func newLane(p *Publisher, exchange string) *lane {
@@ -152,19 +158,20 @@ func (l *lane) next() (*link, *outgoing) {
 	l.p.mu.Lock()
 	defer l.p.mu.Unlock()
 	for {
-		if l.link != nil && l.link.ch.IsClosed() {
-			l.link = nil
-		}
+		k := l.free()
 		switch {
 		case l.p.closed:
 			return nil, nil
-		case l.queue.n == 0, l.p.blocked, l.link != nil && l.link.flight.n >= l.room:
+		case l.queue.n == 0, l.p.blocked:
 			l.wake.Wait()
-		case l.link == nil:
+		case len(l.links) == 0:
 			return nil, nil
+		case k == nil:
+			l.widen()
+			l.wake.Wait()
 		default:
 			o := l.queue.pop()
-			if limit := l.link.conn.Config.FrameSize; limit > 0 && o.size > limit {
+			if limit := k.conn.Config.FrameSize; limit > 0 && o.size > limit {
 				refused := o.finish(nil, &TooLargeError{msg: &o.msg, Size: o.size, Max: limit})
 				l.p.mu.Unlock()
 				tell(refused)
@@ -172,20 +179,125 @@ func (l *lane) next() (*link, *outgoing) {
 				continue
 			}
 			o.since = time.Now()
-			l.link.flight.push(o)
-			return l.link, o
+			k.flight.push(o)
+			return k, o
 		}
 	}
 }
 
-// open opens a channel. Where that fails, so does everything that waits for it.
+// free is a link with room for a message, nil where there is none. It keeps to one
+// until that is full: a broker takes messages that change channels one by one no
+// faster than those of one channel (measured, 3.10). The publisher's lock is held.
+func (l *lane) free() *link {
+	l.links = slices.DeleteFunc(l.links, func(k *link) bool { return k.ch.IsClosed() })
+	if len(l.links) > 1 && l.links[0].flight.n >= l.room {
+		slices.SortFunc(l.links, func(a, b *link) int { return a.flight.n - b.flight.n })
+	}
+	if len(l.links) == 0 || l.links[0].flight.n >= l.room {
+		return nil
+	}
+	return l.links[0]
+}
+
+// hear notes that the broker has decided on messages. Where that took long, the
+// queue or the network is slow, and more in flight would only wait for their
+// timeout. The publisher's lock is held.
+func (l *lane) hear(decided outgoings, now time.Time) {
+	l.heard = now
+	l.room = min(2*l.room, l.p.opts.Window)
+	l.prompt += decided.n
+	if now.Sub(decided.head.since) > l.p.timeout/promptPart {
+		l.prompt = 0
+		l.narrow(1)
+	}
+	l.wake.Signal()
+}
+
+// mayWiden says whether messages that find all windows full get another channel.
+// Each is earned by a window of prompt confirms, the last of them while they waited:
+// what is sent to a queue that is stuck is sent again later, and may then be there
+// twice. Half of channel_max is left to lanes that are yet to come. The publisher's
+// lock is held.
+func (l *lane) mayWiden(channelMax int) bool {
+	return !l.widening && len(l.links) < l.p.channels && len(l.p.lanes)*l.p.channels <= channelMax/2 &&
+		l.prompt >= l.p.opts.Window && l.heard.After(l.queue.head.since)
+}
+
+// widen opens another channel, if it may. Nothing waits for that. The publisher's
+// lock is held.
+func (l *lane) widen() {
+	conn := l.links[0].conn
+	if !l.mayWiden(int(conn.Config.ChannelMax)) {
+		return
+	}
+	l.widening, l.prompt = true, 0
+	l.p.running.Go(func() {
+		ch, err := l.p.openChannel(conn)
+		l.p.mu.Lock()
+		defer l.p.mu.Unlock()
+		l.widening = false
+		switch {
+		case err != nil:
+		case l.room < l.p.opts.Window: // a message was not confirmed in time meanwhile
+			go ch.Close()
+		default:
+			l.add(conn, ch)
+		}
+	})
+}
+
+// add puts a channel to use. The publisher's lock is held.
+func (l *lane) add(conn *Conn, ch *amqp091.Channel) {
+	k := newLink(l, conn, ch)
+	l.links = append(l.links, k)
+	l.p.running.Go(k.collect)
+	l.wake.Signal()
+}
+
+// narrow retires all links but so many. The publisher's lock is held.
+func (l *lane) narrow(keep int) {
+	if len(l.links) > keep {
+		l.retired = append(l.retired, l.links[keep:]...)
+		l.links = slices.Delete(l.links, keep, len(l.links))
+	}
+}
+
+// inOrder takes messages that the broker has decided on and returns those that are
+// to be told now: with several links, none before an older one that is in flight.
+// The broker confirms each channel by itself, and a consumer that learns of its
+// copies out of order has to acknowledge them one by one. That saves work and
+// promises nothing: each link tells on its own goroutine, and nothing is kept beyond
+// the next call of expire or the end of a link. The publisher's lock is held.
+func (l *lane) inOrder(list []finished) []finished {
+	if l.p.closed || len(l.links) < 2 && len(l.ahead) == 0 {
+		return list
+	}
+	l.ahead = append(l.ahead, list...)
+	slices.SortStableFunc(l.ahead, func(a, b finished) int { return a.since.Compare(b.since) })
+	n := len(l.ahead)
+	for _, k := range l.links {
+		for k.flight.n > 0 && n > 0 && l.ahead[n-1].since.After(k.flight.head.since) {
+			n--
+		}
+	}
+	return l.takeAhead(list[:0], n)
+}
+
+// takeAhead takes the first n of the messages that inOrder kept. The publisher's lock is held.
+func (l *lane) takeAhead(list []finished, n int) []finished {
+	list = append(list, l.ahead[:n]...)
+	l.ahead = slices.Delete(l.ahead, 0, n)
+	return list
+}
+
+// open opens the first channel. Where that fails, so does everything that waits for it.
 // It returns false when the publisher was closed.
 func (l *lane) open() bool {
 	conn, err := l.p.connection(l.p.ctx)
 	var ch *amqp091.Channel
 	var opening error
 	if err == nil {
-		ch, opening = openChannel(conn)
+		ch, opening = l.p.openChannelInTime(conn)
 	}
 	l.p.mu.Lock()
 	if l.p.closed {
@@ -200,9 +312,7 @@ func (l *lane) open() bool {
 		lost = l.queue.giveUp(nil, l.p.rest(opening))
 	default:
 		l.p.failures = 0
-		l.link = newLink(l, conn, ch)
-		l.p.running.Add(1)
-		go l.link.collect()
+		l.add(conn, ch)
 	}
 	l.p.mu.Unlock()
 	tell(lost)
@@ -212,12 +322,11 @@ func (l *lane) open() bool {
 // giveUp ends all messages. What is in flight stays there. The publisher's lock
 // is held.
 func (l *lane) giveUp(list []finished, err error) []finished {
+	list = l.takeAhead(list, len(l.ahead))
 	list = l.queue.giveUp(list, err)
-	for _, k := range append(l.retired, l.link) {
-		if k != nil {
-			for o := k.flight.head; o != nil; o = o.next {
-				list = o.finish(list, err)
-			}
+	for _, k := range slices.Concat(l.retired, l.links) {
+		for o := k.flight.head; o != nil; o = o.next {
+			list = o.finish(list, err)
 		}
 	}
 	return list
@@ -225,27 +334,35 @@ func (l *lane) giveUp(list []finished, err error) []finished {
 
 // idle: nobody waits for anything. The publisher's lock is held.
 func (l *lane) idle() bool {
-	return l.queue.n == 0 && len(l.retired) == 0 && (l.link == nil || !l.link.waits())
+	return l.queue.n == 0 && len(l.retired) == 0 && !l.widening && !slices.ContainsFunc(l.links, (*link).waits)
 }
 
-// expire ends what has waited too long. The publisher's lock is held.
+// expire ends what has waited too long, and closes the channels that a lane took
+// under load when it is idle. The publisher's lock is held.
 //
-// A channel on which a message was not confirmed in time is closed, as soon as
+// Where a message was not confirmed in time every channel is closed, as soon as
 // nothing else waits on it: RabbitMQ 3.10 then gives up what a queue without a
 // leader has not taken, so that it does not come on top of what is published in
 // its place; 4.3 keeps it. On the next channel messages go one at a time until one
 // is confirmed, or refused.
 func (l *lane) expire(list []finished, now time.Time) []finished {
-	if l.link != nil {
-		var late bool
-		if list, late = l.link.expire(list, now); late {
-			l.retired = append(l.retired, l.link)
-			l.link, l.room = nil, 1
-			l.wake.Signal()
-		}
+	list = l.takeAhead(list, len(l.ahead))
+	before := len(list)
+	for _, k := range l.links {
+		list = k.expire(list, now)
+	}
+	switch {
+	case len(list) > before:
+		l.narrow(0)
+		l.room, l.prompt = 1, 0
+		l.wake.Signal()
+	case l.idle():
+		l.narrow(1)
+	default:
+		l.narrow(l.p.channels)
 	}
 	l.retired = slices.DeleteFunc(l.retired, func(k *link) bool {
-		list, _ = k.expire(list, now)
+		list = k.expire(list, now)
 		if k.waits() {
 			return false
 		}

@@ -2,6 +2,7 @@ package amqp
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -52,7 +53,6 @@ func (k *link) write(o *outgoing) {
 
 // collect learns what becomes of the messages in flight, until the channel ends.
 func (k *link) collect() {
-	defer k.lane.p.running.Done()
 	timer := time.NewTimer(sweepMax)
 	defer timer.Stop()
 	pause := sweepFirst
@@ -131,13 +131,11 @@ func (k *link) gather(list []finished, sweep bool) []finished {
 		return list
 	}
 	k.markReturned(decided)
-	l.heard = time.Now()
-	l.room = min(2*l.room, l.p.opts.Window)
-	l.wake.Signal()
+	l.hear(decided, time.Now())
 	for o := decided.head; o != nil; o = o.next {
 		list = o.finish(list, o.verdict())
 	}
-	return list
+	return l.inOrder(list)
 }
 
 // verdict is what the broker decided.
@@ -189,7 +187,7 @@ func (k *link) lose(reply *amqp091.Error) {
 	l.p.mu.Lock()
 	k.markReturned(outgoings{})
 	err := closeReason(reply)
-	var list []finished
+	list := l.takeAhead(nil, len(l.ahead))
 	for k.flight.n > 0 {
 		o := k.flight.pop()
 		if confirm := o.confirm.Load(); confirm != nil && confirm.Acked() {
@@ -198,18 +196,15 @@ func (k *link) lose(reply *amqp091.Error) {
 			list = o.finish(list, err)
 		}
 	}
-	if l.link == k {
-		l.link = nil
-	}
+	l.links = slices.DeleteFunc(l.links, func(other *link) bool { return other == k })
 	l.wake.Signal()
 	l.p.mu.Unlock()
 	tell(list)
 }
 
-// expire ends what was not confirmed in time, and says whether there was any.
-// The publisher's lock is held.
-func (k *link) expire(list []finished, now time.Time) ([]finished, bool) {
-	p, before := k.lane.p, len(list)
+// expire ends what was not confirmed in time. The publisher's lock is held.
+func (k *link) expire(list []finished, now time.Time) []finished {
+	p := k.lane.p
 	limit := p.timeout
 	for o := k.flight.head; o != nil; o = o.next {
 		limit += time.Duration(len(o.msg.Body)) * time.Second / slowest
@@ -225,7 +220,7 @@ func (k *link) expire(list []finished, now time.Time) ([]finished, bool) {
 		}
 		list = o.finish(list, fmt.Errorf("%w within %s", ErrUnconfirmed, limit.Round(time.Second)))
 	}
-	return list, len(list) > before
+	return list
 }
 
 // waits says whether somebody waits for a message in flight. The publisher's

@@ -13,12 +13,15 @@ import (
 
 const (
 	// DefaultWindow is how many messages may be unconfirmed on a channel. A broker stops reading a connection one of whose
-	// channels does not keep up with 400 of them (measured, 3.10): below that, a queue that takes nothing, because it has
-	// no leader, holds up its own channel only.
-	DefaultWindow = 256
+	// channels has used up its credit, which is 400 messages at first and is topped up after every 200: so 200 are always
+	// left. Within that a queue that takes nothing, because it has no leader, holds up its own channels only (measured on
+	// 3.10 and 4.3; with 256 it can hold up all).
+	DefaultWindow = 200
 	// confirmTimeout is how long a confirm may take, and how long a message waits to be written while nothing of its lane
 	// is confirmed.
 	confirmTimeout = 10 * time.Second
+	// promptPart is the part of that time within which a confirm is prompt. Where a whole window is, several are in time.
+	promptPart = 10
 	// slowest is the least that a network carries, in bytes a second: larger messages have more time, and so have those
 	// behind them.
 	slowest = 100 << 10
@@ -39,6 +42,11 @@ type Options struct {
 	//
 	// Defaults to DefaultWindow.
 	Window int
+	// Channels is how many channels the messages of one exchange, or with PerKey of one key, may take while they come faster
+	// than one window is confirmed. With more than one they can overtake each other then.
+	//
+	// Defaults to 1.
+	Channels int
 	// PerKey gives every routing key a channel of its own, so that a queue that does not confirm holds up no other. It is
 	// for a few keys that are known. Without it every exchange has one channel, and its messages are written in the order
 	// in which they were published.
@@ -63,6 +71,7 @@ type Publisher struct {
 	mu       sync.Mutex
 	closed   bool
 	lanes    map[[2]string]*lane
+	channels int    // that a lane may have: Options.Channels, and 1 once the broker has had no channel left
 	conn     *Conn  // nil before the first message; it may have been lost
 	blocked  bool   // the broker takes no messages on conn
 	reason   string // what it says about that
@@ -77,7 +86,7 @@ func NewPublisher(o Options) *Publisher {
 	if o.Window <= 0 {
 		o.Window = DefaultWindow
 	}
-	p := &Publisher{opts: o, timeout: confirmTimeout, lanes: make(map[[2]string]*lane)}
+	p := &Publisher{opts: o, timeout: confirmTimeout, channels: max(1, o.Channels), lanes: make(map[[2]string]*lane)}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
 }
@@ -85,7 +94,7 @@ func NewPublisher(o Options) *Publisher {
 // Publish publishes a message and calls done once, on another goroutine: with
 // nil when the broker confirmed it and a queue took it. It never blocks. What
 // msg refers to must not change before that. done must return quickly, since
-// the messages of the same lane wait for it.
+// the messages of the same lane wait for it, and may be called for several at once.
 func (p *Publisher) Publish(exchange, key string, msg amqp091.Publishing, done func(error)) {
 	msg.DeliveryMode = amqp091.Persistent
 	size, err := headerSize(exchange, key, &msg)
@@ -149,7 +158,7 @@ func (p *Publisher) probe(ctx context.Context, exchange string, msg amqp091.Publ
 	if err != nil {
 		return err
 	}
-	ch, err := openChannel(conn)
+	ch, err := p.openChannelInTime(conn)
 	if err != nil {
 		return err
 	}
@@ -300,7 +309,7 @@ func (p *Publisher) watch() {
 	busy := false
 	for _, l := range p.lanes {
 		late = l.expire(late, now)
-		busy = busy || !l.idle()
+		busy = busy || !l.idle() || len(l.links) > 1
 	}
 	p.watching = false
 	if busy && !p.closed {
@@ -310,14 +319,26 @@ func (p *Publisher) watch() {
 	tell(late)
 }
 
-// openChannel opens a channel in confirm mode. A connection on which that takes
-// too long is of no use.
-func openChannel(conn *Conn) (*amqp091.Channel, error) {
+// openChannelInTime is openChannel for a channel that is waited for. A connection
+// on which that takes too long is of no use.
+func (p *Publisher) openChannelInTime(conn *Conn) (*amqp091.Channel, error) {
 	timer := time.AfterFunc(openTimeout, conn.Abandon)
 	defer timer.Stop()
+	return p.openChannel(conn)
+}
+
+// openChannel opens a channel in confirm mode. A broker whose limit of channels is
+// reached, for the user or the node, closes the connection with all that is in
+// flight: that is not to happen twice for the sake of speed.
+func (p *Publisher) openChannel(conn *Conn) (*amqp091.Channel, error) {
 	ch, err := conn.Channel()
 	if err == nil {
 		err = ch.Confirm(false)
+	}
+	if ReplyCode(err) == amqp091.NotAllowed {
+		p.mu.Lock()
+		p.channels = 1
+		p.mu.Unlock()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: opening a channel at %s: %w", ErrNotConnected, conn.Address, Said(err))

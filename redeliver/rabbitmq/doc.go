@@ -27,6 +27,13 @@
 // second connection, for each shard of a sharded topic. The provider function
 // build_permissions says what a manifest needs.
 //
+// On that connection each queue that copies go to has a channel, with up to 200
+// copies unconfirmed. With a larger Config.Prefetch a busy queue takes up to five
+// until it is idle again, and its copies can overtake each other. Leave room for
+// them in a limit of channels for the user or the node: the broker closes the
+// connection that exceeds it, and what was unconfirmed may be there twice. A
+// consumer whose copies have met that limit keeps to one channel for each queue.
+//
 // # When the connection is lost
 //
 // The consumer connects and subscribes again by itself, with pauses that grow

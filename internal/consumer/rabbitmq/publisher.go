@@ -17,12 +17,17 @@ import (
 
 var _ consumer.Publisher = (*Publisher)(nil)
 
-// checkTimeout bounds the wait for the answer to a probe.
-const checkTimeout = 5 * time.Second
+const (
+	// checkTimeout bounds the wait for the answer to a probe.
+	checkTimeout = 5 * time.Second
+	// targetChannels is how many channels the copies for one queue take at most, for 1,000 that are unconfirmed. They are in
+	// no order that could be kept: workers finish as they do, and a sequenced key has one copy on its way at a time.
+	targetChannels = 5
+)
 
 // Publisher publishes copies on a connection that never consumes: a broker that
-// blocks publishers must not hold up acknowledgements. Every target has a
-// channel of its own, so that a hold queue that does not confirm holds up no
+// blocks publishers must not hold up acknowledgements. Every target has
+// channels of its own, so that a hold queue that does not confirm holds up no
 // other. It implements consumer.Publisher.
 type Publisher struct {
 	broker *Broker
@@ -32,7 +37,7 @@ type Publisher struct {
 // NewPublisher makes a publisher. It connects when it is first used.
 func NewPublisher(b *Broker) *Publisher {
 	dial := func(ctx context.Context) (*amqp.Conn, error) { return b.Dial(ctx, " (publisher)") }
-	return &Publisher{broker: b, out: amqp.NewPublisher(amqp.Options{Dial: dial, PerKey: true, OnBlocked: b.cfg.OnBlocked})}
+	return &Publisher{broker: b, out: amqp.NewPublisher(amqp.Options{Dial: dial, PerKey: true, Channels: targetChannels, OnBlocked: b.cfg.OnBlocked})}
 }
 
 // Check implements consumer.Publisher. A broker that blocks publishers does not
