@@ -29,6 +29,9 @@ type sample struct {
 	goroutines float64
 }
 
+// fewRuns are enough where no rate is held against a goal: allocations and memory hardly vary.
+const fewRuns = 5
+
 // measure lets the two take turns. Which is first changes with every pair: what a run leaves for the broker to do slows
 // down the next one.
 func (c comparison) measure(ctx context.Context, p *place, messages io.Writer) ([]row, error) {
@@ -37,7 +40,11 @@ func (c comparison) measure(ctx context.Context, p *place, messages io.Writer) (
 		rows[i] = row{figure: f, load: results.LoadAverage()}
 	}
 	name := c.figures[0].name
-	for n := range p.runs {
+	runs := p.runs
+	if !slices.ContainsFunc(c.figures, func(f figure) bool { return f.goal > 0 && !f.excess }) {
+		runs = min(runs, fewRuns)
+	}
+	for n := range runs {
 		var ours, bare sample
 		turns := []struct {
 			who  string
@@ -48,7 +55,7 @@ func (c comparison) measure(ctx context.Context, p *place, messages io.Writer) (
 			slices.Reverse(turns)
 		}
 		for _, turn := range turns {
-			p.profile(n == p.runs-1, name, turn.who)
+			p.profile(n == runs-1, name, turn.who)
 			var err error
 			if *turn.into, err = turn.run(ctx, p); err != nil {
 				return nil, fmt.Errorf("measuring %s (%s): %w", name, turn.who, err)
@@ -58,7 +65,7 @@ func (c comparison) measure(ctx context.Context, p *place, messages io.Writer) (
 			a, b := rows[i].of(ours), rows[i].of(bare)
 			rows[i].ours, rows[i].bare = append(rows[i].ours, a), append(rows[i].bare, b)
 			fmt.Fprintf(messages, "bench: %s, %d of %d: ours %s, bare %s, ratio %.3f; load average %s\n",
-				rows[i].name, n+1, p.runs, number(a), number(b), a/b, results.LoadAverage())
+				rows[i].name, n+1, runs, number(a), number(b), a/b, results.LoadAverage())
 		}
 	}
 	return rows, nil

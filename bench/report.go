@@ -77,19 +77,19 @@ func number(f float64) string {
 
 // printTable prints the figures for people.
 func printTable(out io.Writer, p *place, loadBefore string, rows []row) error {
-	fmt.Fprintf(out, "\nRabbitMQ %s, %s %s/%s, %d CPUs. Each run: %d messages of %d bytes, persistent, in a quorum queue. Medians of %d runs each, by turns.\n",
-		p.version, runtime.Version(), runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), p.messages, bodySize, p.runs)
+	fmt.Fprintf(out, "\nRabbitMQ %s, %s %s/%s, %d CPUs. Each run: %d messages of %d bytes, persistent, in a quorum queue. Medians of pairs of runs, by turns.\n",
+		p.version, runtime.Version(), runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), p.messages, bodySize)
 	fmt.Fprintf(out, "Load average before the benchmark: %s\n", loadBefore)
 	if isBusy(loadBefore) {
 		fmt.Fprintln(out, "THE MACHINE WAS BUSY: take none of these figures for more than a hint.")
 	}
 	fmt.Fprintln(out)
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "figure\tvalue\tbare\tunit\tratio\tratios of the pairs\tload\tgoal")
+	fmt.Fprintln(w, "figure\tvalue\tbare\tunit\tratio\tpairs\tratios of the pairs\tload\tgoal")
 	for _, r := range rows {
 		ratios := r.ratios()
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%.3f\t%.3f to %.3f\t%s\t%s\n", r.name, number(r.value()), number(median(r.bare)), r.unit,
-			median(ratios), slices.Min(ratios), slices.Max(ratios), r.load, r.verdict())
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%.3f\t%d\t%.3f to %.3f\t%s\t%s\n", r.name, number(r.value()), number(median(r.bare)), r.unit,
+			median(ratios), len(ratios), slices.Min(ratios), slices.Max(ratios), r.load, r.verdict())
 	}
 	return w.Flush()
 }
