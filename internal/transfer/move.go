@@ -69,7 +69,10 @@ func Move(ctx context.Context, o Options) (Report, error) {
 		}
 		return m.report, err
 	}
-	m.publisher = amqp.NewPublisher(amqp.Options{Dial: func(ctx context.Context) (*amqp.Conn, error) { return o.Dial(ctx, " (transfer, publisher)") }})
+	m.publisher = amqp.NewPublisher(amqp.Options{
+		Dial:   func(ctx context.Context) (*amqp.Conn, error) { return o.Dial(ctx, " (transfer, publisher)") },
+		Window: DefaultPrefetch, // a queue that is stuck with so many has stopped the transfer anyway
+	})
 	err = m.attempt(ctx)
 	err = errors.Join(err, m.finish(context.WithoutCancel(ctx)))
 	if o.Progress != nil {
