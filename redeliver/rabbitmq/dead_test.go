@@ -279,6 +279,16 @@ func TestHandleDeadLostConnection(t *testing.T) {
 	close(hold)
 	l.await(redeliver.EventConnected, 2)
 	l.await(redeliver.EventAcked, len(all))
+	brokertest.WaitFor(t, func() (bool, string) { // among those are acknowledgements that were lost with the connection
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		for _, id := range all {
+			if n := len(c.got[id]); n == 0 || n == 1 && strings.HasSuffix(id, "3") {
+				return false, id + " has not been handled without an error"
+			}
+		}
+		return true, ""
+	})
 	w.waitDepth(w.spec.DeadLetterQueue, 0)
 	l.mustStop()
 	w.drained(w.spec.DeadLetterQueue)
