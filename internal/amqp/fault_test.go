@@ -158,7 +158,8 @@ func TestStuckQueueThatWasBusy(t *testing.T) {
 		f.awaitChannels("stuck-d", 3)
 		resume := suspend(t, b, "stuck-d")
 		f.send("", "free", "free")
-		sent := stop()
+		sent := append(stop(), "late")
+		f.send("", "stuck-d", "late") // the flood may have sent nothing since
 		f.await(len(sent) + 1)
 		f.want([]string{"free"}, nil)
 		f.want(sent, nil, ErrUnconfirmed)
