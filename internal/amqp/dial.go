@@ -93,6 +93,7 @@ type Conn struct {
 	// Address is the node's.
 	Address string
 	socket  net.Conn
+	in      *wire
 	out     *batch
 }
 
@@ -142,7 +143,6 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string) (*Con
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	made := &Conn{Address: u.Host}
-	var under *wire
 	stop := func() bool { return true }
 	properties := amqp091.NewConnectionProperties()
 	properties.SetClientConnectionName(b.cfg.Name + purpose)
@@ -173,8 +173,8 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string) (*Con
 				}
 			}
 			made.out = newBatch(conn)
-			under = newWire(made.out)
-			return under, nil
+			made.in = newWire(made.out)
+			return made.in, nil
 		},
 	}
 	if b.cfg.SASL != nil {
@@ -194,7 +194,6 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string) (*Con
 		}
 		return nil, err
 	}
-	under.keepTo(conn)
 	made.Connection = conn
 	// amqp091-go closes the socket of a connection that failed only when it has every channel's lock, and a write that a
 	// broken network does not take holds one until the kernel gives up, for a quarter of an hour.

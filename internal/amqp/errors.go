@@ -3,7 +3,6 @@ package amqp
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/rabbitmq/amqp091-go"
 )
@@ -65,24 +64,14 @@ func (e *DialError) Error() string {
 // Unwrap returns what the node said.
 func (e *DialError) Unwrap() error { return e.Err }
 
-// errFrame says why the library ended a connection; of its own error only the text is left.
-var errFrame = fmt.Errorf("a frame came in that is too large to be read: it is the headers of the queue's first message that take "+
-	"more than the broker's frame_max and %d KiB: raise frame_max in rabbitmq.conf", headerRoom>>10)
-
 // Said is an AMQP error as the broker worded it; other errors stay as they are.
 func Said(err error) error {
 	var said *replyError
 	var reply *amqp091.Error
-	switch {
-	case errors.As(err, &said) || !errors.As(err, &reply):
-		return err
-	case reply.Server:
-		return &replyError{reply}
-	case strings.Contains(reply.Reason, amqp091.ErrFrameTooLarge.Reason) && !errors.Is(err, errFrame):
-		return fmt.Errorf("%w (%w)", errFrame, err)
-	default:
+	if errors.As(err, &said) || !errors.As(err, &reply) || !reply.Server {
 		return err
 	}
+	return &replyError{reply}
 }
 
 // replyError words an AMQP error like the broker's log does.

@@ -151,7 +151,8 @@ func (o *outgoing) verdict() error {
 }
 
 // markReturned marks messages that came back, among those decided and in
-// flight. A return is here before its message's confirm.
+// flight. A return is here before its message's confirm, and wire has left it
+// nothing of the message but its id.
 //
 // It does not say which publish it answers, and nothing is put on a message that
 // would: so it answers all with its routing key and its message id. One of them

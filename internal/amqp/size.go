@@ -8,10 +8,8 @@ import (
 )
 
 const (
-	// frameOverhead is what a frame adds to its payload, and headerFixed the part of a header frame's payload that every
-	// message has: class, weight, body size and the flags.
-	frameOverhead = 8
-	headerFixed   = 14
+	// headerFixed is the part of a header frame's payload that every message has: class, weight, body size and the flags.
+	headerFixed = 14
 	// maxShort is the longest short string in bytes.
 	maxShort = 255
 )

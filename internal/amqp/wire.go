@@ -2,11 +2,12 @@ package amqp
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
+	"errors"
+	"fmt"
 	"io"
 	"net"
-	"slices"
-	"sync/atomic"
 
 	"github.com/rabbitmq/amqp091-go"
 )
@@ -15,66 +16,78 @@ const (
 	// readBuffer is how much is read from a socket at a time. The library reads 4 KiB, which is a system call for every ten
 	// messages of a backlog.
 	readBuffer = 64 << 10
-	// headerRoom is by how much a frame that comes in may exceed frame_max. What a broker adds to a message is some hundred
-	// bytes for every queue in which it died, and the routing keys that CC named.
-	headerRoom = 1 << 20
+	// trustedSize is how much memory is set aside for what is only announced: the largest message that RabbitMQ 4 takes by
+	// default. Beyond it, memory grows with what arrives.
+	trustedSize = 16 << 20
 )
 
-// wire is the socket under the client library.
+// A frame is a type, a channel (2 bytes), the payload's size (4), the payload
+// and an end (AMQP 0-9-1, 4.2.3). A message is a method frame, a header frame and
+// the body frames that it needs, with nothing else of its channel in between.
+const (
+	frameMethod    = 1
+	frameHeader    = 2
+	frameBody      = 3
+	frameHeartbeat = 8
+	frameEnd       = 0xce
+
+	frameHead     = 7
+	frameOverhead = frameHead + 1
+
+	classBasic   = 60
+	basicReturn  = classBasic<<16 | 50
+	basicDeliver = classBasic<<16 | 60
+)
+
+var (
+	errMalformed = errors.New("it is malformed")
+	errOutOfTurn = errors.New("it is not the next part of the message that is being sent")
+)
+
+// wire is the socket under the client library. It takes the deliveries of
+// subscriptions out of what comes in, and the headers off returned messages. The
+// library reads all the rest, and writes everything.
 //
-// RabbitMQ keeps to the frame size that was agreed on when it cuts a body into
-// frames, and not when it adds headers to a message: a delivery count, x-death.
-// The library ends a connection on which a larger frame comes in. So a message
-// whose headers nearly filled a frame when it was published would end, from its
-// first requeue or dead-lettering on, the connection of everybody who reads its
-// queue, each time that it is delivered, and hold up all that is behind it
-// (measured on 3.10 and 4.3). That is why wire tells the library of a frame_max
-// that is larger by headerRoom, and answers the broker with the broker's own. What
-// is sent stays within that one: see dialNode.
+// That is because amqp091-go (1.16, 1.17) ends its connection over headers that
+// RabbitMQ delivers:
+//   - those that exceed frame_max since the broker has added a delivery count or x-death,
+//   - a table or an array with more than 8,192 entries, or more than 32 levels deep,
+//   - an integer of type 'L' (3.10; 4.0 and 4.3 make it an 'l').
+//
+// One such message would stop everybody who reads its queue, and spend the
+// delivery counts of those behind it.
 type wire struct {
 	net.Conn
-	reader *bufio.Reader // one goroutine reads
-	// pending is a frame of the handshake that was read and not handed on yet; passing says that no more are looked at.
+	subscriptions subscriptions
+
+	// The rest belongs to the library's goroutine that reads.
+	reader *bufio.Reader
+	// pending is what the library reads next, and passing how many bytes of the socket it reads as they are after that.
 	pending []byte
-	passing bool
-	// frameMax is what the broker asked for; 0 before it did, and where it has no limit.
-	frameMax atomic.Uint32
-	answered bool // frameMax was answered; writes are made one after the other
+	passing int64
+	// arriving are the messages of which frames are still to come, by channel.
+	arriving map[uint16]*arrival
+}
+
+// arrival is a message of which the method frame has come.
+type arrival struct {
+	amqp091.Delivery
+	// to is nil for a message that is returned.
+	to *Subscription
+	// missing is how many bytes of the body are to come; 0 until the header frame has said it.
+	missing uint64
 }
 
 func newWire(conn net.Conn) *wire {
-	return &wire{Conn: conn, reader: bufio.NewReaderSize(conn, readBuffer)}
+	return &wire{Conn: conn, reader: bufio.NewReaderSize(conn, readBuffer), arriving: map[uint16]*arrival{}}
 }
 
-// A method frame is a type, a channel (2 bytes), the payload's size (4), the
-// payload, which begins with a class and a method (2 each), and an end. In
-// connection.tune and its answer these are followed by channel_max (2), frame_max
-// (4) and heartbeat (2).
-const (
-	frameMethod     = 1
-	frameHead       = 7
-	tuneSize        = 12
-	tuneFrameMax    = frameHead + 6
-	classConnection = 10
-	methodTune      = 30
-	methodTuneOk    = 31
-	// handshakeMax is the largest frame before frame_max is agreed on.
-	handshakeMax = 4096
-)
-
-// tuneLimit is frame_max in a frame that is connection.tune or its answer; nil in any other.
-func tuneLimit(frame []byte, method uint16) []byte {
-	if len(frame) != frameHead+tuneSize+1 || frame[0] != frameMethod ||
-		binary.BigEndian.Uint16(frame[frameHead:]) != classConnection || binary.BigEndian.Uint16(frame[frameHead+2:]) != method {
-		return nil
-	}
-	return frame[tuneFrameMax : tuneFrameMax+4]
-}
-
-// Read implements net.Conn.
+// Read implements net.Conn. It never goes beyond the end of a frame, so the
+// library has dealt with one, a basic.cancel for instance, before the next is
+// looked at.
 func (w *wire) Read(p []byte) (int, error) {
-	if len(w.pending) == 0 && !w.passing {
-		if err := w.nextOfHandshake(); err != nil {
+	for len(w.pending) == 0 && w.passing == 0 {
+		if err := w.next(); err != nil {
 			return 0, err
 		}
 	}
@@ -83,47 +96,123 @@ func (w *wire) Read(p []byte) (int, error) {
 		w.pending = w.pending[n:]
 		return n, nil
 	}
-	return w.reader.Read(p)
+	n, err := w.reader.Read(p[:min(int64(len(p)), w.passing)])
+	w.passing -= int64(n)
+	return n, err
 }
 
-// nextOfHandshake reads a frame, unless what comes is none: that is passed on.
-func (w *wire) nextOfHandshake() error {
-	head, _ := w.reader.Peek(frameHead)
-	if len(head) < frameHead || head[0] != frameMethod || binary.BigEndian.Uint32(head[3:]) > handshakeMax {
-		w.passing = true
+// next reads a frame, or leaves it to the library.
+func (w *wire) next() error {
+	buffered := w.reader.Buffered()
+	head, err := w.reader.Peek(frameHead)
+	if len(head) > 0 && errors.Is(err, io.EOF) {
+		w.passing = int64(len(head))
 		return nil
 	}
-	frame := make([]byte, frameHead+binary.BigEndian.Uint32(head[3:])+1)
-	if _, err := io.ReadFull(w.reader, frame); err != nil {
+	if err != nil {
 		return err
 	}
-	if limit := tuneLimit(frame, methodTune); limit != nil {
-		if frameMax := binary.BigEndian.Uint32(limit); frameMax > 0 {
-			w.frameMax.Store(frameMax)
-			binary.BigEndian.PutUint32(limit, frameMax+headerRoom)
-		}
-		w.passing = true
+	kind, channel := head[0], binary.BigEndian.Uint16(head[1:])
+	size := frameOverhead + int64(binary.BigEndian.Uint32(head[3:]))
+	a := w.arriving[channel]
+	if a == nil && (kind != frameMethod || channel == 0) { // also what is no AMQP at all
+		w.passing = size
+		return nil
 	}
-	w.pending = frame
+	frame, err := w.read(size)
+	if err != nil {
+		return err
+	}
+	switch payload := frame[frameHead : size-1]; {
+	case frame[size-1] != frameEnd:
+		err = errMalformed
+	case a == nil:
+		err = w.method(channel, frame, payload)
+	default:
+		err = w.content(channel, a, kind, payload)
+	}
+	if err != nil { // passing over it could lose a message: the acknowledgement of a later one would cover it
+		return fmt.Errorf("reading a frame of type %d and %d bytes on channel %d: %w", kind, size, channel, err)
+	}
+	if len(w.pending) == 0 && size > int64(buffered) {
+		// The library gives up on a connection from which it reads no frame, and a broker that delivers sends no heartbeats.
+		w.pending = frameOf(frameHeartbeat, 0, nil)
+	}
 	return nil
 }
 
-// Write implements net.Conn.
-func (w *wire) Write(p []byte) (int, error) {
-	if frameMax := w.frameMax.Load(); frameMax > 0 && !w.answered {
-		if tuneLimit(p, methodTuneOk) != nil {
-			p = slices.Clone(p)
-			binary.BigEndian.PutUint32(tuneLimit(p, methodTuneOk), frameMax)
-			w.answered = true
-		}
+// read reads so many bytes. They are valid until the socket is read again.
+func (w *wire) read(size int64) ([]byte, error) {
+	if size > readBuffer {
+		large := bytes.NewBuffer(make([]byte, 0, min(size, trustedSize)+bytes.MinRead))
+		_, err := io.CopyN(large, w.reader, size)
+		return large.Bytes(), err
 	}
-	return w.Conn.Write(p)
+	small, err := w.reader.Peek(int(size))
+	if err == nil {
+		_, err = w.reader.Discard(len(small))
+	}
+	return small, err
 }
 
-// keepTo has the library send no larger frames than the broker takes. It is
-// called before a channel is opened.
-func (w *wire) keepTo(conn *amqp091.Connection) {
-	if frameMax := w.frameMax.Load(); frameMax > 0 {
-		conn.Config.FrameSize = int(frameMax)
+// method notes that a message begins, and leaves any frame to the library that
+// does not deliver to a subscription.
+func (w *wire) method(channel uint16, frame, payload []byte) error {
+	d := decoder{rest: payload}
+	switch d.long() {
+	case basicDeliver:
+		if to := w.subscriptions.find(d.shortBytes()); to != nil {
+			a := &arrival{to: to}
+			d.deliver(&a.Delivery)
+			w.arriving[channel] = a
+			return d.err
+		}
+	case basicReturn:
+		w.arriving[channel] = &arrival{}
 	}
+	w.pending = frame
+	return d.err
+}
+
+// content adds a frame to a message, and hands on one that is complete.
+func (w *wire) content(channel uint16, a *arrival, kind byte, payload []byte) error {
+	switch {
+	case kind == frameHeader && a.missing == 0:
+		d := decoder{rest: payload}
+		if a.missing = d.contentHeader(&a.Delivery); d.err != nil {
+			return d.err
+		}
+		a.Body = make([]byte, 0, min(a.missing, trustedSize))
+	case kind == frameBody && a.missing > 0 && a.missing >= uint64(len(payload)):
+		a.Body = append(a.Body, payload...)
+		a.missing -= uint64(len(payload))
+	default:
+		return errOutOfTurn
+	}
+	if a.missing > 0 {
+		return nil
+	}
+	delete(w.arriving, channel)
+	if a.to == nil {
+		w.pending = frameOf(frameHeader, channel, onlyID(a.MessageId))
+	} else {
+		a.to.put(&a.Delivery)
+	}
+	return nil
+}
+
+// onlyID is the payload of the header frame of a message that has an id and
+// nothing else. That is all that link.markReturned needs.
+func onlyID(id string) []byte {
+	payload := make([]byte, headerFixed, headerFixed+1+len(id))
+	binary.BigEndian.PutUint16(payload, classBasic)
+	binary.BigEndian.PutUint16(payload[headerFixed-2:], hasMessageID)
+	return append(append(payload, byte(len(id))), id...) //nolint:gosec // it was read as a short string
+}
+
+func frameOf(kind byte, channel uint16, payload []byte) []byte {
+	frame := append(make([]byte, 0, frameOverhead+len(payload)), kind)
+	frame = binary.BigEndian.AppendUint16(frame, channel)
+	frame = binary.BigEndian.AppendUint32(frame, uint32(len(payload))) //nolint:gosec // some hundred bytes
+	return append(append(frame, payload...), frameEnd)
 }

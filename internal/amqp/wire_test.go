@@ -14,8 +14,10 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
-	"time"
+	"testing/iotest"
 
 	"github.com/rabbitmq/amqp091-go"
 
@@ -38,33 +40,21 @@ func TestOutgrownHeaders(t *testing.T) {
 			f.await(1)
 			f.want([]string{"large"}, nil)
 
-			bare := func() (*amqp091.Connection, error) { return amqp091.Dial(b.AMQPURL(vhost)) }
-			ours := func() (*amqp091.Connection, error) {
-				conn, err := dialer(t, b, vhost)(t.Context())
-				if err != nil {
-					return nil, err
-				}
-				return conn.Connection, nil
-			}
-			refused := func(queue string) {
+			taken := func(queue string, do func(d *amqp091.Delivery) error) {
 				t.Helper()
-				if err := take(t, bare, queue, nil); !errors.Is(Said(err), errFrame) {
-					t.Errorf("queue %q: a bare client says %v, want it to lose its connection", queue, err)
-				}
-			}
-			taken := func(dial func() (*amqp091.Connection, error), queue string, do func(d *amqp091.Delivery) error) {
-				t.Helper()
-				if err := take(t, dial, queue, do); err != nil {
+				_, s := subscribe(t, b.AMQPURL(vhost), queue)
+				d := mustNext(t, s)
+				if err := errors.Join(s.ch.Cancel(queue, false), do(d)); err != nil {
 					t.Errorf("queue %q: %v", queue, err)
 				}
 			}
-			taken(ours, "orders", func(d *amqp091.Delivery) error { return d.Reject(true) })
+			taken("orders", func(d *amqp091.Delivery) error { return d.Reject(true) })
 			if again {
-				refused("orders")
+				refusedBare(t, b, vhost, "orders", amqp091.ErrFrameTooLarge)
 			}
-			taken(ours, "orders", func(d *amqp091.Delivery) error { return d.Reject(false) })
-			refused("dead")
-			taken(ours, "dead", func(d *amqp091.Delivery) error {
+			taken("orders", func(d *amqp091.Delivery) error { return d.Reject(false) })
+			refusedBare(t, b, vhost, "dead", amqp091.ErrFrameTooLarge)
+			taken("dead", func(d *amqp091.Delivery) error {
 				if fill, _ := d.Headers["fill"].(string); d.Headers["x-death"] == nil || len(fill) < 100<<10 {
 					t.Errorf("headers are missing: %.200v", d.Headers)
 				}
@@ -77,33 +67,13 @@ func TestOutgrownHeaders(t *testing.T) {
 	}
 }
 
-// take takes the one message of a queue, on a connection of its own.
-func take(t *testing.T, dial func() (*amqp091.Connection, error), queue string, do func(*amqp091.Delivery) error) error {
+// refusedBare wants a bare client to lose its connection over the one message of a queue.
+func refusedBare(t *testing.T, b *brokertest.Broker, vhost, queue string, why *amqp091.Error) {
 	t.Helper()
-	conn, err := dial()
-	if err != nil {
-		t.Fatal(err)
+	brokertest.WaitDepth(t, b, vhost, queue, 1)
+	if _, _, err := brokertest.Channel(t, b, vhost).Get(queue, false); err == nil || !strings.Contains(err.Error(), why.Reason) {
+		t.Fatalf("queue %q: a bare client says %v, want it to lose its connection with %q", queue, err, why.Reason)
 	}
-	defer conn.Close()
-	ch, err := conn.Channel()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var d amqp091.Delivery
-	var ok bool
-	for begun := time.Now(); !ok && err == nil && time.Since(begun) < waitTimeout; { // settled messages take their time
-		d, ok, err = ch.Get(queue, false)
-	}
-	if err != nil {
-		return err
-	}
-	if !ok {
-		t.Fatalf("queue %q has no message", queue)
-	}
-	if err := do(&d); err != nil {
-		return err
-	}
-	return ch.Close()
 }
 
 // TestFrameSizeOfTheBroker: messages are sent in frames that the broker takes, however many it has said it takes.
@@ -127,35 +97,102 @@ func TestFrameSizeOfTheBroker(t *testing.T) {
 	}
 }
 
-func TestWirePassesOnWhatIsNoHandshake(t *testing.T) {
+// incoming is a socket that is only read.
+type incoming struct {
+	net.Conn
+	from io.Reader
+}
+
+func (c incoming) Read(p []byte) (int, error) { return c.from.Read(p) }
+
+// throughWire is what the consumer "c" gets of a stream, and what the library does, heartbeats aside.
+func throughWire(t *testing.T, stream io.Reader) (taken []*amqp091.Delivery, passed []byte, err error) {
+	t.Helper()
+	w := newWire(incoming{from: stream})
+	s, err := w.subscriptions.add(nil, "c")
+	if err != nil {
+		t.Fatal(err)
+	}
+	passed, err = io.ReadAll(w)
+	return s.waiting, bytes.ReplaceAll(passed, frameOf(frameHeartbeat, 0, nil), nil), err
+}
+
+type wireCase struct {
+	in, passed []byte
+	bodies     []string
+	err        error
+}
+
+func wireCases() map[string]wireCase {
+	join := slices.Concat[[]byte]
+	body := func(channel uint16, s string) []byte { return frameOf(frameBody, channel, []byte(s)) }
+	untouched := func(in []byte) wireCase { return wireCase{in: in, passed: in} }
+	tune := frameOf(frameMethod, 0, []byte{0, 10, 0, 30, 7, 255, 0, 2, 0, 0, 0, 60})
+	cancel := frameOf(frameMethod, 1, []byte("\x00\x3c\x00\x1e\x01c\x01"))
+	returned := frameOf(frameMethod, 1, []byte("\x00\x3c\x00\x32\x01\x38\x00\x00\x01k"))
+	deliver, header := deliverFrame(1, "c"), headerFrame(1, 2, everyProperty())
+	return map[string]wireCase{
+		"handshake":        untouched(join(tune, tune)),
+		"another version":  untouched([]byte("AMQP\x00\x00\x09\x01")),
+		"HTTP":             untouched([]byte("HTTP/1.1 400 Bad Request\r\n\r\n")),
+		"a few bytes":      untouched([]byte("x")),
+		"nothing":          untouched(nil),
+		"a huge frame":     untouched([]byte{1, 0, 0, 255, 255, 255, 255, 0, 10}),
+		"another consumer": untouched(join(deliverFrame(1, "other"), headerFrame(1, uint64(len(deliver)), "\x00\x00"), body(1, string(deliver)))),
+
+		"a delivery": {in: join(deliver, header, body(1, "ab"), cancel), bodies: []string{"ab"}, passed: cancel},
+		"no body":    {in: join(deliver, headerFrame(1, 0, "\x00\x00"), cancel), bodies: []string{""}, passed: cancel},
+		"channels take turns": {
+			in:     join(deliver, deliverFrame(2, "c"), header, body(1, "a"), headerFrame(2, 1, "\x00\x00"), tune, body(2, "z"), body(1, ""), body(1, "b")),
+			bodies: []string{"z", "ab"}, passed: tune,
+		},
+		"a return":              {in: join(returned, header, body(1, "ab"), cancel), passed: join(returned, headerFrame(1, 0, "\x00\x80\x01f"), cancel)},
+		"cut short":             {in: join(deliver, header, body(1, "ab")[:frameHead+2])},
+		"a huge body announced": {in: join(deliver, headerFrame(1, 1<<63, "\x00\x00"), []byte{frameBody, 0, 1, 255, 255, 255, 255, 0})},
+
+		"no header":         {in: join(deliver, body(1, "")), err: errOutOfTurn},
+		"two headers":       {in: join(deliver, header, header), err: errOutOfTurn},
+		"too much body":     {in: join(deliver, header, body(1, "abc")), err: errOutOfTurn},
+		"too little body":   {in: join(deliver, header, body(1, "a"), deliver), err: errOutOfTurn},
+		"no end":            {in: join(deliver[:len(deliver)-1], header), err: errMalformed},
+		"half a method":     {in: frameOf(frameMethod, 1, deliver[frameHead:frameHead+9]), err: errMalformed},
+		"a missing id":      {in: join(deliver, headerFrame(1, 0, "\x00\x80")), err: errMalformed},
+		"a header's type Z": {in: join(deliver, headerFrame(1, 0, "\x20\x00"+longString("\x01kA"+longString("Z")))), err: errMalformed},
+	}
+}
+
+func TestWire(t *testing.T) {
 	t.Parallel()
-	tune := []byte{1, 0, 0, 0, 0, 0, 12, 0, 10, 0, 30, 7, 255, 0, 2, 0, 0, 0, 60, 0xce}
-	start := []byte{1, 0, 0, 0, 0, 0, 4, 0, 10, 0, 10, 0xce}
-	raised := bytes.Clone(tune)
-	raised[tuneFrameMax+1] = 2 + headerRoom>>16
-	unlimited := bytes.Clone(tune)
-	unlimited[tuneFrameMax+1] = 0
-	for name, tt := range map[string]struct{ in, want []byte }{
-		"handshake":       {slicesOf(start, tune, tune), slicesOf(start, raised, tune)},
-		"no limit":        {slicesOf(start, unlimited), slicesOf(start, unlimited)},
-		"another version": {[]byte("AMQP\x00\x00\x09\x01"), []byte("AMQP\x00\x00\x09\x01")},
-		"HTTP":            {[]byte("HTTP/1.1 400 Bad Request\r\n\r\n"), []byte("HTTP/1.1 400 Bad Request\r\n\r\n")},
-		"a few bytes":     {[]byte("x"), []byte("x")},
-		"nothing":         {nil, nil},
-		"a huge frame":    {[]byte{1, 0, 0, 255, 255, 255, 255, 0, 10}, []byte{1, 0, 0, 255, 255, 255, 255, 0, 10}},
-	} {
-		client, server := net.Pipe()
-		go func() {
-			_, _ = server.Write(tt.in)
-			_ = server.Close()
-		}()
-		if got, err := io.ReadAll(newWire(client)); err != nil || !bytes.Equal(got, tt.want) {
-			t.Errorf("%s: %q, %v, want %q", name, got, err, tt.want)
+	for name, tt := range wireCases() {
+		taken, passed, err := throughWire(t, bytes.NewReader(tt.in))
+		var bodies []string
+		for _, d := range taken {
+			bodies = append(bodies, string(d.Body))
+		}
+		if !errors.Is(err, tt.err) || !bytes.Equal(passed, tt.passed) || !slices.Equal(bodies, tt.bodies) {
+			t.Errorf("%s: delivered %q, passed on %q, %v; want %q, %q, %v", name, bodies, passed, err, tt.bodies, tt.passed, tt.err)
 		}
 	}
 }
 
-func slicesOf(parts ...[]byte) []byte { return bytes.Join(parts, nil) }
+// FuzzWire: how the network cuts a stream up makes no difference, and a delivery keeps nothing of the read buffer.
+func FuzzWire(f *testing.F) {
+	for _, tt := range wireCases() {
+		f.Add(tt.in)
+	}
+	f.Fuzz(func(t *testing.T, in []byte) {
+		read := func(stream io.Reader) []byte {
+			taken, passed, err := throughWire(t, stream)
+			for _, d := range taken {
+				passed = fmt.Append(passed, *d)
+			}
+			return fmt.Append(passed, err)
+		}
+		if whole, bytewise := read(bytes.NewReader(in)), read(iotest.OneByteReader(bytes.NewReader(in))); !bytes.Equal(whole, bytewise) {
+			t.Errorf("at once:\n%q\nbyte by byte:\n%q", whole, bytewise)
+		}
+	})
+}
 
 // TestTLS: with a configuration, and with the URL's parameters.
 func TestTLS(t *testing.T) {

@@ -187,7 +187,7 @@ func (m *mover) look(ctx context.Context) error {
 			}
 		case d, ok := <-deliveries:
 			silent = time.Time{}
-			if err := m.delivered(&d, ok); err != nil {
+			if err := m.delivered(d, ok); err != nil {
 				return err
 			}
 		case now := <-timer.C:
@@ -369,7 +369,7 @@ func (m *mover) catchUp() {
 			if !ok {
 				return
 			}
-			s.take(&d)
+			s.take(d)
 			s.hold(d.DeliveryTag)
 		case <-timer.C: // the queue has no more
 			return

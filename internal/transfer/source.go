@@ -41,7 +41,7 @@ type source struct {
 	cancels <-chan string
 
 	// deliveries are the consumer's; nil where there is none.
-	deliveries <-chan amqp091.Delivery
+	deliveries <-chan *amqp091.Delivery
 	name       string
 	consumers  int // so far
 	// ending: the consumer gets no more than it was promised, and is cancelled when it has that; cancelled: it was.
@@ -128,9 +128,12 @@ func (s *source) consume(allot int) error {
 	s.allotted, s.received, s.acked, s.holding = allot, 0, 0, 0
 	s.ending, s.cancelled = false, false
 	err := s.ask(func() error {
-		err := s.ch.Qos(allot, 0, false)
+		if err := s.ch.Qos(allot, 0, false); err != nil {
+			return err
+		}
+		subscription, err := s.conn.Consume(s.ch, s.queue, s.tag())
 		if err == nil {
-			s.deliveries, err = s.ch.Consume(s.queue, s.tag(), false, false, false, false, nil)
+			s.deliveries = subscription.Chan()
 		}
 		return err
 	})

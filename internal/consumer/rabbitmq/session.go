@@ -35,7 +35,7 @@ type session struct {
 	closes  <-chan *amqp091.Error
 	cancels <-chan string
 
-	deliveries <-chan amqp091.Delivery
+	deliveries *amqp.Subscription
 	// acks coalesces acknowledgements; nil where each is sent by itself.
 	acks *acks
 	// over: the broker has taken back what it delivered, whether or not the channel still takes settlements.
@@ -103,7 +103,7 @@ func (b *Broker) subscribe(conn *amqp.Conn, prefetch int) (*session, error) {
 	if !b.cfg.AckEach {
 		s.acks = newAcks(ch, conn.Flush, prefetch, &s.lastSettled)
 	}
-	if s.deliveries, err = ch.Consume(b.cfg.Queue, consumerTag, false, false, false, false, nil); err != nil {
+	if s.deliveries, err = conn.Consume(ch, b.cfg.Queue, consumerTag); err != nil {
 		return nil, err
 	}
 	if b.cfg.Quorum && !since43 && !b.cfg.SingleActive {
@@ -125,17 +125,17 @@ func isSince43(version string) bool {
 // deliveries are void, because the broker has them again; the client library
 // tells of the cancel before it ends the deliveries.
 func (s *session) Receive(d *consumer.Delivery) error {
-	delivery, ok := <-s.deliveries
+	delivery := s.deliveries.Next()
 	switch {
 	case s.detached.Load():
 		s.end()
 		return &consumer.LostError{Reason: consumer.LostDetached}
 	case len(s.cancels) > 0:
 		return s.ended(true)
-	case !ok:
+	case delivery == nil:
 		return s.ended(false)
 	}
-	fillDelivery(d, &delivery, time.Now())
+	fillDelivery(d, delivery, time.Now())
 	s.delivered.Store(d.Tag)
 	if s.acks != nil {
 		s.acks.deliver(d)

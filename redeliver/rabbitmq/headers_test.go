@@ -2,6 +2,7 @@ package rabbitmq_test
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,14 +15,32 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
-// TestHeadersThatFillAFrame: a message whose headers leave no room in an AMQP
-// frame for what the broker adds to them is retried, dead-lettered, read from the
-// dead-letter queue and replayed as any other one is, and holds up nothing.
-func TestHeadersThatFillAFrame(t *testing.T) {
+// TestOddHeaders: a message with headers that the client library cannot read is
+// retried, dead-lettered, read from the dead-letter queue and replayed as any
+// other one is, and holds up nothing.
+func TestOddHeaders(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, func(s *topology.Spec) { s.Retry.MaxRetries = 2 })
 	const overhead = 8 + 14 + 10 + 4 + 1 + len("fill") + 5 + 1 + len("large") + 1 + len("orders")
-	w.send(amqp091.Publishing{MessageId: "large", DeliveryMode: amqp091.Persistent, Headers: amqp091.Table{"fill": strings.Repeat("x", 128<<10-overhead)}})
+	deep := amqp091.Table{}
+	for range 200 {
+		deep = amqp091.Table{"cause": deep}
+	}
+	for name, headers := range map[string]amqp091.Table{
+		"no room for what the broker adds": {"fill": strings.Repeat("x", 128<<10-overhead)},
+		"a long array":                     {"ids": slices.Repeat([]any{int32(7)}, 9000)},
+		"deep":                             deep,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			goesAllTheWay(t, headers)
+		})
+	}
+}
+
+func goesAllTheWay(t *testing.T, headers amqp091.Table) {
+	t.Helper()
+	w := newWorld(t, func(s *topology.Spec) { s.Retry.MaxRetries = 2 })
+	w.send(amqp091.Publishing{MessageId: "large", DeliveryMode: amqp091.Persistent, Headers: headers})
 	w.publish(ids(50)...)
 	var large atomic.Int32
 	handler := func(_ context.Context, msg *redeliver.Message) redeliver.Outcome {
