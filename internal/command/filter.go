@@ -205,19 +205,36 @@ func bodyOf(body []byte) any {
 	return nil
 }
 
-// texts are headers with those that are bytes as text.
+// texts are headers as expressions and JSON take them, at any depth: bytes as text, and a time that JSON has no form for as
+// its number.
 func texts(headers map[string]any) map[string]any {
 	out := make(map[string]any, len(headers))
 	for name, value := range headers {
-		if b, ok := value.([]byte); ok && utf8.Valid(b) {
-			value = string(b)
-		}
-		if t, ok := value.(time.Time); ok && !representable(t) {
-			value = t.Unix()
-		}
-		out[name] = value
+		out[name] = legible(value)
 	}
 	return out
+}
+
+func legible(value any) any {
+	switch v := value.(type) {
+	case map[string]any:
+		return texts(v)
+	case []any:
+		out := make([]any, len(v))
+		for i, entry := range v {
+			out[i] = legible(entry)
+		}
+		return out
+	case []byte:
+		if utf8.Valid(v) {
+			return string(v)
+		}
+	case time.Time:
+		if !representable(v) {
+			return v.Unix()
+		}
+	}
+	return value
 }
 
 // headerText writes a header's value: a text as it is, anything else as JSON.

@@ -142,7 +142,7 @@ func viewOfMessage(m topology.Manifest, msg *redeliver.DeadMessage, full bool) m
 		v.Error = msg.LastError
 	}
 	switch {
-	case json.Valid(msg.Body) && (full || len(msg.Body) <= bodyShown):
+	case (full || len(msg.Body) <= bodyShown) && embeddable(msg.Body):
 		v.BodyJSON = msg.Body
 	case utf8.Valid(msg.Body):
 		text, cut := cutText(string(msg.Body), full)
@@ -155,6 +155,30 @@ func viewOfMessage(m topology.Manifest, msg *redeliver.DeadMessage, full bool) m
 		v.BodyBase64 = base64.StdEncoding.EncodeToString(body)
 	}
 	return v
+}
+
+// bodyLevels is how deeply a body may nest to be shown as JSON. Indentation grows with the square of it, and both
+// encoding/json and jq give up on a whole document that is too deep.
+const bodyLevels = 100
+
+// embeddable says whether a body is JSON that can be part of the output.
+func embeddable(body []byte) bool {
+	if !json.Valid(body) || !utf8.Valid(body) {
+		return false
+	}
+	tokens := json.NewDecoder(bytes.NewReader(body))
+	tokens.UseNumber() // else one beyond a float64 ends the reading
+	for level := 0; level <= bodyLevels; {
+		switch token, err := tokens.Token(); {
+		case err != nil: // its end
+			return true
+		case token == json.Delim('['), token == json.Delim('{'):
+			level++
+		case token == json.Delim(']'), token == json.Delim('}'):
+			level--
+		}
+	}
+	return false
 }
 
 // cutText is as much of a text as is shown, whole characters.

@@ -1,0 +1,35 @@
+package command
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// TestOddMessagesAsJSON: no message spoils the output that all the others are in.
+func TestOddMessagesAsJSON(t *testing.T) {
+	t.Parallel()
+	deep := func(levels int) []byte {
+		return []byte(strings.Repeat("[1e999,", levels) + "0" + strings.Repeat("]", levels))
+	}
+	for name, tt := range map[string]struct {
+		msg  redeliver.Message
+		want string
+	}{
+		"milliseconds for seconds": {redeliver.Message{Headers: map[string]any{"a": []any{map[string]any{"t": time.Unix(1700000000000, 0)}}}}, `"t": 1700000000000`},
+		"deep":                     {redeliver.Message{Body: deep(bodyLevels)}, "body_json"},
+		"long":                     {redeliver.Message{Body: []byte("[" + strings.Repeat("{},", 1000) + "0]")}, "body_json"},
+		"too deep":                 {redeliver.Message{Body: deep(9999)}, "body_text"},
+		"not UTF-8":                {redeliver.Message{Body: []byte("\"\xff\"")}, "body_base64"},
+	} {
+		out, err := json.MarshalIndent([]messageView{viewOfMessage(topology.Manifest{}, &redeliver.DeadMessage{Message: tt.msg}, true)}, "", " ")
+		if err != nil || !utf8.Valid(out) || !strings.Contains(string(out), tt.want) {
+			t.Errorf("%s: %.200s, %v; want %s in it", name, out, err, tt.want)
+		}
+	}
+}
