@@ -183,7 +183,7 @@ func needs(s snapshot) []string {
 			}
 		}
 		if n := waiting(q); n > 0 && !q.Delays && q.Role != topology.RoleDeadLetter && q.Role != topology.RoleParked {
-			say("%s of queue %q %s to be dead-lettered: the target may be missing, which redeliver verify says", messages(n), q.Name, plural(n, "waits", "wait"))
+			say("%s of queue %q %s to be dead-lettered: the target may be missing, which redeliver verify says; else see the troubleshooting guide", messages(n), q.Name, plural(n, "waits", "wait"))
 		}
 	}
 	return out
