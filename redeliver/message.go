@@ -14,8 +14,8 @@ type Message struct {
 	// Body is the payload as it was published, at most Config.MaxMessageSize bytes.
 	Body []byte
 	// Headers are the message's headers. Integers have the Go type of their AMQP width (int8 to int64, byte, uint16,
-	// uint32); tables are map[string]any, arrays []any and timestamps time.Time. A table or array that lies inside 100 others
-	// is not decoded: it is a []byte, here and in copies of the message. On Amazon SQS they are the message attributes, each
+	// uint32); tables are map[string]any, arrays []any and timestamps time.Time. A table or array that RabbitMQ delivers inside
+	// 100 others is a []byte, here and in copies of the message. On Amazon SQS they are the message attributes, each
 	// an int64, a float64, a string, bytes or an Attribute. Nil where there are none.
 	Headers map[string]any
 

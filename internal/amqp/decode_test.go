@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -79,7 +80,7 @@ func byLibrary(t *testing.T, frames []byte) (amqp091.Delivery, bool) {
 	return d, ok
 }
 
-// FuzzDecoder: a message that both read is the same message to us and to the library.
+// FuzzDecoder: what the library reads, we read, and as the same message.
 func FuzzDecoder(f *testing.F) {
 	valid := []string{everyProperty(), "\x00\x00", "\x20\x00" + longString("")}
 	for bit := range 16 { // each property alone, with bytes to spare
@@ -92,11 +93,12 @@ func FuzzDecoder(f *testing.F) {
 		frames := slices.Concat(deliverFrame(1, "c"), headerFrame(1, 4, properties), frameOf(frameBody, 1, []byte("body")))
 		ours, _, err := throughWire(t, bytes.NewReader(frames))
 		theirs, ok := byLibrary(t, frames)
-		if err != nil || !ok { // the library reads less of what is valid, and passes over the end of an array that is cut short
-			if slices.Contains(valid, properties) {
-				t.Fatalf("we say %v; the library has read it: %t", err, ok)
-			}
+		// The library reads less than is valid, and takes an array that is cut short, which no broker does, for a shorter one.
+		if excused := !ok || err != nil && strings.Contains(properties, "A"); excused && !slices.Contains(valid, properties) {
 			return
+		}
+		if err != nil || !ok {
+			t.Fatalf("we say %v; the library has read it: %t", err, ok)
 		}
 		ours[0].Acknowledger, theirs.Acknowledger = nil, nil
 		if got, want := fmt.Sprintf("%#v%s", *ours[0], types(ours[0].Headers)), fmt.Sprintf("%#v%s", theirs, types(theirs.Headers)); got != want {

@@ -10,13 +10,14 @@ import (
 // Subscription is what the broker delivers to one consumer. One goroutine at a
 // time receives from it.
 type Subscription struct {
-	ch    *amqp091.Channel
-	tag   string
-	among *subscriptions
+	ch       *amqp091.Channel
+	tag      string
+	registry *subscriptions
 
-	// cancelled is the library's own channel for the deliveries. None gets there, and it is closed after the last one was put.
-	cancelled <-chan amqp091.Delivery
-	closed    <-chan *amqp091.Error
+	// ended is the library's own Go channel for the deliveries. None gets there; it is closed when the consumer is cancelled,
+	// after the last one was put, or when ch is closed.
+	ended  <-chan amqp091.Delivery
+	closed <-chan *amqp091.Error
 	// more says that something may have been put.
 	more chan struct{}
 
@@ -33,13 +34,14 @@ type Subscription struct {
 // Consume starts a consumer that settles its deliveries itself, on a channel of
 // this connection, under a tag that no other consumer of the connection has. It
 // is used in place of the channel's Consume and Get, which cannot read every
-// message: see wire. The channel's Cancel ends it.
+// message: see wire. The channel's Cancel ends it; the connection keeps its tag,
+// and what was not received, until Next has returned nil.
 func (c *Conn) Consume(ch *amqp091.Channel, queue, tag string) (*Subscription, error) {
 	s, err := c.in.subscriptions.add(ch, tag) // first: deliveries follow the broker's answer at once
 	if err != nil {
 		return nil, err
 	}
-	if s.cancelled, err = ch.Consume(queue, tag, false, false, false, false, nil); err != nil {
+	if s.ended, err = ch.Consume(queue, tag, false, false, false, false, nil); err != nil {
 		s.end()
 		return nil, err
 	}
@@ -50,7 +52,8 @@ func (c *Conn) Consume(ch *amqp091.Channel, queue, tag string) (*Subscription, e
 // Next waits for a delivery. It returns nil when the consumer was cancelled, by
 // either side, and all that it was sent has been received; and as soon as the
 // channel is closed, since the broker has taken the rest back. Whoever asked for
-// NotifyCancel or NotifyClose before Consume has been told why by then.
+// NotifyCancel or NotifyClose before Consume has been told by then, unless we
+// ended it ourselves.
 func (s *Subscription) Next() *amqp091.Delivery {
 	for s.next == len(s.taken) {
 		if s.last {
@@ -58,7 +61,7 @@ func (s *Subscription) Next() *amqp091.Delivery {
 		}
 		select {
 		case <-s.more:
-		case <-s.cancelled:
+		case <-s.ended:
 			s.end()
 		}
 		s.mu.Lock()
@@ -112,7 +115,7 @@ func (s *Subscription) put(d *amqp091.Delivery) {
 func (s *Subscription) end() {
 	if !s.last {
 		s.last = true
-		s.among.remove(s.tag)
+		s.registry.remove(s.tag)
 	}
 }
 
@@ -123,28 +126,28 @@ type subscriptions struct {
 	byTag map[string]*Subscription
 }
 
-func (l *subscriptions) add(ch *amqp091.Channel, tag string) (*Subscription, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if tag == "" || l.byTag[tag] != nil {
+func (r *subscriptions) add(ch *amqp091.Channel, tag string) (*Subscription, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if tag == "" || r.byTag[tag] != nil {
 		return nil, fmt.Errorf("the consumer tag %q is empty or in use on this connection", tag)
 	}
-	if l.byTag == nil {
-		l.byTag = map[string]*Subscription{}
+	if r.byTag == nil {
+		r.byTag = map[string]*Subscription{}
 	}
-	s := &Subscription{ch: ch, tag: tag, among: l, more: make(chan struct{}, 1)}
-	l.byTag[tag] = s
+	s := &Subscription{ch: ch, tag: tag, registry: r, more: make(chan struct{}, 1)}
+	r.byTag[tag] = s
 	return s, nil
 }
 
-func (l *subscriptions) find(tag []byte) *Subscription {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.byTag[string(tag)]
+func (r *subscriptions) find(tag []byte) *Subscription {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.byTag[string(tag)]
 }
 
-func (l *subscriptions) remove(tag string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	delete(l.byTag, tag)
+func (r *subscriptions) remove(tag string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.byTag, tag)
 }

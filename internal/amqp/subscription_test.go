@@ -137,9 +137,6 @@ func TestBodies(t *testing.T) {
 		brokertest.Publish(t, b, vhost, "", queue, sent...)
 	}
 	conn, one := subscribe(t, b.AMQPURL(vhost), "one")
-	if _, err := conn.Consume(one.ch, "two", "one"); err == nil {
-		t.Error("a tag was used twice")
-	}
 	for _, s := range []*Subscription{subscribeOn(t, conn, "two"), one} {
 		for i, msg := range sent {
 			if d := mustNext(t, s); d.RoutingKey != s.tag || !bytes.Equal(d.Body, msg.Body) {
@@ -205,10 +202,30 @@ func TestDeliveriesAreSignsOfLife(t *testing.T) {
 	conn, s := subscribe(t, b.AMQPURL(vhost)+"?heartbeat=5", "orders")
 	pace := time.NewTicker(20 * time.Millisecond)
 	defer pace.Stop()
-	for begun := time.Now(); time.Since(begun) < 2*conn.Config.Heartbeat; <-pace.C { // the library waits 1.5 times that
+	// The broker sends a first heartbeat anyway, after half of the timeout, and the library waits 1.5 timeouts from then.
+	for begun := time.Now(); time.Since(begun) < 3*conn.Config.Heartbeat; <-pace.C {
 		if err := s.ch.Publish("", "orders", false, false, amqp091.Publishing{}); err != nil {
 			t.Fatal(err)
 		}
 		mustNext(t, s)
 	}
+}
+
+// TestConsumerTags: a connection has a tag once, and a consumer that was refused keeps none.
+func TestConsumerTags(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Shared(t)
+	vhost := brokertest.VHost(t, b)
+	declare(t, b, vhost, "one", nil)
+	conn, s := subscribe(t, b.AMQPURL(vhost), "one")
+	for _, tag := range []string{"one", ""} {
+		if _, err := conn.Consume(s.ch, "one", tag); err == nil || s.ch.IsClosed() {
+			t.Errorf("tag %q: %v, want it refused before the broker hears of it", tag, err)
+		}
+	}
+	if _, err := conn.Consume(s.ch, "two", "two"); ReplyCode(err) != amqp091.NotFound {
+		t.Errorf("consuming a queue that is not there: %v", err)
+	}
+	declare(t, b, vhost, "two", nil)
+	subscribeOn(t, conn, "two")
 }

@@ -45,8 +45,9 @@ var (
 )
 
 // wire is the socket under the client library. It takes the deliveries of
-// subscriptions out of what comes in, and the headers off returned messages. The
-// library reads all the rest, and writes everything.
+// subscriptions out of what comes in, with heartbeats in their place, and leaves
+// a returned message nothing but its id. The library reads all the rest, and
+// writes everything.
 //
 // That is because amqp091-go (1.16, 1.17) ends its connection over headers that
 // RabbitMQ delivers:
@@ -136,6 +137,7 @@ func (w *wire) next() error {
 	}
 	if len(w.pending) == 0 && size > int64(buffered) {
 		// The library gives up on a connection from which it reads no frame, and a broker that delivers sends no heartbeats.
+		// So it gets one whenever a frame that it does not see took a read from the socket.
 		w.pending = frameOf(frameHeartbeat, 0, nil)
 	}
 	return nil

@@ -69,14 +69,15 @@ func (m *run) lock(ctx context.Context) (held context.Context, release func(), e
 	}
 	closed := ch.NotifyClose(make(chan *amqp091.Error, 1))
 	// Who consumes is told when the queue is deleted, too.
-	deliveries, err := ch.Consume(m.names.Lock, "", true, true, false, false, nil)
+	deliveries, err := conn.Consume(ch, m.names.Lock, "lock")
 	if err != nil {
 		shut()
 		return nil, nil, fmt.Errorf("consuming from queue %q, which keeps other runs away: %w", m.names.Lock, amqp.Said(err))
 	}
 	held, lose := context.WithCancelCause(ctx)
 	go func() {
-		for range deliveries { // somebody else's, if any
+		for d := range deliveries.Chan() { // somebody else's, if any
+			_ = d.Ack(false) // where it fails, they end
 		}
 		reason := errors.New("it was deleted")
 		select {

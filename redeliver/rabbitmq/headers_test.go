@@ -2,6 +2,7 @@ package rabbitmq_test
 
 import (
 	"context"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
@@ -20,9 +22,9 @@ import (
 // other one is, and holds up nothing.
 func TestOddHeaders(t *testing.T) {
 	t.Parallel()
-	const overhead = 8 + 14 + 10 + 4 + 1 + len("fill") + 5 + 1 + len("large") + 1 + len("orders")
+	const overhead = 8 + 14 + 10 + 4 + 1 + len("fill") + 5 + 1 + len("odd") + 1 + len("orders")
 	deep := amqp091.Table{}
-	for range 200 {
+	for range 99 {
 		deep = amqp091.Table{"cause": deep}
 	}
 	for name, headers := range map[string]amqp091.Table{
@@ -40,14 +42,19 @@ func TestOddHeaders(t *testing.T) {
 func goesAllTheWay(t *testing.T, headers amqp091.Table) {
 	t.Helper()
 	w := newWorld(t, func(s *topology.Spec) { s.Retry.MaxRetries = 2 })
-	w.send(amqp091.Publishing{MessageId: "large", DeliveryMode: amqp091.Persistent, Headers: headers})
+	w.send(amqp091.Publishing{MessageId: "odd", DeliveryMode: amqp091.Persistent, Headers: headers})
 	w.publish(ids(50)...)
-	var large atomic.Int32
+	var calls atomic.Int32
 	handler := func(_ context.Context, msg *redeliver.Message) redeliver.Outcome {
-		if msg.ID != "large" {
+		if msg.ID != "odd" {
 			return redeliver.Ack()
 		}
-		if large.Add(1) > 3 {
+		for name, sent := range amqp.PlainHeaders(headers) {
+			if !reflect.DeepEqual(msg.Headers[name], sent) {
+				t.Errorf("header %q is not what was sent", name)
+			}
+		}
+		if calls.Add(1) > 3 {
 			return redeliver.Ack()
 		}
 		return redeliver.Retry(errBoom)
@@ -57,7 +64,7 @@ func goesAllTheWay(t *testing.T, headers amqp091.Table) {
 	w.waitDepth("orders-dlq", 1)
 	operator := w.operator()
 	dead := w.handleDead(redeliver.Config{}, func(_ context.Context, msg *redeliver.DeadMessage) error {
-		if msg.ID != "large" || msg.Reason != "rejected" || len(msg.Deaths) == 0 {
+		if msg.ID != "odd" || msg.Reason != "rejected" || len(msg.Deaths) == 0 {
 			t.Errorf("a dead letter is %q, %q, %v", msg.ID, msg.Reason, msg.Deaths)
 		}
 		return errBoom // it stays

@@ -20,7 +20,7 @@ var (
 )
 
 const (
-	// consumerTag names the one consumer of a channel. It is short because every delivery carries it.
+	// consumerTag names the one consumer of a session's connection. It is short because every delivery carries it.
 	consumerTag = "redeliver"
 	// subscribeTimeout bounds a subscription. A queue that has no leader lets a consumer wait for ever, with a connection
 	// that is in good health.
