@@ -66,10 +66,11 @@ func (s *Service) isDeadLetterQueue(arn string) bool {
 	return false
 }
 
-// run moves messages, some each second, until none is left.
+// run moves messages, some each second, until none is left. No goroutine waits in
+// between: a task may outlast its test, and synctest takes that for a deadlock.
 func (s *Service) run(t *task) {
-	for s.move(t) {
-		time.Sleep(time.Second)
+	if s.move(t) {
+		time.AfterFunc(time.Second, func() { s.run(t) })
 	}
 }
 
