@@ -58,8 +58,9 @@ func (s native) controlCommand(n *node, args ...string) (*exec.Cmd, error) {
 
 // enterRoot runs a program in the tree $1 with the node's directory $2 as $3. The mounts are made in a
 // mount namespace that ends with the program, so that none is left behind. The management plugin does not
-// boot without /proc.
-const enterRoot = `root=$1 && mount --rbind /proc "$root/proc" && mount --bind "$2" "$root$3" && shift 3 && exec chroot "$root" "$@"`
+// boot without /proc, and without the machine's own name in /etc/hosts a connection now and then waits 5 s for DNS.
+const enterRoot = `root=$1 && mount --rbind /proc "$root/proc" && mount --bind /etc/hosts "$root/etc/hosts" &&
+	mount --bind "$2" "$root$3" && shift 3 && exec chroot "$root" "$@"`
 
 // command returns a command that ends up being the program itself: everything on the way execs, which
 // process relies on.
