@@ -194,6 +194,7 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string) (*Con
 		}
 		return nil, err
 	}
+	made.in.frameMax.Store(int64(conn.Config.FrameSize))
 	made.Connection = conn
 	// amqp091-go closes the socket of a connection that failed only when it has every channel's lock, and a write that a
 	// broken network does not take holds one until the kernel gives up, for a quarter of an hour.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync/atomic"
 
 	"github.com/rabbitmq/amqp091-go"
 )
@@ -19,6 +20,9 @@ const (
 	// trustedSize is how much memory is set aside for what is only announced: the largest message that RabbitMQ 4 takes by
 	// default. Beyond it, memory grows with what arrives.
 	trustedSize = 16 << 20
+	// headerRoom is by how much a frame that comes in may exceed frame_max. What a broker adds to a message is some hundred
+	// bytes for every queue in which it died, and the routing keys that CC named.
+	headerRoom = 1 << 20
 )
 
 // A frame is a type, a channel (2 bytes), the payload's size (4), the payload
@@ -42,6 +46,8 @@ const (
 var (
 	errMalformed = errors.New("it is malformed")
 	errOutOfTurn = errors.New("it is not the next part of the message that is being sent")
+	errFrame     = fmt.Errorf("a frame came in that is too large to be read: it is the headers of the queue's first message that take "+
+		"more than the broker's frame_max and %d KiB: raise frame_max in rabbitmq.conf", headerRoom>>10)
 )
 
 // wire is the socket under the client library. It takes the deliveries of
@@ -60,6 +66,8 @@ var (
 type wire struct {
 	net.Conn
 	subscriptions subscriptions
+	// frameMax is what was agreed on, in bytes; 0 before that, and where the broker has no limit.
+	frameMax atomic.Int64
 
 	// The rest belongs to the library's goroutine that reads.
 	reader *bufio.Reader
@@ -119,6 +127,9 @@ func (w *wire) next() error {
 	if a == nil && (kind != frameMethod || channel == 0) { // also what is no AMQP at all
 		w.passing = size
 		return nil
+	}
+	if frameMax := w.frameMax.Load(); frameMax > 0 && size > frameMax+headerRoom {
+		return errFrame
 	}
 	frame, err := w.read(size)
 	if err != nil {

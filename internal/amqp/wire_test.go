@@ -175,6 +175,22 @@ func TestWire(t *testing.T) {
 	}
 }
 
+// TestHeaderRoom: a frame may exceed frame_max by so much, and by no more.
+func TestHeaderRoom(t *testing.T) {
+	t.Parallel()
+	header := headerFrame(1, 0, "\x20\x00"+longString("\x01kS"+longString(strings.Repeat("x", 4096+headerRoom))))
+	for frameMax, want := range map[int]error{0: nil, len(header) - headerRoom: nil, len(header) - headerRoom - 1: errFrame} {
+		w := newWire(incoming{from: bytes.NewReader(append(deliverFrame(1, "c"), header...))})
+		w.frameMax.Store(int64(frameMax))
+		if _, err := w.subscriptions.add(nil, "c"); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := io.ReadAll(w); !errors.Is(err, want) {
+			t.Errorf("frame_max %d: %v, want %v", frameMax, err, want)
+		}
+	}
+}
+
 // FuzzWire: how the network cuts a stream up makes no difference, and a delivery keeps nothing of the read buffer.
 func FuzzWire(f *testing.F) {
 	for _, tt := range wireCases() {
