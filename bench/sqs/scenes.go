@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -51,14 +52,10 @@ func acks(context.Context, *redeliver.Message) redeliver.Outcome { return redeli
 // takes is a handler that takes so long.
 func takes(d time.Duration) redeliver.HandlerFunc {
 	return func(ctx context.Context, _ *redeliver.Message) redeliver.Outcome {
-		timer := time.NewTimer(d)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-			return redeliver.Ack()
-		case <-ctx.Done():
-			return redeliver.Retry(ctx.Err())
+		if err := sleep.For(ctx, d); err != nil {
+			return redeliver.Retry(err)
 		}
+		return redeliver.Ack()
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 // SettleGrace is how long a channel stays open after its last settlement, at
@@ -50,10 +52,7 @@ func (c *Conn) AfterCancel(queue string) error {
 			if _, err = c.FindQueue(queue); err != nil {
 				break
 			}
-			select {
-			case <-time.After(afterCancelPause):
-			case <-ctx.Done():
-			}
+			_ = sleep.For(ctx, afterCancelPause) // whoever waits for the answer sees that ctx ended
 		}
 		answer <- err
 	}()

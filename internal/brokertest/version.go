@@ -2,51 +2,24 @@ package brokertest
 
 import (
 	"fmt"
-	"strconv"
+	"regexp"
 	"strings"
+
+	"github.com/hashicorp/go-version"
 )
 
-// HasVersion tells whether the broker's version is at least the given one, such as "4.3" or "3.12.1". It
-// panics when want is not made of numbers and dots: that is a mistake in the test.
+// HasVersion tells whether the broker's version is at least the given one, such as "4.3" or "3.12.1". A release
+// candidate counts as its release. It panics when want is not a version: that is a mistake in the test.
 func HasVersion(b *Broker, want string) bool {
-	wanted, err := parseVersion(want)
-	if err != nil {
-		panic("brokertest.HasVersion: " + err.Error())
-	}
-	have, err := parseVersion(b.Version())
-	if err != nil {
-		panic("brokertest.HasVersion: the broker's: " + err.Error())
-	}
-	for i := range wanted {
-		if have[i] != wanted[i] {
-			return have[i] > wanted[i]
-		}
-	}
-	return true
+	have := version.Must(version.NewVersion(b.Version()))
+	return have.Core().GreaterThanOrEqual(version.Must(version.NewVersion(want)))
 }
 
-// parseVersion reads up to three numbers. What follows "-" or "+" (a pre-release) does not count.
-func parseVersion(s string) ([3]int, error) {
-	var out [3]int
-	core, _, _ := strings.Cut(s, "-")
-	core, _, _ = strings.Cut(core, "+")
-	parts := strings.Split(core, ".")
-	if len(parts) > len(out) {
-		return out, fmt.Errorf("version %q has more than three numbers", s)
-	}
-	for i, part := range parts {
-		n, err := strconv.Atoi(part)
-		if err != nil || n < 0 {
-			return out, fmt.Errorf("version %q: %q is not a number", s, part)
-		}
-		out[i] = n
-	}
-	return out, nil
-}
+var seriesForm = regexp.MustCompile(`^\d+(\.\d+){0,2}$`)
 
 // checkSeries refuses what is not a series: it becomes part of a directory's and an image's name.
 func checkSeries(s string) error {
-	if _, err := parseVersion(s); err != nil || strings.ContainsAny(s, "-+") {
+	if !seriesForm.MatchString(s) {
 		return fmt.Errorf("%q is not a RabbitMQ series: want one like \"4.3\"", s)
 	}
 	return nil

@@ -3,8 +3,6 @@ package command
 import (
 	"context"
 	"fmt"
-	"strconv"
-	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -25,9 +23,8 @@ type look struct {
 	deliveries topology.Deliveries
 	// found is how many messages are there.
 	found int
-	// version is the broker's, and major and minor the numbers that it begins with.
-	version      string
-	major, minor int
+	// version is the broker's.
+	version string
 	// unknown says why the live queue and its policies could not be asked: deliveries is then what the manifest says.
 	unknown error
 }
@@ -42,10 +39,6 @@ func (r *rabbitMQ) look(ctx context.Context, dial transfer.Dial, vhost string, q
 	if err := conn.Close(ctx); err != nil {
 		return l, fmt.Errorf("closing the connection to %s: %w", conn.Address, err)
 	}
-	major, rest, _ := strings.Cut(l.version, ".")
-	minor, _, _ := strings.Cut(rest, ".")
-	l.major, _ = strconv.Atoi(major)
-	l.minor, _ = strconv.Atoi(minor)
 	if l.found, _, err = transfer.Ready(ctx, dial, queue.Name); err != nil {
 		return l, err
 	}
@@ -65,7 +58,7 @@ func (r *rabbitMQ) deliveries(ctx context.Context, vhost string, queue topology.
 func (l look) quorum() bool { return l.deliveries.Queue.Type == topology.Quorum }
 
 // counts says whether each look spends a delivery: on a quorum queue, until 4.3 tells a look from a failure.
-func (l look) counts() bool { return l.quorum() && (l.major < 4 || l.major == 4 && l.minor < 3) }
+func (l look) counts() bool { return l.quorum() && !topology.AtLeast(l.version, "4.3") }
 
 // refuse is the error where a message may be lost by looking at it: a quorum queue drops what was delivered too often, and
 // messages keep their counts when they are dead-lettered.
@@ -115,7 +108,7 @@ func (l look) notes(given int, all bool) []string {
 	}
 	switch {
 	case all:
-	case l.major < 4 && !limited:
+	case !topology.AtLeast(l.version, "4") && !limited:
 		out = append(out, fmt.Sprintf("RabbitMQ %s puts what is given back to a quorum queue without a delivery limit behind everything else: these messages are now the last ones.", l.version))
 	default:
 		out = append(out, "RabbitMQ puts what is given back to a quorum queue behind what was given back before, and not all messages were looked at: if some had been given back earlier, these are now behind them.")

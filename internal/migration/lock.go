@@ -10,6 +10,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -119,7 +120,7 @@ func (m *run) take(ctx context.Context, conn *amqp.Conn) (*amqp091.Channel, erro
 		}
 		m.step = StepLock
 		m.progress(Progress{Waiting: locked.Error()})
-		if err := pause(ctx, lockPause); err != nil {
+		if err := sleep.For(ctx, lockPause); err != nil {
 			return nil, fmt.Errorf("%w: %w", locked, err)
 		}
 	}

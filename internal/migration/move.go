@@ -11,6 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
@@ -148,7 +149,7 @@ func (m *run) empty(ctx context.Context, queue string, stop func() error) error 
 		if errors.As(err, &notEmpty) {
 			held = notEmpty.Depths[0].String()
 			m.progress(Progress{Left: int(notEmpty.Depths[0].Total), Waiting: held})
-			if err = pause(ctx, movePause); err == nil {
+			if err = sleep.For(ctx, movePause); err == nil {
 				continue
 			}
 		}
@@ -229,7 +230,7 @@ func (m *run) moveSome(ctx context.Context, queue string, meanwhile func(context
 			return r, false, fmt.Errorf("moving messages of queue %q: after %d tries: %w", queue, tries, err)
 		}
 		m.progress(Progress{Left: max(0, r.Left), Waiting: err.Error()})
-		if pause(ctx, movePause) != nil {
+		if sleep.For(ctx, movePause) != nil {
 			return r, false, fmt.Errorf("moving messages of queue %q: %w", queue, err)
 		}
 	}

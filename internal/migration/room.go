@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -98,7 +99,7 @@ func (m *run) room(ctx context.Context, from string) (int, error) {
 		}
 		full := &FullError{Queue: m.Queue.Name, Migrating: m.names.Queue.Name, Capacity: m.capacity, Left: left}
 		m.progress(Progress{Left: int(left), Waiting: full.Error()})
-		if err := pause(ctx, movePause); err != nil || time.Since(begun) > roomWithin {
+		if err := sleep.For(ctx, movePause); err != nil || time.Since(begun) > roomWithin {
 			return 0, errors.Join(full, err)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-log/tflog"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -176,12 +177,7 @@ func (r *holdLadderResource) waitOut(ctx context.Context, admin *rabbitmqadmin.C
 				topology.FormatDuration(delay), topology.FormatDuration(waitOutSlack), err)
 		}
 		tflog.Info(ctx, "waiting for the messages of removed hold queues to go home", map[string]any{"vhost": removal.VHost, "queues": removal.Queues})
-		timer := time.NewTimer(time.Second)
-		select {
-		case <-ctx.Done():
-			timer.Stop() // the next try says so
-		case <-timer.C:
-		}
+		_ = sleep.For(ctx, time.Second) // the next try says if ctx ended
 	}
 }
 

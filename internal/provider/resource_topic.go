@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -226,10 +227,8 @@ func awaitRoute(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, 
 		if time.Now().After(deadline) {
 			return false, nil
 		}
-		select {
-		case <-ctx.Done():
-			return false, ctx.Err()
-		case <-time.After(250 * time.Millisecond):
+		if err := sleep.For(ctx, 250*time.Millisecond); err != nil {
+			return false, err
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -169,10 +170,8 @@ func awaitSQSDeadEnds(ctx context.Context, place sqsPlace, spec topology.SQSSpec
 				return fmt.Errorf("queue %q does not exist in region %s of account %s, so that what topic %q sets aside there would be lost; nothing was changed. "+
 					"Take the name from the resource of the queue, so that it comes first", queue, place.where.Region, place.where.Account, spec.Topic)
 			}
-			select {
-			case <-ctx.Done():
-				return ctx.Err()
-			case <-time.After(250 * time.Millisecond):
+			if err := sleep.For(ctx, 250*time.Millisecond); err != nil {
+				return err
 			}
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 // amqpDepths asks for exact depths by passive declares. A passive declare counts what is ready at this moment, and
@@ -71,7 +73,7 @@ func (a *amqpDepths) depths(ctx context.Context, vhost string, queues []string) 
 			// It may have died since the last question: there is nothing to wait for.
 			continue
 		}
-		if pause(ctx, backoff(round)) != nil {
+		if sleep.For(ctx, backoff(round)) != nil {
 			return nil, err
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 // Client talks to one RabbitMQ cluster. Its methods may be called from several goroutines. Make one with [New], one
@@ -80,7 +82,7 @@ func New(cfg Config) (*Client, error) {
 		policyWrites: make(chan struct{}, policyWritesAtOnce),
 		readable:     map[vhostAt]bool{},
 		large:        map[string]bool{},
-		pause:        pause,
+		pause:        sleep.For,
 		unknownWait:  unknownWait,
 		unknownPoll:  unknownPoll,
 		pageAbove:    pageAbove,
@@ -103,20 +105,5 @@ func (c *Client) Close() {
 	c.http.CloseIdleConnections()
 	if c.amqp != nil {
 		c.amqp.close()
-	}
-}
-
-// pause waits for d or until the context ends.
-func pause(ctx context.Context, d time.Duration) error {
-	if err := ctx.Err(); err != nil || d <= 0 {
-		return err
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }

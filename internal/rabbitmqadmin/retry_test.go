@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -242,7 +243,7 @@ func TestCancellationIsPrompt(t *testing.T) {
 	})
 	for name, server := range map[string]*fakeBroker{"while a request runs": f, "between tries": failing} {
 		c, _ := newClient(t, nil, server.URL, server.URL)
-		c.pause = pause
+		c.pause = sleep.For
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() {

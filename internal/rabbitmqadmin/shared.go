@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 // joinWithin is how much later than it asked for a caller may be served, so that others can share its read.
@@ -148,7 +150,7 @@ func (s *sharedRead[T]) carryOut(ctx context.Context, vhost string, r *plannedRe
 
 // begin waits for the read's time, and for the vhost's running read to end. Until then anybody may join.
 func (s *sharedRead[T]) begin(ctx context.Context, vhost string, r *plannedRead[T]) (chan struct{}, error) {
-	if err := pause(ctx, time.Until(r.at)); err != nil {
+	if err := sleep.For(ctx, time.Until(r.at)); err != nil {
 		return nil, err
 	}
 	s.mu.Lock()

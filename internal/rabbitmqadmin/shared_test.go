@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 // sharedFixture is a shared read of the time at which it starts, which takes a second.
@@ -15,7 +17,7 @@ func sharedFixture(reads *atomic.Int64, fail error) *sharedRead[time.Time] {
 	return newSharedRead(func(ctx context.Context, _ string) (time.Time, error) {
 		reads.Add(1)
 		started := time.Now()
-		if err := pause(ctx, time.Second); err != nil {
+		if err := sleep.For(ctx, time.Second); err != nil {
 			return time.Time{}, err
 		}
 		return started, fail

@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -108,7 +109,7 @@ func (c *Client) checkUnused(ctx context.Context, q Address) error {
 		case n == counts-1:
 			return &PointedAtError{ARN: q.ARN, By: by}
 		}
-		if sleep(ctx, c.pace.count) != nil {
+		if sleep.For(ctx, c.pace.count) != nil {
 			return &PointedAtError{ARN: q.ARN, By: by}
 		}
 	}
@@ -119,7 +120,7 @@ func (c *Client) checkUnused(ctx context.Context, q Address) error {
 func (c *Client) checkEmpty(ctx context.Context, q Address) error {
 	for n := range counts {
 		if n > 0 {
-			if err := sleep(ctx, c.pace.count); err != nil {
+			if err := sleep.For(ctx, c.pace.count); err != nil {
 				return fmt.Errorf("counting the messages of %s: %w; raise timeouts.delete", object(q.ARN), err)
 			}
 		}

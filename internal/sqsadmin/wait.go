@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 // agreeing is how many reads in a row have to show a write until it counts as seen.
@@ -27,7 +29,7 @@ func (c *Client) await(ctx context.Context, what, arn string, look func(context.
 			seen = 0
 			c.cfg.Progressf(ctx, "waiting until SQS shows "+what, map[string]any{"queue": arn, "waited": time.Since(start).Round(time.Second).String(), "sees": instead})
 		}
-		if err := sleep(ctx, pause); err != nil {
+		if err := sleep.For(ctx, pause); err != nil {
 			if instead == "" {
 				instead = "reads that do not agree yet"
 			}
@@ -35,17 +37,5 @@ func (c *Client) await(ctx context.Context, what, arn string, look func(context.
 				what, object(arn), time.Since(start).Round(time.Second), instead, err)
 		}
 		pause = min(pause*3/2, c.pace.longest)
-	}
-}
-
-// sleep waits, or returns the error of a context that ended.
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/aws/smithy-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -60,7 +61,7 @@ func (c *Client) Create(ctx context.Context, q Queue) (made bool, err error) {
 		}
 		c.cfg.Progressf(ctx, "waiting until SQS lets the name of a deleted queue be used again, which takes a minute",
 			map[string]any{"queue": q.ARN, "waited": time.Since(start).Round(time.Second).String()})
-		if sleep(ctx, c.pace.recreate) != nil {
+		if sleep.For(ctx, c.pace.recreate) != nil {
 			return false, refused("create", q.ARN, "", recently)
 		}
 	}

@@ -1,7 +1,6 @@
 package sqsapi
 
 import (
-	"context"
 	"errors"
 	"math/rand/v2"
 	"time"
@@ -57,18 +56,6 @@ func (b *Backoff) Next() time.Duration {
 
 // Reset begins with the shortest pause again.
 func (b *Backoff) Reset() { b.pause = 0 }
-
-// Sleep waits for d. It returns false when ctx ended first.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
 
 // Seconds is a duration as the service takes it, rounded up.
 func Seconds(d time.Duration) int32 {

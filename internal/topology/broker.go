@@ -3,8 +3,8 @@ package topology
 import (
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
+
+	"github.com/hashicorp/go-version"
 )
 
 // BrokerDelayedSince is the first RabbitMQ series whose queues delay messages
@@ -12,12 +12,12 @@ import (
 const BrokerDelayedSince = "4.3"
 
 // CheckVersion refuses a topic that a broker of this version cannot carry.
-func (s Spec) CheckVersion(version string) error {
-	if s.Retry.strategy() != BrokerDelayed || atLeast(version, BrokerDelayedSince) {
+func (s Spec) CheckVersion(have string) error {
+	if s.Retry.strategy() != BrokerDelayed || AtLeast(have, BrokerDelayedSince) {
 		return nil
 	}
 	return fmt.Errorf("retry strategy %q of topic %q needs RabbitMQ %s or later and this broker is %s: it would take the queue's arguments and give a retried message back at once; "+
-		"upgrade the broker, or use %q (the consumer waits), or %q or %q with hold queues", BrokerDelayed, s.Topic, BrokerDelayedSince, version, InPlace, Republish, Hybrid)
+		"upgrade the broker, or use %q (the consumer waits), or %q or %q with hold queues", BrokerDelayed, s.Topic, BrokerDelayedSince, have, InPlace, Republish, Hybrid)
 }
 
 // CheckExchangeTypes refuses a topic whose exchanges a broker with these types of exchange cannot have.
@@ -29,24 +29,9 @@ func (s Spec) CheckExchangeTypes(types []string) error {
 		"on every node (rabbitmq-plugins enable %s), then plan again", s.Topic, s.SequenceShards, ExchangeConsistentHash, ConsistentHashPlugin, ConsistentHashPlugin)
 }
 
-// atLeast compares the first two numbers of versions such as "4.3.6". A version that is none is not.
-func atLeast(version, least string) bool {
-	have, haveOK := series(version)
-	want, wantOK := series(least)
-	return haveOK && wantOK && slices.Compare(have[:], want[:]) >= 0
-}
-
-func series(version string) (numbers [2]int, ok bool) {
-	parts := strings.SplitN(version, ".", 3)
-	if len(parts) < 2 {
-		return numbers, false
-	}
-	for i := range numbers {
-		n, err := strconv.Atoi(parts[i])
-		if err != nil {
-			return numbers, false
-		}
-		numbers[i] = n
-	}
-	return numbers, true
+// AtLeast reports whether a broker's version, such as "4.3.6", is least or later. A release candidate counts as its
+// release, and what is not a version as older than any.
+func AtLeast(have, least string) bool {
+	v, err := version.NewVersion(have)
+	return err == nil && v.Core().GreaterThanOrEqual(version.Must(version.NewVersion(least)))
 }

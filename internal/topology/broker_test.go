@@ -53,3 +53,15 @@ func TestDropping(t *testing.T) {
 		}
 	}
 }
+
+func TestAtLeast(t *testing.T) {
+	t.Parallel()
+	for have, want := range map[string]bool{
+		"3.10.8": false, "3.13.7": false, "4.0.5": false, "4.2.6": false, "4.3.0": true, "4.3.6": true, "4.10.0": true, "5.0.0": true, "4.3": true,
+		"4.3.0-rc.1": true, "": false, "x": false,
+	} {
+		if got := AtLeast(have, "4.3"); got != want {
+			t.Errorf("%q: %v", have, got)
+		}
+	}
+}

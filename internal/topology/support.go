@@ -90,19 +90,19 @@ func (q Queue) CheckArguments(version string) error {
 // needs says what a queue of this type on a broker of this version lacks; "" is nothing. A version that is none has
 // everything.
 func (r support) needs(kind QueueType, version string) string {
-	if _, ok := series(version); !ok {
+	if !AtLeast(version, "0") {
 		return ""
 	}
 	types := r.types
 	for since, narrowed := range r.typesSince {
-		if atLeast(version, since) {
+		if AtLeast(version, since) {
 			types = narrowed
 		}
 	}
 	switch {
 	case len(types) > 0 && !slices.Contains(types, kind):
 		return fmt.Sprintf("a %s queue", types[0])
-	case r.since != "" && !atLeast(version, r.since):
+	case r.since != "" && !AtLeast(version, r.since):
 		return "RabbitMQ " + r.since + " or later"
 	}
 	return ""

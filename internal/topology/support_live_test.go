@@ -37,7 +37,7 @@ func TestLiveArgumentRules(t *testing.T) {
 		for _, value := range tried {
 			for _, kind := range []QueueType{Classic, Quorum} {
 				q := Queue{Name: fmt.Sprintf("%s %s %v", kind, key, value), Type: kind, Arguments: Arguments{ArgQueueType: string(kind), key: value}}
-				if key == "x-queue-master-locator" && kind == Classic && atLeast(b.Version(), "4.3") {
+				if key == "x-queue-master-locator" && kind == Classic && AtLeast(b.Version(), "4.3") {
 					continue // a broker may be configured to permit it all the same, so that there is no rule
 				}
 				failed := q.CheckArguments(b.Version())

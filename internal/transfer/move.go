@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+	"golang.org/x/time/rate"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 )
@@ -38,7 +39,8 @@ type mover struct {
 	chosen   int      // messages that the filter wanted
 	inARow   int      // failures since the last success
 	deferred []uint64 // copied, to be acknowledged when the broker sends nothing for it
-	next     time.Time
+	pace     *rate.Limiter
+	next     time.Time // when the next message may be published
 	told     time.Time
 	refused  error // in a dry run: why the target would take nothing
 }
@@ -62,7 +64,7 @@ func Move(ctx context.Context, o Options) (Report, error) {
 	if err != nil {
 		return Report{Left: -1}, err
 	}
-	m := &mover{o: o, report: Report{Left: -1}, results: make(chan result, o.Prefetch)}
+	m := &mover{o: o, report: Report{Left: -1}, results: make(chan result, o.Prefetch), pace: o.pace()}
 	if m.source, err = openSource(ctx, o); err != nil {
 		if ctx.Err() != nil {
 			err = interrupted(ctx)
@@ -280,7 +282,7 @@ func (m *mover) delivered(d *amqp091.Delivery, ok bool) error {
 
 func (m *mover) publish(d *amqp091.Delivery) {
 	if m.o.Rate > 0 {
-		m.next = time.Now().Add(time.Duration(float64(time.Second) / m.o.Rate))
+		m.next = time.Now().Add(m.pace.Reserve().Delay())
 	}
 	msg, key := amqp.Copy(d, nil, nil), m.o.RoutingKey
 	if m.o.Route != nil {

@@ -243,6 +243,21 @@ func TestRate(t *testing.T) {
 	}
 }
 
+// TestPaceOfHighRates: a timer that is up to a millisecond late must not make 4,000 messages a second 1,000.
+func TestPaceOfHighRates(t *testing.T) {
+	t.Parallel()
+	begun := time.Now()
+	now, pace := begun, Options{Rate: 4000}.pace()
+	for range 40_000 {
+		if due := pace.ReserveN(now, 1).DelayFrom(now); due > 0 {
+			now = now.Add(due.Truncate(time.Millisecond) + time.Millisecond)
+		}
+	}
+	if took := now.Sub(begun); took < 9800*time.Millisecond || took > 10200*time.Millisecond {
+		t.Errorf("40,000 messages take %s, want 10 s", took)
+	}
+}
+
 // TestInterrupted: a run whose context ends loses nothing and moves nothing twice; the next one goes on.
 func TestInterrupted(t *testing.T) {
 	t.Parallel()

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+	"golang.org/x/time/rate"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -76,6 +78,15 @@ type Options struct {
 }
 
 func (o Options) hasTarget() bool { return o.Exchange != "" || o.RoutingKey != "" || o.Route != nil }
+
+// pace allows Rate. It makes up for a tenth of a second in which nothing was published, because timers are late by more
+// than the pauses of a high rate.
+func (o Options) pace() *rate.Limiter {
+	burst := max(1, int(o.Rate/10))
+	pace := rate.NewLimiter(rate.Limit(o.Rate), burst)
+	pace.AllowN(time.Now(), burst) // a run does not begin with a burst
+	return pace
+}
 
 // rateHorizon is how many seconds of work are taken from a queue in advance
 // where there is a rate.

@@ -11,6 +11,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 const (
@@ -275,11 +276,7 @@ func (s *source) linger(ctx context.Context) int {
 			return left
 		}
 		before = left
-		timer := time.NewTimer(amqp.SettleGrace)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if sleep.For(ctx, amqp.SettleGrace) != nil {
 			return left
 		}
 	}

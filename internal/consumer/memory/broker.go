@@ -29,17 +29,15 @@ const (
 const DefaultVersion = "4.3"
 
 func parseVersion(text string) (version, error) {
-	var major, minor int
-	if n, err := fmt.Sscanf(text, "%d.%d", &major, &minor); n != 2 || err != nil || major < 3 {
-		return v3, fmt.Errorf("%q is no version of RabbitMQ that can be emulated: use one such as 3.10, 4.0 or %s", text, DefaultVersion)
-	}
 	switch {
-	case major == 3:
-		return v3, nil
-	case major == 4 && minor < 3:
-		return v4, nil
-	default:
+	case topology.AtLeast(text, topology.BrokerDelayedSince):
 		return v43, nil
+	case topology.AtLeast(text, "4"):
+		return v4, nil
+	case topology.AtLeast(text, "3"):
+		return v3, nil
+	default:
+		return v3, fmt.Errorf("%q is no version of RabbitMQ that can be emulated: use one such as 3.10, 4.0 or %s", text, DefaultVersion)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 var (
@@ -90,7 +91,7 @@ func (b *Broker) subscribe(conn *amqp.Conn, prefetch int) (*session, error) {
 		return nil, err
 	}
 	version, _ := conn.Properties["version"].(string)
-	since43 := isSince43(version)
+	since43 := topology.AtLeast(version, "4.3")
 	s := &session{
 		conn: conn, ch: ch, queue: b.cfg.Queue,
 		closes: ch.NotifyClose(make(chan *amqp091.Error, 1)), cancels: ch.NotifyCancel(make(chan string, 1)),
@@ -110,15 +111,6 @@ func (b *Broker) subscribe(conn *amqp.Conn, prefetch int) (*session, error) {
 		go s.watch()
 	}
 	return s, nil
-}
-
-// isSince43 says whether a broker is RabbitMQ 4.3 or newer.
-func isSince43(version string) bool {
-	var major, minor int
-	if n, err := fmt.Sscanf(version, "%d.%d", &major, &minor); n != 2 || err != nil {
-		return false
-	}
-	return major > 4 || major == 4 && minor >= 3
 }
 
 // Receive implements consumer.Session. A cancelled consumer's buffered

@@ -8,6 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -75,7 +76,7 @@ func (s *session) poll() {
 			}
 			if !hasty {
 				idle.Reset()
-			} else if !sqsapi.Sleep(s.pausing, idle.Next()) {
+			} else if sleep.For(s.pausing, idle.Next()) != nil {
 				break
 			}
 			continue
@@ -91,7 +92,7 @@ func (s *session) poll() {
 		}
 		pause := pauses.Next()
 		s.b.cfg.Log.Warn("a receive failed; will try again", "next_pause", pause, "error", sqsapi.Said(err))
-		if !sqsapi.Sleep(s.pausing, pause) {
+		if sleep.For(s.pausing, pause) != nil {
 			break
 		}
 	}

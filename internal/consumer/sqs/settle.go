@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -158,7 +159,7 @@ func rounds[E any](s *session, batch []E, lease func(E) *lease, done func(E), un
 		if batch = again; len(batch) == 0 {
 			return
 		}
-		if !sqsapi.Sleep(s.settles, min(pauses.Next(), rest/leaseTries)) {
+		if sleep.For(s.settles, min(pauses.Next(), rest/leaseTries)) != nil {
 			unsent.Add(int64(len(batch)))
 			return
 		}

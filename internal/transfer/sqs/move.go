@@ -11,7 +11,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"golang.org/x/time/rate"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
 )
 
@@ -40,6 +42,8 @@ type run struct {
 	looked int
 	told   time.Time
 	begun  time.Time
+	pace   *rate.Limiter
+	next   time.Time // when the next messages may be sent
 }
 
 // Move moves messages by sending each to the target and then deleting it. It
@@ -51,6 +55,8 @@ func Move(ctx context.Context, o Options) (Report, error) {
 		return r.Report, err
 	}
 	r.kept.options = o
+	r.pace = rate.NewLimiter(rate.Limit(o.Rate), sqsapi.BatchMax)
+	r.pace.AllowN(r.begun, sqsapi.BatchMax) // a run does not begin with a burst
 	r.Found = left(ctx, o)
 	err := r.all(ctx)
 	r.kept.release(context.WithoutCancel(ctx))
@@ -101,13 +107,9 @@ func (r *run) all(ctx context.Context) error {
 // before messages are received: the leases of those in hand would be over while a
 // slow run waits, and what it then sent could be here still.
 func (r *run) pause(ctx context.Context) error {
-	if r.Rate == 0 || r.DryRun {
-		return nil
-	}
-	due := r.begun.Add(time.Duration(float64(r.Moved+r.Doubtful) / r.Rate * float64(time.Second)))
-	for left := time.Until(due); left > 0; left = time.Until(due) {
-		if !sqsapi.Sleep(ctx, min(left, lease/4)) { // what stays has to be extended meanwhile
-			return ctx.Err()
+	for left := time.Until(r.next); left > 0; left = time.Until(r.next) {
+		if err := sleep.For(ctx, min(left, lease/4)); err != nil { // what stays has to be extended meanwhile
+			return err
 		}
 		if err := r.kept.extend(ctx, time.Now()); err != nil {
 			return err
@@ -224,6 +226,9 @@ func (r *run) move(ctx context.Context, messages []types.Message) error {
 		r.keep(messages)
 		return fmt.Errorf("sending to queue %q: %w", r.Target.Name, sqsapi.Said(err))
 	}
+	if now := time.Now(); r.Rate > 0 {
+		r.next = now.Add(r.pace.ReserveN(now, len(messages)).DelayFrom(now))
+	}
 	taken := make([]types.Message, 0, len(messages))
 	for _, ok := range out.Successful {
 		if i, err := strconv.Atoi(aws.ToString(ok.Id)); err == nil && i >= 0 && i < len(messages) {
@@ -331,7 +336,7 @@ func again(ctx context.Context, request func(context.Context) error) error {
 			return err
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case !sqsapi.Sleep(ctx, pauses.Next()):
+		case sleep.For(ctx, pauses.Next()) != nil:
 			return err
 		}
 	}

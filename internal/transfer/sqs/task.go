@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
 )
 
@@ -72,7 +73,7 @@ func Task(ctx context.Context, o Options) (Report, error) {
 // follow looks at a task until it has ended.
 func follow(ctx context.Context, o Options, r *Report, handle *string, before int64) error {
 	begun := time.Now()
-	for sqsapi.Sleep(ctx, lookEvery) {
+	for sleep.For(ctx, lookEvery) == nil {
 		out, err := o.Client.ListMessageMoveTasks(ctx, &sqs.ListMessageMoveTasksInput{SourceArn: &o.Source.ARN}, sqsapi.Once)
 		if err != nil && !sqsapi.Hopeless(err) {
 			continue
