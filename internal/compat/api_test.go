@@ -1,0 +1,44 @@
+package compat_test
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	// go test repeats a cached result unless what the test links has changed: these are the packages that are compared.
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverotel"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
+)
+
+const library = "github.com/redeliver/terraform-provider-redeliver/redeliver"
+
+// TestGoAPI builds the comparison from the tools' module: what it links is no dependency of applications.
+func TestGoAPI(t *testing.T) {
+	t.Parallel()
+	program := filepath.Join(t.TempDir(), "apidiff")
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-C", "../../tools", "-o", program, "./apidiff").CombinedOutput(); err != nil {
+		t.Fatalf("building tools/apidiff: %v\n%s", err, out)
+	}
+	var args []string
+	if *update {
+		if err := os.MkdirAll(fixture("api"), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		args = append(args, "-write")
+	}
+	args = append(args, fixture("api"), library, library+"/rabbitmq", library+"/sqs", library+"/redelivertest", library+"/redeliverotel")
+	out, err := exec.CommandContext(t.Context(), program, args...).Output()
+	for change := range strings.Lines(string(out)) {
+		broken(t, "the Go API of %s", strings.TrimSpace(change))
+	}
+	var exit *exec.ExitError
+	if errors.As(err, &exit) && len(out) == 0 || err != nil && exit == nil {
+		t.Fatalf("comparing the API: %v\n%s", err, exit.Stderr)
+	}
+}
