@@ -26,7 +26,7 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 	}
 	switch a.Fate {
 	case FateDeferred:
-		made.raisePriority(c.policy.DeferPriority)
+		made.raisePriority(&c.policy.MaxPriority)
 	case FateHopped:
 	default:
 		made.restorePriority()
@@ -45,7 +45,7 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 
 // raisePriority gives a copy the queue's top priority, where it has one, and keeps the message's own.
 func (c *Copy) raisePriority(top *uint8) {
-	if top != nil && *top != c.Message.Priority {
+	if *top > 0 && *top != c.Message.Priority {
 		c.Priority, c.Set[topology.HeaderOriginalPriority] = top, int32(c.Message.Priority)
 	}
 }

@@ -39,7 +39,7 @@ func ParseDead(m redeliver.Message, h topology.Headers) redeliver.DeadMessage {
 		// queue, after which a library that keeps the history published it.
 		d.Reason = d.Deaths[0].Reason
 	}
-	origin := h.OriginOf(m.Headers)
+	origin := topology.OriginOf(m.Headers, h)
 	d.OriginalQueue, d.OriginalExchange, d.OriginalRoutingKey = origin.Queue, origin.Exchange, origin.RoutingKey
 	if source, ok := m.Headers[HeaderDeadLetterSource].(string); ok {
 		d.OriginalQueue, d.OriginalRoutingKey = source[strings.LastIndex(source, ":")+1:], m.RoutingKey

@@ -107,8 +107,8 @@ const (
 //	                    broker_delayed: given back at once, and the broker delays it.
 //	                    republish: copied to the tier's hold queue with the count + 1.
 //	                    hybrid: as in_place below hold_from, as republish from there on
-//	                    where the broker waits: given back at once with the delay; Defer too, which counts there;
-//	                    given up where the wait would outlast the queue's retention
+//	                    If the broker can delay a requeued message, it is requeued at once with the delay; a deferred one
+//	                    too, and that counts there. If the wait would outlast the queue's retention, it is given up
 //	Retry, budget       given up: the queue's dead-letter exchange carries it; published where the manifest says so;
 //	spent, too old or   discarded where there is no dead-letter queue
 //	a permanent error
@@ -121,8 +121,8 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 	if p.NeverGivesUp && o.Kind() != redeliver.OutcomeAck {
 		a := Action{Fate: FateRetried, Verb: VerbAgain, RetryCount: f.RetryCount + 1, Reason: o.Err()}
 		delay := p.delay(f.RetryCount, f.Random)
-		if p.waitsThere() {
-			return p.lend(f, a, delay)
+		if p.delaysRequeue() {
+			return p.requeueWithDelay(f, a, delay)
 		}
 		return p.hold(f, a, delay)
 	}
@@ -140,7 +140,7 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 		switch {
 		case p.Sequenced:
 			o = redeliver.RetryAfter(o.Delay(), redeliver.ErrSequencedDefer)
-		case p.BrokerWaits && f.RetryCount >= p.MaxRetries: // it would be given up on its next delivery, by whoever counts
+		case p.Counts == topology.CountsDeliveries && f.RetryCount >= p.MaxRetries: // its next delivery would be one too many
 			return p.final(CauseExhausted, redeliver.ErrDeferCounts)
 		default:
 			return p.retained(f, p.wait(f, o, Action{Fate: FateDeferred, RetryCount: f.RetryCount}, 0))
@@ -173,7 +173,7 @@ func (p *Policy) retained(f Facts, a Action) Action {
 // still to wait: it waits on, and no handler sees it.
 func (p *Policy) Hop(f Facts, remaining time.Duration) Action {
 	a := Action{Fate: FateHopped, RetryCount: f.RetryCount}
-	if remaining < p.HoldFrom && remaining <= p.possible(f) {
+	if remaining < p.HoldFrom && remaining <= p.remainingHold(f) {
 		a.Verb, a.Hold, a.Delay = VerbAgain, remaining, remaining
 		return a
 	}
@@ -190,27 +190,26 @@ const mostTries = 50
 //   - A copy that can never be published: the message is rejected, where the queue has a dead-letter exchange.
 //   - A copy for the dead-letter or the parked queue: where the strategy republishes and the queue has a dead-letter
 //     exchange, the message is rejected, once, and the broker carries it. Else it waits the delay of its tier and is
-//     published again: giving it up would lose it. Where the broker waits, that goes on for mostTries copies and for as
-//     long as there is time; then the redrive policy carries it: handed out again and again, it would end with the
-//     queue's retention.
+//     published again: giving it up would lose it. In a queue with a retention that ends after mostTries copies, or when
+//     no time is left, and the broker dead-letters the message: it would be deleted in the end.
 //
 // A message that waits to be published again goes back to the broker when the
 // consumer timeout is near.
 func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
 	never := errors.Is(why, ErrUnpublishable)
 	switch {
-	case p.BrokerDeadLetters && !a.Fate.waits() && (never || p.republishes()):
+	case p.NativeDeadLetter && !a.Fate.waits() && (never || p.republishes()):
 		return p.reject(a.Cause, a.Reason)
-	case p.BrokerDeadLetters && never:
+	case p.NativeDeadLetter && never:
 		return p.reject(CauseUnpublishable, errors.Join(why, a.Reason))
 	case !a.Fate.waits():
 		a.Tries++
 		delay := p.delay(f.RetryCount, f.Random)
-		if p.BrokerWaits && p.BrokerDeadLetters && (a.Tries >= mostTries || delay > p.possible(f)) {
+		if p.Retention > 0 && p.NativeDeadLetter && (a.Tries >= mostTries || delay > p.remainingHold(f)) {
 			return p.reject(a.Cause, a.Reason)
 		}
 		return p.hold(f, a, delay)
-	case errors.Is(why, ErrNoQueue) && p.Strategy == topology.Hybrid && a.Asked <= p.possible(f):
+	case errors.Is(why, ErrNoQueue) && p.Strategy == topology.Hybrid && a.Asked <= p.remainingHold(f):
 		a.Target, a.Hops, a.Verb = nil, false, p.inPlaceVerb(a.Fate)
 		return p.hold(f, a, max(a.Delay, a.Asked))
 	default:
@@ -218,23 +217,23 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
 	}
 }
 
-// possible is how much longer a delivery can be held.
-func (p *Policy) possible(f Facts) time.Duration { return max(0, p.HoldBound-f.Held) }
+// remainingHold is how much longer a delivery can be held.
+func (p *Policy) remainingHold(f Facts) time.Duration { return max(0, p.MaxUnacked-f.Held) }
 
 // wait says where and how long a message waits: for the delay that o asks for,
 // or for that of the tier for count. A delay that was asked for is waited in
 // full or not at all; one of the policy's may be cut short by the consumer
 // timeout.
 func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action {
-	possible := p.possible(f)
+	remaining := p.remainingHold(f)
 	asked := o.Delay()
 	switch {
-	case asked > 0 && len(p.Holds) > 0 && (asked >= p.HoldFrom || asked > possible):
+	case asked > 0 && len(p.Holds) > 0 && (asked >= p.HoldFrom || asked > remaining):
 		return p.asked(asked, a)
-	case asked > possible:
-		return p.final(CauseDelayTooLong, &redeliver.DelayError{Asked: asked, Possible: possible, Err: o.Err()})
-	case asked > 0 && p.waitsThere():
-		return p.lend(f, a, asked)
+	case asked > remaining:
+		return p.final(CauseDelayTooLong, &redeliver.DelayError{Asked: asked, Possible: remaining, Err: o.Err()})
+	case asked > 0 && p.delaysRequeue():
+		return p.requeueWithDelay(f, a, asked)
 	case asked > 0 && p.Strategy == topology.BrokerDelayed && a.Fate == FateRetried:
 		// The broker's own delay follows on the wait here: together they are no shorter than what was asked for.
 		own := p.brokerDelay(f.RetryCount + 1)
@@ -251,24 +250,25 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 		return a
 	}
 	delay := p.delay(count, f.Random)
-	if p.waitsThere() {
-		return p.lend(f, a, delay)
+	if p.delaysRequeue() {
+		return p.requeueWithDelay(f, a, delay)
 	}
-	if shard, ok := p.holdShard(count, f.MessageID, delay > possible); ok {
+	if shard, ok := p.holdShard(count, f.MessageID, delay > remaining); ok {
 		a.Verb, a.Target, a.Delay = VerbPublish, shard.target, shard.delay
 		return a
 	}
 	return p.inPlace(f, a, delay)
 }
 
-// waitsThere says that a message waits with the broker.
-func (p *Policy) waitsThere() bool { return p.BrokerWaits && !p.Sequenced }
+// delaysRequeue says that a message waits in the broker. One of a sequenced topic waits here: meanwhile the broker would
+// deliver and count its successors, only for them to be requeued each time.
+func (p *Policy) delaysRequeue() bool { return p.DelayStep > 0 && !p.Sequenced }
 
-// lend gives a message back, for the broker to wait with it: in whole seconds,
-// never less than delay unless no more is possible.
-func (p *Policy) lend(f Facts, a Action, delay time.Duration) Action {
+// requeueWithDelay requeues a message that the broker delivers again after a delay: in whole steps, and never less than
+// was asked for unless there is no time left for more.
+func (p *Policy) requeueWithDelay(f Facts, a Action, delay time.Duration) Action {
 	a.Verb = VerbRequeue
-	a.After = min(topology.RoundUp(delay, time.Second), p.possible(f).Truncate(time.Second))
+	a.After = min(topology.RoundUp(delay, p.DelayStep), p.remainingHold(f).Truncate(p.DelayStep))
 	a.Delay = a.After
 	return a
 }
@@ -288,16 +288,16 @@ func (p *Policy) asked(delay time.Duration, a Action) Action {
 // again, after that.
 func (p *Policy) inPlace(f Facts, a Action, delay time.Duration) Action {
 	a.Verb = p.inPlaceVerb(a.Fate)
-	if a.Fate == FateRetried && a.Verb == VerbAgain && delay > p.possible(f) && f.RetryCount > 0 && !p.Sequenced {
+	if a.Fate == FateRetried && a.Verb == VerbAgain && delay > p.remainingHold(f) && f.RetryCount > 0 && !p.Sequenced {
 		// The count lives with this delivery: handed back, the message would start again from 0, and for ever.
-		return p.final(CauseDelayTooLong, &redeliver.DelayError{Asked: delay, Possible: p.possible(f), Err: a.Reason})
+		return p.final(CauseDelayTooLong, &redeliver.DelayError{Asked: delay, Possible: p.remainingHold(f), Err: a.Reason})
 	}
 	return p.hold(f, a, delay)
 }
 
 // inPlaceVerb is what follows on a wait in this process.
 func (p *Policy) inPlaceVerb(f Fate) Verb {
-	if f == FateRetried && p.BrokerCounts && !p.Sequenced {
+	if f == FateRetried && p.Counts != topology.CountsNothing && !p.Sequenced {
 		return VerbRequeue
 	}
 	return VerbAgain
@@ -306,8 +306,8 @@ func (p *Policy) inPlaceVerb(f Fate) Verb {
 // hold puts a wait before a, as long as the consumer timeout allows.
 func (p *Policy) hold(f Facts, a Action, delay time.Duration) Action {
 	a.Hold, a.Delay = delay, delay
-	if possible := p.possible(f); delay > possible {
-		a.Hold, a.Delay, a.Early = possible, possible, true
+	if remaining := p.remainingHold(f); delay > remaining {
+		a.Hold, a.Delay, a.Early = remaining, remaining, true
 		switch {
 		case p.Sequenced: // by itself, it would come back behind its successors
 			a.Verb = VerbRenew
@@ -329,7 +329,7 @@ func (p *Policy) final(cause Cause, err error) Action {
 // reject gives the message up without publishing anything.
 func (p *Policy) reject(cause Cause, err error) Action {
 	switch {
-	case p.DeadLetter == nil && p.BrokerWaits: // which drops nothing by itself
+	case p.DeadLetter == nil && p.DiscardByAck:
 		return Action{Fate: FateDiscarded, Verb: VerbAck, Reason: err, Cause: cause}
 	case p.DeadLetter == nil:
 		return Action{Fate: FateDiscarded, Verb: VerbDeadLetter, Reason: err, Cause: cause}

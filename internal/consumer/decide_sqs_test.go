@@ -9,21 +9,22 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// lentPolicy is that of a standard queue of Amazon SQS.
-func lentPolicy() Policy {
+// sqsPolicy is that of a standard queue of Amazon SQS.
+func sqsPolicy() Policy {
 	p := testPolicy()
-	p.BrokerWaits, p.HoldBound, p.BrokerDeadLetters = true, topology.SQSHoldBound, true
-	p.Retention, p.GiveUpAfter = 96*time.Hour, 0
+	m := topology.Manifest{Broker: topology.BrokerSQS, DeadLetter: deadLetter}
+	m.WorkQueue.Attributes = topology.SQSAttributes{topology.AttrRetention: "345600"}
+	p.Capabilities, p.GiveUpAfter = topology.CapabilitiesOf(m, topology.RoleWork), 0
 	return p
 }
 
-// TestDecideWhereTheBrokerWaits goes through what is different on Amazon SQS.
-func TestDecideWhereTheBrokerWaits(t *testing.T) {
+// TestDecideOnSQS goes through what is different on Amazon SQS.
+func TestDecideOnSQS(t *testing.T) {
 	t.Parallel()
-	standard, fifo, send, discarding, dead := lentPolicy(), lentPolicy(), lentPolicy(), lentPolicy(), lentPolicy()
+	standard, fifo, send, discarding, dead := sqsPolicy(), sqsPolicy(), sqsPolicy(), sqsPolicy(), sqsPolicy()
 	fifo.Sequenced = true
 	send.PublishFinal, send.Parked = true, parked
-	discarding.DeadLetter, discarding.BrokerDeadLetters = nil, false
+	discarding.DeadLetter, discarding.NativeDeadLetter = nil, false
 	dead.NeverGivesUp = true
 	half := Facts{Random: 0.5}
 	aged := func(age time.Duration) Facts { return Facts{Age: age, AgeKnown: true, Random: 0.5} }
@@ -91,11 +92,11 @@ func TestDecideWhereTheBrokerWaits(t *testing.T) {
 	}
 }
 
-// TestUnpublishedWhereTheBrokerWaits: a copy that can never be sent is left to
+// TestUnpublishedOnSQS: a copy that can never be sent is left to
 // the redrive policy, and another one is sent again.
-func TestUnpublishedWhereTheBrokerWaits(t *testing.T) {
+func TestUnpublishedOnSQS(t *testing.T) {
 	t.Parallel()
-	p := lentPolicy()
+	p := sqsPolicy()
 	p.PublishFinal = true
 	a := p.Decide(Facts{RetryCount: 3, Random: 0.5}, redeliver.Retry(errBoom))
 	if got := p.DecideUnpublished(Facts{Random: 0.5}, a, ErrUnpublishable); got.Verb != VerbDeadLetter || got.Fate != FateDeadLettered {
@@ -109,7 +110,7 @@ func TestUnpublishedWhereTheBrokerWaits(t *testing.T) {
 // TestRetryCountOfReceives: every receive counts, in a FIFO queue too.
 func TestRetryCountOfReceives(t *testing.T) {
 	t.Parallel()
-	standard, fifo := lentPolicy(), lentPolicy()
+	standard, fifo := sqsPolicy(), sqsPolicy()
 	fifo.Sequenced = true
 	for _, p := range []Policy{standard, fifo} {
 		for count, want := range map[int64]int{-1: 0, 0: 0, 2: 2, 9: 3} {

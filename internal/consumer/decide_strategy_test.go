@@ -14,13 +14,13 @@ import (
 // ladder makes a policy of the topic "orders" with hold queues of 1s, 1m and 1h.
 func ladder(t *testing.T, strategy topology.Strategy, change ...func(*topology.Spec)) Policy {
 	t.Helper()
-	return NewPolicy(testManifest(t, func(s *topology.Spec) {
+	return newPolicy(t, func(s *topology.Spec) {
 		s.HoldDelays = []time.Duration{time.Second, time.Minute, time.Hour}
 		s.Retry = topology.RetryPolicy{Strategy: strategy, MaxRetries: 5, GiveUpAfter: 24 * time.Hour}
 		for _, f := range change {
 			f(s)
 		}
-	}), redeliver.Config{})
+	}, redeliver.Config{})
 }
 
 // TestDecideWhereMessagesRepublish is the settle table of republish and hybrid,
@@ -165,7 +165,7 @@ func TestDecideUnpublishable(t *testing.T) {
 	why := fmt.Errorf("%w: too large", ErrUnpublishable)
 	parks := func(s *topology.Spec) { s.ParkedQueue = "orders-parked" }
 	republish, hybrid := ladder(t, topology.Republish, parks), ladder(t, topology.Hybrid, parks)
-	inPlace := NewPolicy(testManifest(t, func(s *topology.Spec) { s.ParkedQueue, s.Park = "orders-parked", topology.ParkPublish }), redeliver.Config{})
+	inPlace := newPolicy(t, func(s *topology.Spec) { s.ParkedQueue, s.Park = "orders-parked", topology.ParkPublish }, redeliver.Config{})
 	for name, tt := range map[string]struct {
 		policy  Policy
 		outcome redeliver.Outcome
@@ -185,7 +185,7 @@ func TestDecideUnpublishable(t *testing.T) {
 		if got := p.DecideUnpublished(Facts{}, a, why); got.Verb != VerbDeadLetter || got.Fate != FateDeadLettered || got.Cause != tt.cause || got.Hold != 0 {
 			t.Errorf("%s: %+v, want it dead-lettered", name, got)
 		}
-		p.BrokerDeadLetters = false
+		p.NativeDeadLetter = false
 		if got := p.DecideUnpublished(Facts{}, a, why); got.Verb == VerbDeadLetter {
 			t.Errorf("%s without a dead-letter exchange: %+v, which loses the message", name, got)
 		}
@@ -194,9 +194,9 @@ func TestDecideUnpublishable(t *testing.T) {
 
 func TestDecideBrokerDelayed(t *testing.T) {
 	t.Parallel()
-	p := NewPolicy(testManifest(t, func(s *topology.Spec) {
+	p := newPolicy(t, func(s *topology.Spec) {
 		s.Retry = topology.RetryPolicy{Strategy: topology.BrokerDelayed, MaxRetries: 5, DelayMin: time.Second, DelayMax: 3 * time.Second}
-	}), redeliver.Config{})
+	}, redeliver.Config{})
 	for name, tt := range map[string]struct {
 		outcome    redeliver.Outcome
 		retryCount int
@@ -229,7 +229,7 @@ func TestDecideSequenced(t *testing.T) {
 	t.Parallel()
 	for _, quorum := range []bool{true, false} {
 		p := testPolicy()
-		p.Sequenced, p.BrokerCounts = true, quorum
+		p.Sequenced, p.Counts = true, counts(quorum)
 		a := p.Decide(Facts{RetryCount: 1, Random: 0.5}, redeliver.Retry(errBoom))
 		if a.Verb != VerbAgain || a.Hold != time.Minute || a.RetryCount != 2 {
 			t.Errorf("a retry: %+v", a)
@@ -260,7 +260,8 @@ func TestDecideSequenced(t *testing.T) {
 // TestDecideDead: nothing of a dead-letter queue is ever given up.
 func TestDecideDead(t *testing.T) {
 	t.Parallel()
-	p := DeadPolicy(testManifest(t, nil))
+	m := testManifest(t, nil)
+	p := DeadPolicy(m, topology.CapabilitiesOf(m, topology.RoleDeadLetter))
 	outcomes := []redeliver.Outcome{
 		{},
 		redeliver.Retry(errBoom), redeliver.Retry(errPermanent), redeliver.Reject(errBoom), redeliver.Defer(), redeliver.Park(errBoom),
@@ -364,7 +365,7 @@ func TestAgeAndRemainingAreNotTrusted(t *testing.T) {
 func TestUnpublishedWithoutADeadLetterQueue(t *testing.T) {
 	t.Parallel()
 	p := testPolicy()
-	p.DeadLetter, p.BrokerDeadLetters = nil, true
+	p.DeadLetter, p.NativeDeadLetter = nil, true
 	for _, fate := range []Fate{FateParked, FateRetried} {
 		if got := p.DecideUnpublished(Facts{}, Action{Fate: fate, Verb: VerbPublish}, ErrUnpublishable); got.Fate != FateDiscarded || got.Verb != VerbDeadLetter {
 			t.Errorf("%s: %+v", fate, got)

@@ -27,8 +27,16 @@ const (
 func testPolicy() Policy {
 	return Policy{
 		MaxRetries: 3, Delays: []time.Duration{time.Second, time.Minute, 10 * time.Minute}, Jitter: 0.2,
-		GiveUpAfter: 24 * time.Hour, HoldBound: testBound, BrokerCounts: true, DeadLetter: deadLetter,
+		GiveUpAfter: 24 * time.Hour, DeadLetter: deadLetter,
+		Capabilities: topology.Capabilities{MaxUnacked: testBound, Counts: topology.CountsRequeues},
 	}
+}
+
+func counts(quorum bool) topology.CountMode {
+	if quorum {
+		return topology.CountsRequeues
+	}
+	return topology.CountsNothing
 }
 
 // verdict is a row's expectation, before it is known how the topic is set up.
@@ -106,7 +114,7 @@ func TestDecideExhaustively(t *testing.T) {
 		for _, dead := range []string{"broker", "publish", "none"} {
 			for _, parks := range []bool{false, true} {
 				p := testPolicy()
-				p.BrokerCounts = quorum
+				p.Counts = counts(quorum)
 				p.PublishFinal = dead == "publish"
 				if dead == "none" {
 					p.DeadLetter = nil
@@ -135,7 +143,7 @@ func TestDecideExhaustively(t *testing.T) {
 
 // checkAction compares an action with a verdict under a policy.
 func checkAction(p Policy, retryCount int, want verdict, got Action) error {
-	if want.kind == "retry" && want.early && !p.BrokerCounts && retryCount > 0 {
+	if want.kind == "retry" && want.early && p.Counts == topology.CountsNothing && retryCount > 0 {
 		want = verdict{kind: "final", cause: CauseDelayTooLong} // handed back, it would start again from 0
 	}
 	expected := Action{Hold: want.hold, Delay: want.hold, Asked: got.Asked, Early: want.early, Cause: want.cause, Reason: got.Reason}
@@ -144,7 +152,7 @@ func checkAction(p Policy, retryCount int, want verdict, got Action) error {
 		expected.Fate, expected.Verb = FateAcked, VerbAck
 	case "retry":
 		expected.Fate, expected.Verb, expected.RetryCount = FateRetried, VerbRequeue, retryCount+1
-		if !p.BrokerCounts {
+		if p.Counts == topology.CountsNothing {
 			expected.Verb = VerbAgain
 		}
 	case "defer":
@@ -219,7 +227,7 @@ func TestDecideJitter(t *testing.T) {
 // it may still defer.
 func TestDecideWithoutDelays(t *testing.T) {
 	t.Parallel()
-	p := Policy{HoldBound: time.Hour, DeadLetter: deadLetter}
+	p := Policy{Capabilities: topology.Capabilities{MaxUnacked: time.Hour}, DeadLetter: deadLetter}
 	if got := p.Decide(Facts{}, redeliver.Retry(errBoom)); got.Cause != CauseExhausted {
 		t.Errorf("retry: %+v", got)
 	}
@@ -262,7 +270,7 @@ func TestRetryCountIsClamped(t *testing.T) {
 			t.Errorf("count %d reads as %d, want %d", count, got, want)
 		}
 	}
-	p.BrokerCounts = false
+	p.Counts = topology.CountsNothing
 	if got := p.RetryCount(&Delivery{Count: 2}); got != 0 {
 		t.Errorf("a forged count on a classic queue reads as %d, want 0", got)
 	}

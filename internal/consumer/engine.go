@@ -108,9 +108,9 @@ func New(o Options) (*Consumer, error) {
 	if err := o.Config.Validate(); err != nil {
 		return nil, err
 	}
-	policy := NewPolicy(manifest, o.Config)
+	policy := NewPolicy(manifest, topology.CapabilitiesOf(manifest, topology.RoleWork), o.Config)
 	if o.Dead {
-		policy = DeadPolicy(manifest)
+		policy = DeadPolicy(manifest, topology.CapabilitiesOf(manifest, topology.RoleDeadLetter))
 	}
 	if err := checkSequence(manifest.Topic, policy, o.Config.Sequence); err != nil {
 		return nil, err
@@ -147,18 +147,14 @@ func New(o Options) (*Consumer, error) {
 	return c, nil
 }
 
-// receiveBatch is how many messages come at a time from a broker that is asked
-// for them.
-const receiveBatch = 10
-
 // effectiveConfig fills in the defaults. Where the broker delays retries,
 // nothing needs to be prefetched for a message that waits, and a lost
 // connection delays every prefetched message.
 func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
-	if p.waitsThere() && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
+	if p.delaysRequeue() && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
 		// Nothing is held for long, and what waits for a worker costs requests: two full receives are enough.
 		cfg.Workers = cmp.Or(cfg.Workers, redeliver.DefaultWorkers)
-		cfg.Prefetch = cfg.Workers + 2*receiveBatch
+		cfg.Prefetch = cfg.Workers + 2*p.ReceiveBatch
 	}
 	cfg = cfg.WithDefaults()
 	if p.Strategy == topology.BrokerDelayed {
@@ -171,9 +167,9 @@ func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
 // that would have no effect.
 func checkSequence(topic string, p Policy, s *redeliver.Sequence) error {
 	switch {
-	case p.Sequenced && p.BrokerWaits && s != nil && s.Key != nil:
-		return fmt.Errorf("topic %q: its messages are in order by their message groups, which SQS knows; leave Config.Sequence.Key out", topic)
-	case p.Sequenced && !p.BrokerWaits && (s == nil || s.Key == nil):
+	case p.Sequenced && p.NativeOrderKey && s != nil && s.Key != nil:
+		return fmt.Errorf("topic %q: its messages are in order by their RoutingKey (the message group on Amazon SQS); leave Config.Sequence.Key out", topic)
+	case p.Sequenced && !p.NativeOrderKey && (s == nil || s.Key == nil):
 		return fmt.Errorf("topic %q is sequenced: say in Config.Sequence which messages belong together, "+
 			"such as &redeliver.Sequence{Key: redeliver.KeyFromRoutingKey}", topic)
 	case p.Sequenced && s != nil && s.OnFailure != "" && s.OnFailure != redeliver.SkipFailed && s.OnFailure != redeliver.FailAll:
@@ -189,7 +185,7 @@ func checkSequence(topic string, p Policy, s *redeliver.Sequence) error {
 // sequenceOf is what the configuration says about order, with the key of a topic
 // whose broker knows it: the message group.
 func sequenceOf(p Policy, s *redeliver.Sequence) *redeliver.Sequence {
-	if !p.BrokerWaits {
+	if !p.NativeOrderKey {
 		return s
 	}
 	grouped := redeliver.Sequence{Key: redeliver.KeyFromRoutingKey}

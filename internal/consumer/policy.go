@@ -19,6 +19,8 @@ const maxNotBefore = 366 * 24 * time.Hour
 // Policy is what a topic's manifest and the consumer's configuration say about
 // settling messages. It does not change.
 type Policy struct {
+	// Capabilities are the broker's.
+	topology.Capabilities
 	// Strategy says where a message waits; "" is in_place.
 	Strategy topology.Strategy
 	// MaxRetries is the number of Retry outcomes that are honoured.
@@ -35,17 +37,6 @@ type Policy struct {
 	Jitter float64
 	// GiveUpAfter is the age at which a message is retried no more; 0 is never.
 	GiveUpAfter time.Duration
-	// Retention is the age at which the broker deletes a message, waiting or not, and tells nobody (Amazon SQS); 0 is never.
-	Retention time.Duration
-	// HoldBound is how long after its delivery a message may be held.
-	HoldBound time.Duration
-	// BrokerWaits says that the broker waits with a message that is given back (Amazon SQS: invisible), so that nothing is
-	// held here, and that it counts every delivery, whatever became of it. The messages of a sequenced topic wait here all
-	// the same: one that waited there would have its successors delivered, counted and given back each time.
-	BrokerWaits bool
-	// BrokerCounts says that the broker counts a requeued message (a quorum queue). Where it does not, a retry that waits in
-	// place is handed to a handler of this process, and the count lives with the delivery.
-	BrokerCounts bool
 	// Sequenced says that the messages of a key stay in order: a retry is handed to a handler of this process, since a
 	// requeue would put it behind successors that were already delivered.
 	Sequenced bool
@@ -56,12 +47,8 @@ type Policy struct {
 	DeadLetter *topology.ManifestTarget
 	// PublishFinal says that such a message is published there.
 	PublishFinal bool
-	// BrokerDeadLetters says that the work queue has a dead-letter exchange: a message that is rejected is not lost.
-	BrokerDeadLetters bool
 	// Parked is where messages are published that nobody could read; nil treats them as failed for good.
 	Parked *topology.ManifestTarget
-	// DeferPriority is the priority of a deferred copy; nil keeps the message's.
-	DeferPriority *uint8
 	// Headers are where the convention keeps a message's history. They are read and written where messages are republished.
 	Headers topology.Headers
 }
@@ -76,8 +63,9 @@ type holdShard struct {
 }
 
 // NewPolicy derives the policy.
-func NewPolicy(m topology.Manifest, cfg redeliver.Config) Policy {
+func NewPolicy(m topology.Manifest, can topology.Capabilities, cfg redeliver.Config) Policy {
 	p := Policy{
+		Capabilities: can,
 		Strategy:     m.Retry.Strategy,
 		MaxRetries:   cfg.EffectiveMaxRetries(m.Retry.MaxRetries),
 		Delays:       make([]time.Duration, len(m.Retry.Delays)),
@@ -85,9 +73,6 @@ func NewPolicy(m topology.Manifest, cfg redeliver.Config) Policy {
 		DelayMax:     time.Duration(m.Retry.DelayMax),
 		Jitter:       m.Retry.Jitter,
 		GiveUpAfter:  time.Duration(m.Retry.GiveUpAfter),
-		HoldBound:    topology.InPlaceBound(time.Duration(m.Retry.ConsumerTimeout)),
-		BrokerCounts: m.WorkQueue.Type == topology.Quorum || m.Broker == topology.BrokerSQS,
-		BrokerWaits:  m.Broker == topology.BrokerSQS,
 		DeadLetter:   m.DeadLetter,
 		PublishFinal: m.Final == topology.FinalPublish,
 		Sequenced:    m.Sequence != nil,
@@ -99,18 +84,9 @@ func NewPolicy(m topology.Manifest, cfg redeliver.Config) Policy {
 	if m.Park == topology.ParkPublish {
 		p.Parked = m.Parked
 	}
-	_, p.BrokerDeadLetters = m.WorkQueue.Arguments[topology.ArgDeadLetterExchange]
-	if p.BrokerWaits {
-		p.HoldBound, p.BrokerDeadLetters = topology.SQSHoldBound, m.DeadLetter != nil
-		p.Retention = m.WorkQueue.Attributes.Retention()
-	}
 	if p.republishes() {
 		p.Holds = holdTiers(m)
 		p.HoldFrom = time.Duration(m.Retry.HoldFrom)
-	}
-	if top, ok := m.WorkQueue.Arguments[topology.ArgMaxPriority].(int64); ok && top > 0 {
-		priority := uint8(min(top, math.MaxUint8))
-		p.DeferPriority = &priority
 	}
 	return p
 }
@@ -126,15 +102,9 @@ const (
 // message that was not dealt with is handed out again here, after pauses that
 // double, and goes back to the broker when the consumer timeout is near: given
 // back at once, it would spend the queue's delivery limit in no time.
-// Where the broker waits, the pauses are waited there.
-func DeadPolicy(m topology.Manifest) Policy {
-	p := Policy{
-		NeverGivesUp: true, MaxRetries: math.MaxInt32,
-		HoldBound: topology.InPlaceBound(topology.DefaultConsumerTimeout), Jitter: topology.DefaultJitter, Headers: m.Headers,
-	}
-	if m.Broker == topology.BrokerSQS {
-		p.BrokerWaits, p.BrokerCounts, p.HoldBound = true, true, topology.SQSHoldBound
-	}
+// If the broker can delay a requeued message, it waits there.
+func DeadPolicy(m topology.Manifest, can topology.Capabilities) Policy {
+	p := Policy{Capabilities: can, NeverGivesUp: true, MaxRetries: math.MaxInt32, Jitter: topology.DefaultJitter, Headers: m.Headers}
 	for pause := deadPauseFirst; pause < deadPauseLast; pause *= 2 {
 		p.Delays = append(p.Delays, pause)
 	}
@@ -185,9 +155,10 @@ func (p *Policy) RetryCount(d *Delivery) int {
 	if p.republishes() {
 		count = p.headerCount(d.Message.Headers)
 	}
-	// In a sequenced topic the broker counts sessions that ended and no retries: those happen here. Where it counts every
-	// delivery, and gives a message up by that, the handler is to know.
-	if p.BrokerCounts && p.Strategy != topology.Republish && (!p.Sequenced || p.BrokerWaits) {
+	// In a sequenced topic retries happen here, and what the broker counts as requeued are sessions that ended. If it counts
+	// every delivery, it also dead-letters by that count, and the handler has to know it.
+	counted := p.Counts == topology.CountsDeliveries || p.Counts == topology.CountsRequeues && !p.Sequenced
+	if counted && p.Strategy != topology.Republish {
 		count += clamp(d.Count, p.MaxRetries) // each is bounded, so that the sum cannot overflow
 	}
 	return int(clamp(count, p.MaxRetries))
@@ -217,6 +188,20 @@ func (p *Policy) FirstSeen(m *redeliver.Message) time.Time {
 		return firstSeen(m, p.Headers.FirstSeen)
 	}
 	return firstSeen(m, "")
+}
+
+// firstSeen is the time in a header that carries milliseconds since 1970, where
+// the convention has one, else a message's timestamp.
+func firstSeen(m *redeliver.Message, header string) time.Time {
+	if header != "" {
+		if ms, ok := topology.HeaderInteger(m.Headers[header]); ok && ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {
+			return time.UnixMilli(ms)
+		}
+	}
+	if m.Timestamp.Unix() > 0 {
+		return m.Timestamp
+	}
+	return time.Time{}
 }
 
 // Remaining is how much longer a message waits that asked for a delay longer

@@ -25,6 +25,12 @@ func testManifest(t *testing.T, change func(*topology.Spec)) topology.Manifest {
 	return m
 }
 
+func newPolicy(t *testing.T, change func(*topology.Spec), cfg redeliver.Config) Policy {
+	t.Helper()
+	m := testManifest(t, change)
+	return NewPolicy(m, topology.CapabilitiesOf(m, topology.RoleWork), cfg)
+}
+
 func TestNewPolicy(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
@@ -33,7 +39,7 @@ func TestNewPolicy(t *testing.T) {
 		check  func(Policy) bool
 	}{
 		"defaults": {nil, redeliver.Config{}, func(p Policy) bool {
-			return p.MaxRetries == 10 && len(p.Delays) == 2 && p.HoldBound == 22*time.Minute+30*time.Second && p.BrokerCounts &&
+			return p.MaxRetries == 10 && len(p.Delays) == 2 && p.MaxUnacked == 22*time.Minute+30*time.Second && p.Counts == topology.CountsRequeues &&
 				p.DeadLetter.Name == "orders-dlq" && !p.PublishFinal && p.Parked == nil && len(p.Targets()) == 0
 		}},
 		"lowered":     {nil, redeliver.Config{MaxRetries: 3}, func(p Policy) bool { return p.MaxRetries == 3 }},
@@ -60,12 +66,12 @@ func TestNewPolicy(t *testing.T) {
 			func(s *topology.Spec) { s.Convention, s.DeadLetterQueue = topology.Queuey, "orders.dead" },
 			redeliver.Config{},
 			func(p Policy) bool {
-				return p.PublishFinal && !p.BrokerCounts && p.DeadLetter.Name == "orders.dead" && len(p.Targets()) == 1
+				return p.PublishFinal && p.Counts == topology.CountsNothing && p.DeadLetter.Name == "orders.dead" && len(p.Targets()) == 1
 			},
 		},
 	}
 	for name, tt := range tests {
-		p := NewPolicy(testManifest(t, tt.spec), tt.config)
+		p := newPolicy(t, tt.spec, tt.config)
 		if !tt.check(p) {
 			t.Errorf("%s: %+v", name, p)
 		}

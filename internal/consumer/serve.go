@@ -140,7 +140,7 @@ const watchParts = 16
 // consumer timeout is near: the broker would take back everything, and end the
 // session. It goes by the machine's clock, whatever the consumer's is.
 func (c *Consumer) watch(ctx context.Context, s *session) bool {
-	ticker := time.NewTicker(max(time.Millisecond, c.policy.HoldBound/watchParts))
+	ticker := time.NewTicker(max(time.Millisecond, c.policy.MaxUnacked/watchParts))
 	defer ticker.Stop()
 	renewing := s.renewing
 	for {
@@ -164,7 +164,7 @@ var errNotStarted = errors.New("it waited for a worker until the broker's consum
 // giveBackLate gives back the deliveries of a session that no worker has started
 // within the time that they may be held.
 func (c *Consumer) giveBackLate(s *session) {
-	before := c.clock.Now().Add(-c.policy.HoldBound)
+	before := c.clock.Now().Add(-c.policy.MaxUnacked)
 	if c.lanes != nil {
 		if c.ready.hasOlder(before) || c.lanes.hasOlder(before) {
 			c.renew(s)

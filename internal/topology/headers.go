@@ -2,6 +2,7 @@ package topology
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -76,5 +77,45 @@ func belongsToDelivery(header string) bool {
 		return true
 	default:
 		return strings.HasPrefix(header, PrefixFirstDeath) || strings.HasPrefix(header, PrefixLastDeath)
+	}
+}
+
+// HeaderText reads a header's text; a value of another type is none.
+func HeaderText(value any) string {
+	switch v := value.(type) {
+	case string:
+		return v
+	case []byte:
+		return string(v)
+	default:
+		return ""
+	}
+}
+
+// HeaderInteger reads a header's number: an integer of whatever width, or text,
+// which some libraries write.
+func HeaderInteger(value any) (int64, bool) {
+	switch n := value.(type) {
+	case int64:
+		return n, true
+	case int32:
+		return int64(n), true
+	case int16:
+		return int64(n), true
+	case int8:
+		return int64(n), true
+	case int:
+		return int64(n), true
+	case uint8:
+		return int64(n), true
+	case uint16:
+		return int64(n), true
+	case uint32:
+		return int64(n), true
+	case string, []byte:
+		i, err := strconv.ParseInt(HeaderText(value), 10, 64)
+		return i, err == nil
+	default:
+		return 0, false
 	}
 }

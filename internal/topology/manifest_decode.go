@@ -168,33 +168,6 @@ func (m Manifest) validate() error {
 	return errors.Join(m.validateQueues(), m.validateSequence(), m.Retry.validate(m), m.validateModes())
 }
 
-func (m Manifest) knownBroker() error {
-	if m.Broker != BrokerRabbitMQ && m.Broker != BrokerSQS {
-		return fmt.Errorf("broker %q is not known: use %q or %q", m.Broker, BrokerRabbitMQ, BrokerSQS)
-	}
-	return nil
-}
-
-// RequireBroker refuses a manifest of another kind of broker than the one that it is to be used on.
-func (m Manifest) RequireBroker(kind string) error {
-	if m.Broker == kind {
-		return nil
-	}
-	return fmt.Errorf("topic %q is on %s by its manifest, and not on %s; take the manifest of a topic there", m.Topic, brokerName(m.Broker), brokerName(kind))
-}
-
-// brokerName is what people call a kind of broker.
-func brokerName(kind string) string {
-	switch kind {
-	case BrokerRabbitMQ:
-		return "RabbitMQ"
-	case BrokerSQS:
-		return "Amazon SQS"
-	default:
-		return strconv.Quote(kind)
-	}
-}
-
 func (m Manifest) validateQueues() error {
 	queues := append([]ManifestQueue{m.WorkQueue}, m.WorkQueues()...)
 	for _, q := range m.HoldQueues {

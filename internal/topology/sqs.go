@@ -30,6 +30,8 @@ const (
 
 	MaxQueueDelay  = 15 * time.Minute
 	MaxReceiveWait = 20 * time.Second
+	// MaxReceiveBatch is how many messages one receive returns at most.
+	MaxReceiveBatch = 10
 
 	// MinMessageSize and MaxMessageSize are in bytes; the maximum is the default.
 	MinMessageSize = 1024

@@ -76,7 +76,7 @@ func TestDecodeSQSManifestRefuses(t *testing.T) {
 		"arguments":    {`"type": "standard"`, `"arguments": {}, "type": "standard"`, []string{`field "work_queue.arguments" is unknown`}},
 		"region":       {"eu-central-1:123456789012:orders\"", "eu-central-2:123456789012:orders\"", []string{"fingerprint does not match"}},
 		"a number":     {`"VisibilityTimeout": "30"`, `"VisibilityTimeout": 30`, []string{"work_queue.attributes", "number"}},
-		"other broker": {`"broker": "sqs"`, `"broker": "kafka"`, []string{`"kafka"`, `"rabbitmq" or "sqs"`}},
+		"other broker": {`"broker": "sqs"`, `"broker": "kafka"`, []string{`"kafka"`, `"rabbitmq", "sqs"`}},
 		"no strategy":  {`"strategy": "in_place"`, `"strategy": "republish"`, []string{`"republish"`, `"in_place"`}},
 		"retries":      {`"max_retries": 10`, `"max_retries": 50`, []string{"after 50 receives", "50 retries take one more"}},
 		"timeout":      {`"consumer_timeout": "12h"`, `"consumer_timeout": "30m"`, []string{"consumer_timeout 30m", "12h"}},

@@ -37,9 +37,9 @@ var errNoKey = errors.New("no header says which routing key the message had: nam
 // ByOriginalKey has each copy published with the routing key that dead-lettering
 // has replaced. A message that does not say which that was fails.
 func ByOriginalKey(h topology.Headers, o Options) Options {
-	o.Route = func(d *amqp091.Delivery) string { return h.OriginOf(amqp.PlainHeaders(d.Headers)).RoutingKey }
+	o.Route = func(d *amqp091.Delivery) string { return topology.OriginOf(amqp.PlainHeaders(d.Headers), h).RoutingKey }
 	o.Check = func(d *amqp091.Delivery) error {
-		if !h.OriginOf(amqp.PlainHeaders(d.Headers)).KeyKnown {
+		if !topology.OriginOf(amqp.PlainHeaders(d.Headers), h).KeyKnown {
 			return errNoKey
 		}
 		return nil

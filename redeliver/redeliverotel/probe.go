@@ -18,6 +18,8 @@ import (
 type probe struct {
 	watched redeliver.Watched
 	common  [4]attribute.KeyValue // of all spans
+	// routingKey is the attribute for a message's routing key; "" if the broker has none.
+	routingKey attribute.Key
 
 	tracer     trace.Tracer // nil: off
 	propagator propagation.TextMapPropagator
@@ -102,8 +104,8 @@ func (p *probe) describe(span trace.Span, msg *redeliver.Message, o redeliver.Ou
 	if msg.ID != "" {
 		list = append(list, semconv.MessagingMessageID(msg.ID))
 	}
-	if msg.RoutingKey != "" && p.watched.System == systemRabbitMQ {
-		list = append(list, semconv.MessagingRabbitMQDestinationRoutingKey(msg.RoutingKey))
+	if msg.RoutingKey != "" && p.routingKey != "" {
+		list = append(list, p.routingKey.String(msg.RoutingKey))
 	}
 	if msg.RetryCount > 0 {
 		list = append(list, retryCountKey.Int(msg.RetryCount))

@@ -76,7 +76,7 @@ func New(cfg Config) (*Telemetry, error) {
 
 // Watch implements redeliver.Telemetry.
 func (t *Telemetry) Watch(c redeliver.Watched) redeliver.Probe {
-	p := &probe{propagator: t.cfg.Propagator, newTrace: t.cfg.NewTrace, metrics: t.metrics, watched: c}
+	p := &probe{propagator: t.cfg.Propagator, newTrace: t.cfg.NewTrace, metrics: t.metrics, watched: c, routingKey: routingKeys[c.System]}
 	p.common = [4]attribute.KeyValue{system(c), semconv.MessagingDestinationName(c.Queue), semconv.MessagingOperationName(operation), semconv.MessagingOperationTypeProcess}
 	if t.cfg.TracerProvider != nil {
 		p.tracer = t.cfg.TracerProvider.Tracer(ScopeName, trace.WithSchemaURL(semconv.SchemaURL),
@@ -90,16 +90,16 @@ func (t *Telemetry) Watch(c redeliver.Watched) redeliver.Probe {
 	return p
 }
 
-// The kinds of brokers, as a manifest calls them.
-const (
-	systemRabbitMQ = "rabbitmq"
-	systemSQS      = "sqs"
+// What the semantic conventions say about brokers, by the names that manifests give those: what they call the broker, if
+// not the same, and the attribute for a message's routing key, if there is one.
+var (
+	systems     = map[string]attribute.KeyValue{"sqs": semconv.MessagingSystemAWSSQS}
+	routingKeys = map[string]attribute.Key{"rabbitmq": semconv.MessagingRabbitMQDestinationRoutingKeyKey}
 )
 
-// system is the kind of broker, as the semantic conventions call it.
 func system(c redeliver.Watched) attribute.KeyValue {
-	if c.System == systemSQS {
-		return semconv.MessagingSystemAWSSQS
+	if known, ok := systems[c.System]; ok {
+		return known
 	}
 	return semconv.MessagingSystemKey.String(c.System)
 }

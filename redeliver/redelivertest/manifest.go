@@ -1,6 +1,7 @@
 package redelivertest
 
 import (
+	"cmp"
 	"fmt"
 	"testing"
 	"time"
@@ -73,15 +74,18 @@ func Manifest(t testing.TB, topic Topic) redeliver.Manifest {
 	return m
 }
 
+// manifests make a topic's manifest, by the kind of broker.
+var manifests = map[string]func(Topic) (topology.Manifest, error){
+	topology.BrokerRabbitMQ: func(topic Topic) (topology.Manifest, error) { return topic.spec().Manifest() },
+	topology.BrokerSQS:      func(topic Topic) (topology.Manifest, error) { return topic.onSQS(topic.spec()).Manifest() },
+}
+
 func (topic Topic) manifest() (topology.Manifest, error) {
-	switch spec := topic.spec(); topic.Broker {
-	case "", topology.BrokerRabbitMQ:
-		return spec.Manifest()
-	case topology.BrokerSQS:
-		return topic.onSQS(spec).Manifest()
-	default:
-		return topology.Manifest{}, fmt.Errorf("there is no broker %q: use %q or %q", topic.Broker, topology.BrokerRabbitMQ, topology.BrokerSQS)
+	from, ok := manifests[cmp.Or(topic.Broker, topology.BrokerRabbitMQ)]
+	if !ok {
+		return topology.Manifest{}, fmt.Errorf("there is no broker %q: use one of %q", topic.Broker, topology.Brokers())
 	}
+	return from(topic)
 }
 
 // onSQS is the same topic on Amazon SQS, in an account that is nobody's.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // session implements consumer.Session. All of it is guarded by the broker's lock.
@@ -76,7 +77,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 			if s.queue.sqs != nil {
 				d.Count, d.Message.Redelivered = m.count-1, m.count > 1
 			} else {
-				d.Count = consumer.DeliveryCount(d.Message.Headers)
+				d.Count = topology.DeliveryCount(d.Message.Headers)
 			}
 			return nil
 		case s.lost != nil:

@@ -8,9 +8,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// receiveBatch is how many messages one receive returns at most.
-const receiveBatch = 10
-
 // service is what a queue of Amazon SQS is like.
 type service struct {
 	arn                          string
@@ -97,7 +94,7 @@ func (b *Broker) poll(q *queue) {
 
 // receive is one receive, and says whether anything came of it. b.mu is held.
 func (b *Broker) receive(q *queue, s *session) bool {
-	most := min(receiveBatch, s.prefetch-len(s.unsettled))
+	most := min(topology.MaxReceiveBatch, s.prefetch-len(s.unsettled))
 	if q.sqs.fifo && len(s.client.buried) > 0 {
 		most = 1 // its successors are not to be received each time
 	}

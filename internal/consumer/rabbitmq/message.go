@@ -7,6 +7,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -14,7 +15,7 @@ import (
 func fillDelivery(d *consumer.Delivery, from *amqp091.Delivery, now time.Time) {
 	d.Tag = from.DeliveryTag
 	d.Received = now
-	d.Count = consumer.DeliveryCount(from.Headers)
+	d.Count = topology.DeliveryCount(from.Headers)
 	d.Message = MessageOf(from)
 }
 

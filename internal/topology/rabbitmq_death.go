@@ -1,9 +1,6 @@
 package topology
 
-import (
-	"strconv"
-	"time"
-)
+import "time"
 
 // The keys of a death in x-death, and what the headers x-first-death-* and
 // x-last-death-* end in.
@@ -98,7 +95,7 @@ type Origin struct {
 
 // OriginOf reads where a message failed: in its dead-letter history, and in the
 // convention's own headers where a consumer published it.
-func (h Headers) OriginOf(headers map[string]any) Origin {
+func OriginOf(headers map[string]any, h Headers) Origin {
 	var o Origin
 	if failed, ok := failedIn(Deaths(headers), h.Error != "" && HeaderText(headers[h.Error]) != ""); ok {
 		o.Queue, o.Exchange = failed.Queue, failed.Exchange
@@ -129,42 +126,9 @@ func failedIn(deaths []Death, published bool) (Death, bool) {
 	return deaths[0], true
 }
 
-// HeaderText reads a header's text; a value of another type is none.
-func HeaderText(value any) string {
-	switch v := value.(type) {
-	case string:
-		return v
-	case []byte:
-		return string(v)
-	default:
-		return ""
-	}
-}
-
-// HeaderInteger reads a header's number: an integer of whatever width, or text,
-// which some libraries write.
-func HeaderInteger(value any) (int64, bool) {
-	switch n := value.(type) {
-	case int64:
-		return n, true
-	case int32:
-		return int64(n), true
-	case int16:
-		return int64(n), true
-	case int8:
-		return int64(n), true
-	case int:
-		return int64(n), true
-	case uint8:
-		return int64(n), true
-	case uint16:
-		return int64(n), true
-	case uint32:
-		return int64(n), true
-	case string, []byte:
-		i, err := strconv.ParseInt(HeaderText(value), 10, 64)
-		return i, err == nil
-	default:
-		return 0, false
-	}
+// DeliveryCount is how often RabbitMQ says in a message's headers that it was
+// delivered before. A publisher can forge it; anything that is no number is 0.
+func DeliveryCount(headers map[string]any) int64 {
+	count, _ := HeaderInteger(headers[HeaderDeliveryCount])
+	return count
 }

@@ -1,0 +1,41 @@
+package topology
+
+import "time"
+
+// Capabilities are what a broker does for a consumer of one of a topic's queues. The consumer decides by these and never
+// by the broker's name.
+type Capabilities struct {
+	// Counts says which deliveries of a message the broker counts.
+	Counts CountMode
+	// DelayStep is the unit of the delay that a consumer can requeue a message with; 0 if it can ask for none.
+	DelayStep time.Duration
+	// NativeDeadLetter: the broker moves a rejected message to the dead-letter queue by itself.
+	NativeDeadLetter bool
+	// DiscardByAck: without a dead-letter queue the broker drops no rejected message, so a consumer discards it by an ack.
+	DiscardByAck bool
+	// NativeOrderKey: a message's routing key says which messages of a sequenced topic belong together.
+	NativeOrderKey bool
+	// StopKeepsOrder: after a consumer has stopped receiving, no other one gets the successors of what it still has.
+	StopKeepsOrder bool
+	// ReceiveBatch is how many messages one request returns at most; 0 if the broker sends them unasked.
+	ReceiveBatch int
+	// MaxPriority is the highest priority that the queue tells apart; 0 if none.
+	MaxPriority uint8
+	// MaxUnacked is how long after its delivery a message may stay unacked.
+	MaxUnacked time.Duration
+	// Retention is the age at which the broker deletes a message, even one that waits for its retry; 0 is never.
+	Retention time.Duration
+}
+
+// CountMode says which deliveries of a message a broker counts.
+type CountMode uint8
+
+// The count modes.
+const (
+	// CountsNothing: the retry count is lost with the delivery, unless a copy carries it.
+	CountsNothing CountMode = iota
+	// CountsRequeues: what is requeued as failed counts, and what is lost with a connection.
+	CountsRequeues
+	// CountsDeliveries: every delivery counts, whatever becomes of it.
+	CountsDeliveries
+)
