@@ -107,6 +107,11 @@ linters:
               desc: topology knows no broker client
             - pkg: github.com/aws
               desc: topology knows no broker client
+        tlsconfig:
+          files: ["${config-path}/internal/tlsconfig/**", "!$test"]
+          deny:
+            - pkg: github.com/redeliver/terraform-provider-redeliver
+              desc: every client may load certificates, so what loads them imports nothing
         brokertest:
           files: ["${config-path}/internal/brokertest/*.go"]
           deny:
@@ -117,7 +122,7 @@ linters:
             - pkg: github.com/redeliver/terraform-provider-redeliver/redeliver
               desc: brokertest is what the others are tested with
         admin:
-          files: ["${config-path}/internal/rabbitmqadmin/**", "${config-path}/internal/sqsadmin/**", "${config-path}/internal/transfer/**", "${config-path}/internal/migration/**", "${config-path}/internal/verify/**", "!$test"]
+          files: ["${config-path}/internal/rabbitmqadmin/**", "${config-path}/internal/rabbitmq/config/**", "${config-path}/internal/sqsadmin/**", "${config-path}/internal/transfer/**", "${config-path}/internal/migration/**", "${config-path}/internal/verify/**", "!$test"]
           deny:
             - pkg: github.com/hashicorp/terraform-plugin
               desc: Terraform is for internal/provider alone

@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"net"
-	"os"
 
 	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/tlsconfig"
 )
 
 // secure speaks TLS on a connection to a node.
@@ -34,23 +33,14 @@ func (b *Broker) tlsConfig(uri amqp091.URI) (*tls.Config, error) {
 		}
 		return cfg, nil
 	}
-	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: cmp.Or(uri.ServerName, uri.Host)}
-	if uri.CACertFile != "" {
-		pem, err := os.ReadFile(uri.CACertFile)
-		if err != nil {
-			return nil, fmt.Errorf("reading the CA certificates (cacertfile): %w", err)
-		}
-		cfg.RootCAs = x509.NewCertPool()
-		if !cfg.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, errors.New("the file of CA certificates (cacertfile) has none")
-		}
+	certificate, key := uri.CertFile, uri.KeyFile
+	if certificate == "" || key == "" { // amqp091-go uses neither without the other
+		certificate, key = "", ""
 	}
-	if uri.CertFile != "" && uri.KeyFile != "" {
-		pair, err := tls.LoadX509KeyPair(uri.CertFile, uri.KeyFile)
-		if err != nil {
-			return nil, fmt.Errorf("reading the client certificate (certfile, keyfile): %w", err)
-		}
-		cfg.Certificates = []tls.Certificate{pair}
+	cfg, err := tlsconfig.Load(uri.CACertFile, certificate, key)
+	if err != nil {
+		return nil, fmt.Errorf("the URL's parameters cacertfile, certfile and keyfile: %w", err)
 	}
+	cfg.ServerName = cmp.Or(uri.ServerName, uri.Host)
 	return cfg, nil
 }

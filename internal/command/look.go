@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
@@ -70,7 +70,7 @@ func (l look) refuse(accepted bool) error {
 		return fmt.Errorf("looking at queue %q may lose messages: a quorum queue drops a message that was delivered too often, a message that is looked at and given back was delivered, "+
 			"and how many deliveries the live queue and its policies allow only RabbitMQ's management API says, which could not be asked: %w. "+
 			"Let it be asked (--management-url or %s, by a user with the tag management), or accept the loss with --accept-loss",
-			l.deliveries.Queue.Name, l.unknown, rabbitmqadmin.EnvName("endpoints"))
+			l.deliveries.Queue.Name, l.unknown, config.EnvName("endpoints"))
 	}
 	if err := l.deliveries.Check(l.version); err != nil {
 		return fmt.Errorf("%w; %s", err, elseAccept)

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/command"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -196,7 +196,7 @@ func TestSecrets(t *testing.T) {
 	b.manifest(b.spec())
 	const secret = "hunter2"
 	for _, flag := range []string{"--management-url=http://me:" + secret + "@localhost:1", "--amqp-url=amqp://me:" + secret + "@localhost:1"} {
-		b.run("verify", flag, "orders.json").exits(2).says("every user of the machine can see", rabbitmqadmin.EnvName("password")).lacks(secret)
+		b.run("verify", flag, "orders.json").exits(2).says("every user of the machine can see", config.EnvName("password")).lacks(secret)
 	}
 	b.run("verify", "--management-url=http://localhost:1", "--username=me", "orders.json").exits(2).says(`no password for user "me"`, "--password-file")
 	b.run("dlq", "inspect", "orders.json").exits(2).says("--amqp-url")

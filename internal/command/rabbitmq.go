@@ -11,6 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
@@ -56,9 +57,9 @@ func (r *rabbitMQ) admin(ctx context.Context) (*rabbitmqadmin.Client, error) {
 	cfg.External = false
 	switch {
 	case len(cfg.Endpoints) == 0:
-		return nil, fmt.Errorf("no address of RabbitMQ's management API is known: set --management-url or %s, such as http://localhost:15672", rabbitmqadmin.EnvName("endpoints"))
-	case cfg.Username == "" && cfg.Token == nil && cfg.Headers == nil && !r.cfg.External:
-		return nil, fmt.Errorf("no user is named: set --username, %s, or a token", rabbitmqadmin.EnvName("username"))
+		return nil, fmt.Errorf("no address of RabbitMQ's management API is known: set --management-url or %s, such as http://localhost:15672", config.EnvName("endpoints"))
+	case r.cfg.Anonymous():
+		return nil, fmt.Errorf("no user is named: set --username, %s, or a token", config.EnvName("username"))
 	}
 	client, err := rabbitmqadmin.New(cfg)
 	if err != nil {
@@ -329,10 +330,10 @@ func advised(m topology.Manifest, queue topology.ManifestQueue, err error) error
 		advice = "the broker allows no more connections of this node, vhost or user: close some, or raise the limit"
 	case errors.As(err, &dialled) && code == amqp091.NotAllowed:
 		advice = fmt.Sprintf("it has no vhost %[1]q, or the user has no permission in it. Is the address right (--amqp-url, %[2]s)? Else: rabbitmqctl add_vhost %[3]s, "+
-			"or the permissions that redeliver permissions --role operator prints", m.VHost, rabbitmqadmin.EnvName("amqp_endpoints"), shellQuote(m.VHost))
+			"or the permissions that redeliver permissions --role operator prints", m.VHost, config.EnvName("amqp_endpoints"), shellQuote(m.VHost))
 	case errors.As(err, &dialled) && code == amqp091.AccessRefused:
 		advice = fmt.Sprintf("are user and password, or the token, right for AMQP too (--username, %s, --password-file, --token-file, or %s)?",
-			rabbitmqadmin.EnvName("password"), envAMQPURL)
+			config.EnvName("password"), envAMQPURL)
 	case code == amqp091.AccessRefused:
 		advice = fmt.Sprintf("the user lacks that permission on queue %q in vhost %q: %s", queue.Name, m.VHost, elseAs)
 	case code == amqp091.NotFound:

@@ -17,7 +17,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -90,7 +90,7 @@ func (b *bundle) as(user, password string) {
 }
 
 func (b *bundle) setenv(attribute, value string) {
-	b.env = append(b.env, rabbitmqadmin.EnvName(attribute)+"="+value)
+	b.env = append(b.env, config.EnvName(attribute)+"="+value)
 }
 
 // result is what a run of the command printed, and its exit code.

@@ -39,13 +39,18 @@ var rules = []rule{
 		deny: []string{terraform, rabbitHole, amqp, aws, module},
 	},
 	{
+		why:  "every client may load certificates, so what loads them links nothing",
+		dirs: []string{"internal/tlsconfig"},
+		deny: []string{terraform, rabbitHole, amqp, aws, module},
+	},
+	{
 		why:  "brokertest is what the others are tested with",
 		dirs: []string{"internal/brokertest"},
 		deny: []string{terraform, rabbitHole, aws, module},
 	},
 	{
 		why:  "the administration of a broker knows neither Terraform nor its own users",
-		dirs: []string{"internal/rabbitmqadmin", "internal/sqsadmin"},
+		dirs: []string{"internal/rabbitmqadmin", "internal/rabbitmq/config", "internal/sqsadmin"},
 		deny: []string{terraform, module + "internal/provider", module + "internal/migration", module + "internal/transfer", module + "internal/consumer", module + "redeliver"},
 	},
 	{

@@ -12,56 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 )
-
-// TestIdentityComesFromOnePlace: what the configuration says of who the provider is hides what the environment says of it.
-func TestIdentityComesFromOnePlace(t *testing.T) {
-	t.Parallel()
-	text := types.StringValue
-	tokenFile := file(t, "token", "from-a-file\n")
-	everything := map[string]string{"USERNAME": "env", "PASSWORD": "env", "TOKEN": "env"}
-	for name, test := range map[string]struct {
-		model       rabbitMQModel
-		env         map[string]string
-		user, token string
-		says        string // the error
-	}{
-		"user, environment":                    {env: map[string]string{"USERNAME": "u", "PASSWORD": "p"}, user: "u:p"},
-		"token, environment":                   {env: map[string]string{"TOKEN": "t"}, token: "t"},
-		"token file, environment":              {env: map[string]string{"TOKEN_FILE": tokenFile}, token: "from-a-file\n"},
-		"user over the environment":            {model: rabbitMQModel{Username: text("u"), Password: text("p")}, env: everything, user: "u:p"},
-		"user, and the environment's password": {model: rabbitMQModel{Username: text("u")}, env: everything, user: "u:env"},
-		"token over the environment":           {model: rabbitMQModel{Token: text("t")}, env: everything, token: "t"},
-		"token file over the environment":      {model: rabbitMQModel{TokenFile: text(tokenFile)}, env: everything, token: "from-a-file\n"},
-		"user and token":                       {model: rabbitMQModel{Username: text("u"), Password: text("p"), Token: text("topsecret")}, says: "rabbitmq.token (or the environment variable REDELIVER_RABBITMQ_TOKEN): a user or a password is set too"},
-		"password and token file":              {model: rabbitMQModel{Password: text("topsecret"), TokenFile: text(tokenFile)}, says: "rabbitmq.token_file (or"},
-		"token and token file":                 {model: rabbitMQModel{Token: text("topsecret"), TokenFile: text(tokenFile)}, says: "token is set too"},
-		"user and token, environment":          {env: everything, says: "a user or a password is set too"},
-	} {
-		cfg, diags, _ := configOf(t, test.model, test.env)
-		if test.says != "" {
-			if len(diags) != 1 || !strings.Contains(diags[0].Detail(), test.says) || strings.Contains(diags[0].Detail(), "topsecret") {
-				t.Errorf("%s: %v", name, diags)
-			}
-			continue
-		}
-		user, token := "", ""
-		if cfg.Username != "" {
-			user = cfg.Username + ":" + cfg.Password
-		}
-		if cfg.Token != nil {
-			token, _ = cfg.Token()
-		}
-		if diags.HasError() || user != test.user || token != test.token {
-			t.Errorf("%s: user %q, token %q, %v", name, user, token, diags)
-		}
-	}
-}
 
 func TestAuthenticationThatCannotWorkNamesTheAttribute(t *testing.T) {
 	t.Parallel()
@@ -81,19 +36,19 @@ func TestAuthenticationThatCannotWorkNamesTheAttribute(t *testing.T) {
 	}{
 		"nobody":                         {with(nil), "username", "set username and password, or token, or token_file"},
 		"another mechanism":              {with(map[string]string{"AUTH_MECHANISM": "external"}), "auth_mechanism", `"external" is not one of PLAIN, EXTERNAL`},
-		"EXTERNAL without a certificate": {with(map[string]string{"AUTH_MECHANISM": "EXTERNAL"}), "auth_mechanism", "by a client certificate, and none is given"},
+		"EXTERNAL without a certificate": {with(map[string]string{"AUTH_MECHANISM": "EXTERNAL", "AMQP_ENDPOINTS": "amqps://127.0.0.1"}), "auth_mechanism", "by a client certificate, and none is given"},
 		"EXTERNAL without TLS": {
 			with(map[string]string{"AUTH_MECHANISM": "EXTERNAL", "CLIENT_CERT": cert, "CLIENT_KEY": key, "AMQP_ENDPOINTS": "amqp://127.0.0.1"}),
 			"auth_mechanism", "it has to begin with amqps://",
 		},
-		"a token file that is not there": {with(map[string]string{"TOKEN_FILE": "/nowhere/topsecret"}), "token_file", "names: no such file"},
+		"a token file that is not there": {with(map[string]string{"TOKEN_FILE": "/nowhere/topsecret"}), "token_file", "the file cannot be read: no such file"},
 		"a token file with a text":       {with(map[string]string{"TOKEN_FILE": file(t, "token", "topsecret is no token")}), "token_file", "it is not one token"},
 		"an empty token file":            {with(map[string]string{"TOKEN_FILE": file(t, "token", "\n")}), "token_file", "it is empty"},
 		"a proxy that is no URL":         {with(map[string]string{"USERNAME": "u", "HTTP_PROXY": "http://user:top%secret@host"}), "http_proxy", "percent-encoded"},
 		"a proxy without a scheme":       {with(map[string]string{"USERNAME": "u", "HTTP_PROXY": "user:topsecret@host:3128"}), "http_proxy", "http://HOST:PORT"},
 	} {
-		_, diags := configuredFrom(t, test.env)
-		if len(diags) != 1 || !strings.Contains(diags[0].Detail(), "rabbitmq."+test.attribute+" ") || !strings.Contains(diags[0].Detail(), test.says) ||
+		_, diags := configuredWith(t, nil, test.env)
+		if len(diags) != 1 || !strings.Contains(diags[0].Detail(), config.EnvName(test.attribute)) || !strings.Contains(diags[0].Detail(), test.says) ||
 			strings.Contains(diags[0].Detail(), "topsecret") {
 			t.Errorf("%s: %v", name, diags)
 		}
@@ -212,13 +167,13 @@ func TestSecretsAreNowhere(t *testing.T) {
 				c := b.commandLine(shop)
 				log := filepath.Join(c.dir, "log")
 				c.env = append(c.env, "TF_LOG=TRACE", "TF_LOG_PATH="+log)
-				config := "provider \"redeliver\" {}\n"
+				written := "provider \"redeliver\" {}\n"
 				if from == "environment" {
 					for _, variable := range used {
-						c.env = append(c.env, rabbitmqadmin.EnvName(variable)+"="+values[variable])
+						c.env = append(c.env, config.EnvName(variable)+"="+values[variable])
 					}
 				} else {
-					config = "provider \"redeliver\" {\n  rabbitmq = {\n"
+					written = "provider \"redeliver\" {\n  rabbitmq = {\n"
 					for _, variable := range used {
 						c.env = append(c.env, "TF_VAR_"+strings.ToLower(variable)+"="+values[variable])
 						value := "var." + strings.ToLower(variable)
@@ -228,14 +183,14 @@ func TestSecretsAreNowhere(t *testing.T) {
 						case "HEADERS":
 							value = "jsondecode(" + value + ")"
 						}
-						config += "    " + strings.ToLower(variable) + " = " + value + "\n"
+						written += "    " + strings.ToLower(variable) + " = " + value + "\n"
 					}
-					config += "  }\n}\n"
+					written += "  }\n}\n"
 					for _, variable := range used {
-						config += fmt.Sprintf("variable %q { type = string }\n", strings.ToLower(variable))
+						written += fmt.Sprintf("variable %q { type = string }\n", strings.ToLower(variable))
 					}
 				}
-				c.configure(config + losing(`resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }`))
+				c.configure(written + losing(`resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }`))
 				out := c.apply()
 				out += c.plan("-out=plan")
 				if from == "environment" { // a saved plan has the values of variables in it

@@ -118,18 +118,18 @@ func TestHTTPProxyToTLS(t *testing.T) {
 			"HTTP_PROXY": forward.url("user", password),
 		}
 	}
-	rt, diags := configuredFrom(t, env("t0p secret"))
+	rt, diags := configuredWith(t, nil, env("t0p secret"))
 	if _, ok := rt.reader(&diags); !ok || len(diags) > 0 || forward.requests.Load() == 0 {
 		t.Errorf("%d requests, %v", forward.requests.Load(), diags)
 	}
-	rt, diags = configuredFrom(t, env("wr0ng-secret"))
+	rt, diags = configuredWith(t, nil, env("wr0ng-secret"))
 	if _, ok := rt.reader(&diags); ok || len(diags) != 1 {
 		t.Fatalf("with a wrong password: %v", diags)
 	}
 	expect(t, diags[0].Detail(), "the HTTP proxy wants credentials")
 	expectNot(t, diags[0].Detail(), "wr0ng-secret")
 	forward.Close()
-	rt, diags = configuredFrom(t, env("wr0ng-secret"))
+	rt, diags = configuredWith(t, nil, env("wr0ng-secret"))
 	if _, ok := rt.reader(&diags); ok || len(diags) != 1 {
 		t.Fatalf("without the proxy: %v", diags)
 	}

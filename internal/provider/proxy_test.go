@@ -11,11 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/types"
-
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 )
 
 // proxy stands between the provider and the broker. While intercept is set and
@@ -68,14 +64,6 @@ func notHere(w http.ResponseWriter, _ *http.Request) bool {
 	w.WriteHeader(http.StatusNotFound)
 	_, _ = w.Write([]byte("<html><body><h1>404 Not Found</h1></body></html>"))
 	return true
-}
-
-// configured is a runtime whose RabbitMQ comes from these environment variables, and what was said about them.
-func configuredFrom(t *testing.T, env map[string]string) (*runtime, diag.Diagnostics) {
-	t.Helper()
-	rt := newRuntime(types.StringNull(), types.StringNull())
-	diags := rt.configureRabbitMQ(t.Context(), types.ObjectNull(nil), func(name string) string { return env[strings.TrimPrefix(name, rabbitmqadmin.EnvName(""))] }, "test")
-	return rt, diags
 }
 
 // quietLog is for servers whose clients are meant to fail.

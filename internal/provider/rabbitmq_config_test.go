@@ -16,16 +16,44 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 )
 
-// configOf reads a configuration, with these environment variables.
-func configOf(t *testing.T, model rabbitMQModel, env map[string]string) (rabbitmqadmin.Config, diag.Diagnostics, bool) {
+// attributes are those of the provider's rabbitmq block that are set.
+type attributes map[string]attr.Value
+
+func (a attributes) object(t *testing.T) types.Object {
 	t.Helper()
-	var diags diag.Diagnostics
-	src := source{ctx: t.Context(), getenv: func(name string) string { return env[strings.TrimPrefix(name, rabbitmqadmin.EnvName(""))] }, diags: &diags}
-	cfg := src.config(model)
-	return cfg, diags, src.unknown
+	kinds := map[string]attr.Type{}
+	for name, value := range a {
+		kinds[name] = value.Type(t.Context())
+	}
+	return types.ObjectValueMust(kinds, a)
+}
+
+// variables are environment variables, by the end of their names.
+func variables(env map[string]string) func(string) string {
+	return func(name string) string { return env[strings.TrimPrefix(name, config.EnvName(""))] }
+}
+
+// configOf reads a configuration, with these environment variables.
+func configOf(t *testing.T, given attributes, env map[string]string) rabbitmqadmin.Config {
+	t.Helper()
+	settings, unknown := rabbitMQSettings(given.object(t), variables(env))
+	cfg, wrong := settings.Read()
+	if len(unknown) > 0 || len(wrong) > 0 {
+		t.Fatalf("unknown %v, wrong %v", unknown, wrong)
+	}
+	return cfg
+}
+
+// configuredWith is a runtime that has this configuration, and what was said about it.
+func configuredWith(t *testing.T, given attributes, env map[string]string) (*runtime, diag.Diagnostics) {
+	t.Helper()
+	rt := newRuntime(types.StringNull(), types.StringNull())
+	diags := rt.configureRabbitMQ(t.Context(), given.object(t), variables(env), "test")
+	return rt, diags
 }
 
 func stringList(values ...string) types.List {
@@ -40,12 +68,12 @@ func TestConfigurationComesFromAttributesOrTheEnvironment(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)
 	cert, key := ca.pair("client")
-	configured := rabbitMQModel{
-		Endpoints: stringList("https://a:1", "https://b:2/mq/"), AMQPEndpoints: stringList("amqps://a:3"),
-		Username: types.StringValue("user"), Password: types.StringValue("pass,word"),
-		CACert: types.StringValue(ca.pem), ClientCert: types.StringValue(cert), ClientKey: types.StringValue(key), Insecure: types.BoolValue(true),
-		Headers:        types.MapValueMust(types.StringType, map[string]attr.Value{"X-Proxy": types.StringValue("secret")}),
-		RequestTimeout: types.StringValue("1m30s"), MaxRetries: types.Int64Value(0),
+	configured := attributes{
+		"endpoints": stringList("https://a:1", "https://b:2/mq/"), "amqp_endpoints": stringList("amqps://a:3"),
+		"username": types.StringValue("user"), "password": types.StringValue("pass,word"),
+		"ca_cert": types.StringValue(ca.pem), "client_cert": types.StringValue(cert), "client_key": types.StringValue(key), "insecure": types.BoolValue(true),
+		"headers":         types.MapValueMust(types.StringType, map[string]attr.Value{"X-Proxy": types.StringValue("secret")}),
+		"request_timeout": types.StringValue("1m30s"), "max_retries": types.Int64Value(0),
 	}
 	environment := map[string]string{
 		"ENDPOINTS": "https://a:1, https://b:2/mq/,", "AMQP_ENDPOINTS": "amqps://a:3", "USERNAME": "user", "PASSWORD": "pass,word",
@@ -57,18 +85,14 @@ func TestConfigurationComesFromAttributesOrTheEnvironment(t *testing.T) {
 		"CLIENT_KEY": "/nowhere", "INSECURE": "false", "HEADERS": "{}", "REQUEST_TIMEOUT": "1s", "MAX_RETRIES": "9",
 	}
 	for name, test := range map[string]struct {
-		model rabbitMQModel
+		model attributes
 		env   map[string]string
 	}{
 		"attributes":                      {configured, nil},
-		"environment":                     {rabbitMQModel{}, environment},
+		"environment":                     {attributes{}, environment},
 		"attributes over the environment": {configured, other},
 	} {
-		cfg, diags, unknown := configOf(t, test.model, test.env)
-		if diags.HasError() || unknown {
-			t.Errorf("%s: unknown %v, %v", name, unknown, diags)
-			continue
-		}
+		cfg := configOf(t, test.model, test.env)
 		if !slices.Equal(cfg.Endpoints, []string{"https://a:1", "https://b:2/mq/"}) || !slices.Equal(cfg.AMQPEndpoints, []string{"amqps://a:3"}) {
 			t.Errorf("%s: endpoints %q, AMQP endpoints %q", name, cfg.Endpoints, cfg.AMQPEndpoints)
 		}
@@ -84,17 +108,6 @@ func TestConfigurationComesFromAttributesOrTheEnvironment(t *testing.T) {
 	}
 }
 
-func TestConfigurationDefaults(t *testing.T) {
-	t.Parallel()
-	cfg, diags, unknown := configOf(t, rabbitMQModel{}, nil)
-	if diags.HasError() || unknown {
-		t.Fatal(diags)
-	}
-	if cfg.RequestTimeout != 30*time.Second || cfg.MaxRetries != 4 || cfg.TLS.RootCAs != nil || cfg.TLS.InsecureSkipVerify || len(cfg.Headers) != 0 {
-		t.Errorf("%+v", cfg)
-	}
-}
-
 func TestConfigurationThatIsWrongNamesTheAttribute(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)
@@ -103,38 +116,37 @@ func TestConfigurationThatIsWrongNamesTheAttribute(t *testing.T) {
 	text := types.StringValue
 	broken := "-----BEGIN CERTIFICATE-----\nbm90IGEgY2VydGlmaWNhdGU=\n-----END CERTIFICATE-----\n"
 	for name, test := range map[string]struct {
-		model     rabbitMQModel
+		model     attributes
 		env       map[string]string
 		attribute string
 		says      string
 	}{
-		"a CA that is no PEM":              {rabbitMQModel{CACert: text(broken)}, nil, "ca_cert", "no certificate in it that can be read"},
-		"a CA file that is not there":      {rabbitMQModel{CACert: text("/nowhere/ca.pem")}, nil, "ca_cert", "/nowhere/ca.pem: no such file"},
-		"a CA without its frame":           {rabbitMQModel{CACert: text("bm90\nYQ==")}, nil, "ca_cert", "neither PEM text (there is no -----BEGIN in it) nor a file's path"},
-		"a CA file with something else":    {rabbitMQModel{CACert: text(file(t, "ca.pem", "hello"))}, nil, "ca_cert", "no certificate in it"},
-		"a certificate without key":        {rabbitMQModel{ClientCert: text(cert)}, nil, "client_key", "client_cert is set and its key is not"},
-		"a key without certificate":        {rabbitMQModel{ClientKey: text(key)}, nil, "client_cert", "client_key is set and its certificate is not"},
-		"a certificate that is none":       {rabbitMQModel{ClientCert: text(broken), ClientKey: text(key)}, nil, "client_cert", "no pair"},
-		"a key in the certificate's place": {rabbitMQModel{ClientCert: text(key), ClientKey: text(key)}, nil, "client_cert", "no pair"},
-		"another certificate's key":        {rabbitMQModel{ClientCert: text(cert), ClientKey: text(otherKey)}, nil, "client_key", "does not match"},
-		"a key that is none":               {rabbitMQModel{ClientCert: text(cert), ClientKey: text(broken)}, nil, "client_key", "no pair"},
-		"a key file that is not there":     {rabbitMQModel{ClientCert: text(cert), ClientKey: text("topsecret")}, nil, "client_key", "could not be read as a file: no such file"},
-		"a timeout that is none":           {rabbitMQModel{}, map[string]string{"REQUEST_TIMEOUT": "5"}, "request_timeout", `duration "5"`},
-		"a timeout of zero":                {rabbitMQModel{RequestTimeout: text("0s")}, nil, "request_timeout", "it is zero"},
-		"retries that are no number":       {rabbitMQModel{}, map[string]string{"MAX_RETRIES": "many"}, "max_retries", `"many" is not a number`},
-		"retries below zero":               {rabbitMQModel{MaxRetries: types.Int64Value(-1)}, nil, "max_retries", "-1 is not between 0 and 100"},
-		"insecure that is no boolean":      {rabbitMQModel{}, map[string]string{"INSECURE": "perhaps"}, "insecure", `"perhaps" is neither true nor false`},
-		"headers that are no JSON":         {rabbitMQModel{}, map[string]string{"HEADERS": "X-Proxy: topsecret"}, "headers", "not a JSON object of strings"},
+		"a CA that is no PEM":              {attributes{"ca_cert": text(broken)}, nil, "ca_cert", "no certificate in it can be read"},
+		"a CA file that is not there":      {attributes{"ca_cert": text("/nowhere/ca.pem")}, nil, "ca_cert", "/nowhere/ca.pem: no such file"},
+		"a CA without its frame":           {attributes{"ca_cert": text("bm90\nYQ==")}, nil, "ca_cert", "neither PEM text (there is no -----BEGIN in it) nor a file's name"},
+		"a CA file with something else":    {attributes{"ca_cert": text(file(t, "ca.pem", "hello"))}, nil, "ca_cert", "no certificate in it"},
+		"a certificate without key":        {attributes{"client_cert": text(cert)}, nil, "client_key", "the client certificate is set and its key is not"},
+		"a key without certificate":        {attributes{"client_key": text(key)}, nil, "client_cert", "the client key is set and its certificate is not"},
+		"a certificate that is none":       {attributes{"client_cert": text(broken), "client_key": text(key)}, nil, "client_cert", "do not belong together"},
+		"a key in the certificate's place": {attributes{"client_cert": text(key), "client_key": text(key)}, nil, "client_cert", "do not belong together"},
+		"another certificate's key":        {attributes{"client_cert": text(cert), "client_key": text(otherKey)}, nil, "client_key", "does not match"},
+		"a key that is none":               {attributes{"client_cert": text(cert), "client_key": text(broken)}, nil, "client_key", "do not belong together"},
+		"a key file that is not there":     {attributes{"client_cert": text(cert), "client_key": text("topsecret")}, nil, "client_key", "cannot be read as a file: no such file"},
+		"a timeout that is none":           {attributes{}, map[string]string{"REQUEST_TIMEOUT": "5"}, "request_timeout", `duration "5"`},
+		"retries that are no number":       {attributes{}, map[string]string{"MAX_RETRIES": "many"}, "max_retries", `"many" is not a whole number`},
+		"retries below zero":               {attributes{"max_retries": types.Int64Value(-1)}, nil, "max_retries", `"-1" is not a whole number`},
+		"insecure that is no boolean":      {attributes{}, map[string]string{"INSECURE": "perhaps"}, "insecure", `"perhaps" is neither true nor false`},
+		"headers that are no JSON":         {attributes{}, map[string]string{"HEADERS": "X-Proxy: topsecret"}, "headers", "not a JSON object of strings"},
 	} {
-		_, diags, _ := configOf(t, test.model, test.env)
+		_, diags := configuredWith(t, test.model, test.env)
 		if len(diags) != 1 {
 			t.Errorf("%s: want one diagnostic, got %v", name, diags)
 			continue
 		}
 		at, ok := diags[0].(diag.DiagnosticWithPath)
 		detail := diags[0].Detail()
-		if !ok || !at.Path().Equal(path.Root("rabbitmq").AtName(test.attribute)) || !strings.Contains(detail, "rabbitmq."+test.attribute) ||
-			!strings.Contains(detail, rabbitmqadmin.EnvName(test.attribute)) || !strings.Contains(detail, test.says) {
+		if !ok || !at.Path().Equal(path.Root("rabbitmq").AtName(test.attribute)) || !strings.Contains(detail, test.says) ||
+			!strings.HasPrefix(detail, "rabbitmq."+test.attribute) && !strings.HasPrefix(detail, config.EnvName(test.attribute)+": ") {
 			t.Errorf("%s: %v", name, diags[0])
 		}
 		if strings.Contains(detail, "topsecret") {
@@ -146,19 +158,19 @@ func TestConfigurationThatIsWrongNamesTheAttribute(t *testing.T) {
 func TestConfigurationThatIsNotKnownYet(t *testing.T) {
 	t.Parallel()
 	cert, _ := newAuthority(t).pair("client")
-	for name, model := range map[string]rabbitMQModel{
-		"endpoints":       {Endpoints: types.ListUnknown(types.StringType)},
-		"one endpoint":    {Endpoints: types.ListValueMust(types.StringType, []attr.Value{types.StringUnknown()})},
-		"username":        {Username: types.StringUnknown()},
-		"headers":         {Headers: types.MapUnknown(types.StringType)},
-		"one header":      {Headers: types.MapValueMust(types.StringType, map[string]attr.Value{"X": types.StringUnknown()})},
-		"insecure":        {Insecure: types.BoolUnknown()},
-		"max_retries":     {MaxRetries: types.Int64Unknown()},
-		"request_timeout": {RequestTimeout: types.StringUnknown()},
-		"client_key":      {ClientCert: types.StringValue(cert), ClientKey: types.StringUnknown()},
+	for name, model := range map[string]attributes{
+		"endpoints":       {"endpoints": types.ListUnknown(types.StringType)},
+		"one endpoint":    {"endpoints": types.ListValueMust(types.StringType, []attr.Value{types.StringUnknown()})},
+		"username":        {"username": types.StringUnknown()},
+		"headers":         {"headers": types.MapUnknown(types.StringType)},
+		"one header":      {"headers": types.MapValueMust(types.StringType, map[string]attr.Value{"X": types.StringUnknown()})},
+		"insecure":        {"insecure": types.BoolUnknown()},
+		"max_retries":     {"max_retries": types.Int64Unknown()},
+		"request_timeout": {"request_timeout": types.StringUnknown()},
+		"client_key":      {"client_cert": types.StringValue(cert), "client_key": types.StringUnknown()},
 	} {
-		if _, diags, unknown := configOf(t, model, nil); !unknown || diags.HasError() {
-			t.Errorf("%s: unknown %v, %v", name, unknown, diags)
+		if rt, diags := configuredWith(t, model, nil); !rt.rabbitMQ.unknown || diags.HasError() {
+			t.Errorf("%s: unknown %v, %v", name, rt.rabbitMQ.unknown, diags)
 		}
 	}
 }
@@ -166,34 +178,32 @@ func TestConfigurationThatIsNotKnownYet(t *testing.T) {
 // TestEndpointsThatAreWrong are refused by the client, of the attribute that they are in, and no password is repeated.
 func TestEndpointsThatAreWrong(t *testing.T) {
 	t.Parallel()
-	good := rabbitmqadmin.Config{Endpoints: []string{"http://localhost:15672"}, Username: "user", Password: "p"}
 	for name, test := range map[string]struct {
-		adjust    func(*rabbitmqadmin.Config)
 		attribute string
+		value     attr.Value
 		says      string
 	}{
-		"credentials":           {func(c *rabbitmqadmin.Config) { c.Endpoints = []string{"http://admin:topsecret@host"} }, "endpoints", `"http://host" has credentials in it`},
-		"a broken URL":          {func(c *rabbitmqadmin.Config) { c.Endpoints = []string{"http://admin:top%secret@host"} }, "endpoints", "is not a URL"},
-		"no scheme":             {func(c *rabbitmqadmin.Config) { c.Endpoints = []string{"admin:topsecret@host:15672"} }, "endpoints", "has to begin with http://"},
-		"a token in the query":  {func(c *rabbitmqadmin.Config) { c.Endpoints = []string{"http://host/?token=topsecret"} }, "endpoints", "a query or a fragment"},
-		"another scheme":        {func(c *rabbitmqadmin.Config) { c.Endpoints = []string{"amqp://host"} }, "endpoints", "has to begin with http:// or https://"},
-		"AMQP with credentials": {func(c *rabbitmqadmin.Config) { c.AMQPEndpoints = []string{"amqp://admin:topsecret@host"} }, "amqp_endpoints", "has credentials in it"},
-		"AMQP with a vhost":     {func(c *rabbitmqadmin.Config) { c.AMQPEndpoints = []string{"amqp://host/shop"} }, "amqp_endpoints", "names a vhost"},
-		"AMQP over HTTP":        {func(c *rabbitmqadmin.Config) { c.AMQPEndpoints = []string{"http://host"} }, "amqp_endpoints", "has to begin with amqp://"},
-		"a header's name":       {func(c *rabbitmqadmin.Config) { c.Headers = map[string][]string{"X Y": {"topsecret"}} }, "headers", `header "X Y"`},
-		"a header's value":      {func(c *rabbitmqadmin.Config) { c.Headers = map[string][]string{"X": {"topsecret\n"}} }, "headers", "a newline at the end of a file"},
-		"a colon in the user":   {func(c *rabbitmqadmin.Config) { c.Username = "a:b" }, "username", "a colon in it"},
+		"credentials":           {"endpoints", stringList("http://admin:topsecret@host"), `"http://host" has credentials in it`},
+		"a broken URL":          {"endpoints", stringList("http://admin:top%secret@host"), "is not a URL"},
+		"no scheme":             {"endpoints", stringList("admin:topsecret@host:15672"), "has to begin with http://"},
+		"a token in the query":  {"endpoints", stringList("http://host/?token=topsecret"), "a query or a fragment"},
+		"another scheme":        {"endpoints", stringList("amqp://host"), "has to begin with http:// or https://"},
+		"AMQP with credentials": {"amqp_endpoints", stringList("amqp://admin:topsecret@host"), "has credentials in it"},
+		"AMQP with a vhost":     {"amqp_endpoints", stringList("amqp://host/shop"), "names a vhost"},
+		"AMQP over HTTP":        {"amqp_endpoints", stringList("http://host"), "has to begin with amqp://"},
+		"a header's name":       {"headers", types.MapValueMust(types.StringType, map[string]attr.Value{"X Y": types.StringValue("topsecret")}), `header "X Y"`},
+		"a header's value":      {"headers", types.MapValueMust(types.StringType, map[string]attr.Value{"X": types.StringValue("topsecret\n")}), "a newline at the end of a file"},
+		"a colon in the user":   {"username", types.StringValue("a:b"), "a colon in it"},
 	} {
-		cfg := good
-		test.adjust(&cfg)
-		var diags diag.Diagnostics
-		src := source{ctx: t.Context(), diags: &diags, who: "username"}
-		if client := src.client(cfg); client != nil || len(diags) != 1 {
+		given := attributes{"endpoints": stringList("http://127.0.0.1:1"), "username": types.StringValue("user"), "password": types.StringValue("p")}
+		given[test.attribute] = test.value
+		rt, diags := configuredWith(t, given, nil)
+		if rt.rabbitMQ.client != nil || len(diags) != 1 {
 			t.Errorf("%s: %v", name, diags)
 			continue
 		}
 		detail := diags[0].Detail()
-		if !strings.Contains(detail, "rabbitmq."+test.attribute+" ") || !strings.Contains(detail, test.says) || strings.Contains(detail, "topsecret") {
+		if !strings.HasPrefix(detail, "rabbitmq."+test.attribute+": ") || !strings.Contains(detail, test.says) || strings.Contains(detail, "topsecret") {
 			t.Errorf("%s: %s", name, detail)
 		}
 	}
@@ -215,7 +225,13 @@ func TestEveryAttributeNamesItsVariable(t *testing.T) {
 	asked := map[string]bool{}
 	var diags diag.Diagnostics
 	rt := newRuntime(types.StringNull(), types.StringNull())
-	diags.Append(rt.configureRabbitMQ(t.Context(), types.ObjectNull(nil), func(name string) string { asked[name] = true; return "" }, "test")...)
+	diags.Append(rt.configureRabbitMQ(t.Context(), types.ObjectNull(nil), func(name string) string {
+		asked[name] = true
+		if name == config.EnvName("username") {
+			return "user" // without one, no password is read
+		}
+		return ""
+	}, "test")...)
 	if diags.HasError() {
 		t.Fatal(diags)
 	}
@@ -224,7 +240,7 @@ func TestEveryAttributeNamesItsVariable(t *testing.T) {
 			continue // sqs is configured by the variables of the AWS SDK
 		}
 		for _, a := range outer.NestedType.Attributes {
-			name := rabbitmqadmin.EnvName(a.Name)
+			name := config.EnvName(a.Name)
 			if !strings.Contains(a.Description, "`"+name+"`") || !asked[name] {
 				t.Errorf("%s: %s is not named in its description, or not read", a.Name, name)
 			}

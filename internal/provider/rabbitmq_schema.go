@@ -6,32 +6,14 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/provider/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-type rabbitMQModel struct {
-	Endpoints      types.List   `tfsdk:"endpoints"`
-	AMQPEndpoints  types.List   `tfsdk:"amqp_endpoints"`
-	Username       types.String `tfsdk:"username"`
-	Password       types.String `tfsdk:"password"`
-	Token          types.String `tfsdk:"token"`
-	TokenFile      types.String `tfsdk:"token_file"`
-	AuthMechanism  types.String `tfsdk:"auth_mechanism"`
-	VHost          types.String `tfsdk:"vhost"`
-	CACert         types.String `tfsdk:"ca_cert"`
-	ClientCert     types.String `tfsdk:"client_cert"`
-	ClientKey      types.String `tfsdk:"client_key"`
-	Insecure       types.Bool   `tfsdk:"insecure"`
-	Headers        types.Map    `tfsdk:"headers"`
-	HTTPProxy      types.String `tfsdk:"http_proxy"`
-	RequestTimeout types.String `tfsdk:"request_timeout"`
-	MaxRetries     types.Int64  `tfsdk:"max_retries"`
-}
-
 func rabbitMQSchema() schema.Attribute {
 	env := func(attribute, text string) string {
-		return text + " Environment variable: `" + rabbitmqadmin.EnvName(attribute) + "`."
+		return text + " Environment variable: `" + config.EnvName(attribute) + "`."
 	}
 	return schema.SingleNestedAttribute{
 		Optional: true,
@@ -51,7 +33,7 @@ func rabbitMQSchema() schema.Attribute {
 			},
 			"username": schema.StringAttribute{
 				Optional:            true,
-				MarkdownDescription: env("username", "The user, who needs the `management` tag and permissions in the vhost. Goes with `password`; `token` and `token_file` authenticate without either."),
+				MarkdownDescription: env("username", "The user, who needs the `management` tag and permissions in the vhost. Goes with `password`; `token` and `token_file` authenticate without either. If a token is set too, the user comes first in the configuration, and the token in the environment."),
 			},
 			"password": schema.StringAttribute{
 				Optional: true, Sensitive: true,
@@ -67,7 +49,7 @@ func rabbitMQSchema() schema.Attribute {
 				MarkdownDescription: env("token_file", "A file with the access token, instead of `token`. It is read again for every request and connection, so that a token which is renewed in it (by an agent, or by the platform that runs Terraform) is used at once."),
 			},
 			"auth_mechanism": schema.StringAttribute{
-				Optional: true, Validators: oneOf(authMechanisms),
+				Optional: true, Validators: oneOf(config.AuthMechanisms()),
 				MarkdownDescription: env("auth_mechanism", "What authenticates AMQP connections (`amqp_endpoints`): `PLAIN` (the default) is the user's password or the token; `EXTERNAL` is the client certificate, for brokers with the "+
 					"plugin `rabbitmq_auth_mechanism_ssl`. No version of RabbitMQ's management API authenticates by a certificate: it still takes `username` and `password` or a token. Without any, requests are sent "+
 					"without authentication, for a server in front of the API that knows the certificate and adds it."),

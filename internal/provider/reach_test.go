@@ -123,7 +123,7 @@ func TestWhatIsWrongWithTheConnectionIsSaidOnce(t *testing.T) {
 	} {
 		env := maps.Clone(working)
 		maps.Copy(env, test.env)
-		rt, diags := configuredFrom(t, env)
+		rt, diags := configuredWith(t, nil, env)
 		attribute := test.attribute
 		if attribute == "unreachable" {
 			// A broker that is about to be started is no error before it is needed; then it is one for all resources.
@@ -182,7 +182,7 @@ func TestWhatIsWrongWithTLSIsSaid(t *testing.T) {
 		"an expired client certificate":    {map[string]string{"ENDPOINTS": closed, "CA_CERT": ca.pem, "CLIENT_CERT": expired, "CLIENT_KEY": expiredKey}, "does it want a client certificate"},
 	} {
 		test.env["USERNAME"], test.env["PASSWORD"], test.env["MAX_RETRIES"] = b.broker.Username(), b.broker.Password(), "0"
-		rt, diags := configuredFrom(t, test.env)
+		rt, diags := configuredWith(t, nil, test.env)
 		_, ok := rt.reader(&diags)
 		switch {
 		case test.says == "":
@@ -205,7 +205,7 @@ func TestRequestsAreRetriedAsConfigured(t *testing.T) {
 	t.Cleanup(failing.Close)
 	for retries, want := range map[string]int32{"0": 1, "2": 3} {
 		requests.Store(0)
-		rt, diags := configuredFrom(t, map[string]string{"ENDPOINTS": failing.URL, "USERNAME": "u", "PASSWORD": "p", "MAX_RETRIES": retries})
+		rt, diags := configuredWith(t, nil, map[string]string{"ENDPOINTS": failing.URL, "USERNAME": "u", "PASSWORD": "p", "MAX_RETRIES": retries})
 		if _, ok := rt.reader(&diags); ok || len(diags) != 1 || requests.Load() != want {
 			t.Errorf("max_retries = %s: %d requests, want %d; %v", retries, requests.Load(), want, diags)
 		}
@@ -216,7 +216,7 @@ func TestRequestsTakeNoLongerThanConfigured(t *testing.T) {
 	t.Parallel()
 	hanging := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	t.Cleanup(hanging.Close)
-	rt, diags := configuredFrom(t, map[string]string{
+	rt, diags := configuredWith(t, nil, map[string]string{
 		"ENDPOINTS": hanging.URL, "USERNAME": "u", "PASSWORD": "p", "MAX_RETRIES": "0", "REQUEST_TIMEOUT": "100ms",
 	})
 	if _, ok := rt.reader(&diags); ok || len(diags) != 1 || !strings.Contains(diags[0].Detail(), "no answer within 100ms") {

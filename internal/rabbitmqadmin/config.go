@@ -90,37 +90,57 @@ func (cfg Config) withDefaults() Config {
 	return cfg
 }
 
+// SettingError says which setting cannot be used, by the name that the provider's attribute has. It quotes no secret.
+type SettingError struct {
+	Setting string
+	Err     error
+}
+
+func (e *SettingError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *SettingError) Unwrap() error { return e.Err }
+
+func invalid(setting, format string, args ...any) error {
+	return &SettingError{Setting: setting, Err: fmt.Errorf(format, args...)}
+}
+
+// Anonymous reports whether nothing authenticates requests to the management API, as far as can be known here.
+func (cfg Config) Anonymous() bool {
+	return cfg.Username == "" && cfg.Token == nil && cfg.Headers == nil && !cfg.External
+}
+
 // validate refuses what cannot work. No value that may be secret is quoted.
 func (cfg Config) validate() error {
 	switch {
 	case len(cfg.Endpoints) == 0:
-		return errors.New(`no endpoint of RabbitMQ's management API is given: set at least one, such as "http://localhost:15672"`)
+		return invalid("endpoints", `no endpoint of RabbitMQ's management API is given: set at least one, such as "http://localhost:15672"`)
 	case cfg.RequestTimeout < 0:
-		return fmt.Errorf("the request timeout is %s: it has to be positive, or 0 for %s", cfg.RequestTimeout, DefaultRequestTimeout)
+		return invalid("request_timeout", "the request timeout is %s: it has to be positive, or 0 for %s", cfg.RequestTimeout, DefaultRequestTimeout)
 	case cfg.StatisticsInterval < 0:
 		return fmt.Errorf("the statistics interval is %s: it has to be positive, or 0 for %s", cfg.StatisticsInterval, DefaultStatisticsInterval)
 	case strings.Contains(cfg.Username, ":"):
-		return errors.New("the user name has a colon in it, which basic authentication cannot carry: use another user")
+		return invalid("username", "the user name has a colon in it, which basic authentication cannot carry: use another user")
 	case cfg.Username == "" && cfg.Password != "":
-		return errors.New("a password is given without a user name: set both, or neither")
+		return invalid("username", "a password is given without a user name: set both, or neither")
 	case cfg.Token != nil && cfg.Username != "":
-		return errors.New("a token and a user name are given, and either authenticates: set one of them")
-	case cfg.External && (cfg.TLS == nil || len(cfg.TLS.Certificates) == 0):
-		return errors.New("EXTERNAL authenticates by a client certificate, and none is given: set one, with its key")
+		return invalid("token", "a token and a user name are given, and either authenticates: set one of them")
+	case cfg.External && len(cfg.AMQPEndpoints) > 0 && (cfg.TLS == nil || len(cfg.TLS.Certificates) == 0):
+		return invalid("auth_mechanism", "EXTERNAL authenticates by a client certificate, and none is given: set one, with its key")
 	case cfg.External && slices.ContainsFunc(cfg.AMQPEndpoints, func(a string) bool { return !strings.HasPrefix(a, "amqps://") }):
-		return errors.New("EXTERNAL authenticates by the certificate of a TLS connection, and an AMQP endpoint is without TLS: it has to begin with amqps://")
+		return invalid("auth_mechanism", "EXTERNAL authenticates by the certificate of a TLS connection, and an AMQP endpoint is without TLS: it has to begin with amqps://")
 	case cfg.Proxy != nil && (cfg.Proxy.Host == "" || cfg.Proxy.Scheme != "http" && cfg.Proxy.Scheme != "https"):
-		return errors.New("the HTTP proxy has to be an address like http://HOST:PORT or https://HOST:PORT")
+		return invalid("http_proxy", "the HTTP proxy has to be an address like http://HOST:PORT or https://HOST:PORT")
 	case !validHeaderValue(cfg.UserAgent):
 		return errors.New("the user agent has a line break or another control character in it: remove it")
 	}
 	for name, values := range cfg.Headers {
 		if !validHeaderName(name) {
-			return fmt.Errorf("header %q: this is not the name of an HTTP header; use letters, digits and hyphens", name)
+			return invalid("headers", "header %q: this is not the name of an HTTP header; use letters, digits and hyphens", name)
 		}
 		for _, value := range values {
 			if !validHeaderValue(value) {
-				return fmt.Errorf("header %q: its value has a line break or another control character in it; remove it (is there a newline at the end of a file it was read from?)", name)
+				return invalid("headers", "header %q: its value has a line break or another control character in it; remove it (is there a newline at the end of a file it was read from?)", name)
 			}
 		}
 	}

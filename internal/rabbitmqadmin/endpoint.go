@@ -16,7 +16,7 @@ func parseEndpoints(raw []string) ([]endpoint, error) {
 	for _, text := range raw {
 		u, err := parseAddress(text, "http", "https")
 		if err != nil {
-			return nil, fmt.Errorf("endpoint %w", err)
+			return nil, invalid("endpoints", "endpoint %w", err)
 		}
 		out = append(out, endpoint(strings.TrimRight(u.Scheme+"://"+u.Host+u.EscapedPath(), "/")))
 	}
@@ -28,10 +28,10 @@ func parseAMQPEndpoints(raw []string) ([]*url.URL, error) {
 	for _, text := range raw {
 		u, err := parseAddress(text, "amqp", "amqps")
 		if err != nil {
-			return nil, fmt.Errorf("AMQP endpoint %w", err)
+			return nil, invalid("amqp_endpoints", "AMQP endpoint %w", err)
 		}
 		if strings.Trim(u.Path, "/") != "" {
-			return nil, fmt.Errorf("AMQP endpoint %q: it names a vhost, which every resource names itself; write %s://%s", text, u.Scheme, u.Host)
+			return nil, invalid("amqp_endpoints", "AMQP endpoint %q: it names a vhost, which every resource names itself; write %s://%s", text, u.Scheme, u.Host)
 		}
 		if u.Port() == "" {
 			port := "5672"

@@ -1,0 +1,94 @@
+// Package tlsconfig makes the TLS configuration of a client from certificates and keys in PEM, which are given as text or
+// as the names of files. It knows neither brokers nor where the settings come from.
+package tlsconfig
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+)
+
+// Part is what an [Error] is about.
+type Part string
+
+// The parts of a client's TLS configuration.
+const (
+	CA          Part = "CA certificates"
+	Certificate Part = "client certificate"
+	Key         Part = "client key"
+)
+
+// Error says which part cannot be used. It never quotes a key.
+type Error struct {
+	Part Part
+	Err  error
+}
+
+func (e *Error) Error() string { return string(e.Part) + ": " + e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *Error) Unwrap() error { return e.Err }
+
+// Load makes a configuration. Each argument is PEM text, the name of a file, or empty; without ca, the system's
+// authorities are trusted. A certificate and its key go together. The error is an [*Error].
+func Load(ca, certificate, key string) (*tls.Config, error) {
+	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
+	roots, err := read(CA, ca)
+	if err != nil {
+		return nil, err
+	}
+	if len(roots) > 0 {
+		cfg.RootCAs = x509.NewCertPool()
+		if !cfg.RootCAs.AppendCertsFromPEM(roots) {
+			return nil, &Error{CA, errors.New("no certificate in it can be read; it must be PEM")}
+		}
+	}
+	certPEM, err := read(Certificate, certificate)
+	if err != nil {
+		return nil, err
+	}
+	keyPEM, err := read(Key, key)
+	if err != nil {
+		return nil, err
+	}
+	switch {
+	case len(certPEM) == 0 && len(keyPEM) == 0:
+		return cfg, nil
+	case len(keyPEM) == 0:
+		return nil, &Error{Key, errors.New("the client certificate is set and its key is not; set both or neither")}
+	case len(certPEM) == 0:
+		return nil, &Error{Certificate, errors.New("the client key is set and its certificate is not; set both or neither")}
+	}
+	pair, err := tls.X509KeyPair(certPEM, keyPEM)
+	if err != nil {
+		part := Certificate
+		if x509.NewCertPool().AppendCertsFromPEM(certPEM) {
+			part = Key
+		}
+		return nil, &Error{part, fmt.Errorf("the client certificate and its key do not belong together: %w", err)}
+	}
+	cfg.Certificates = []tls.Certificate{pair}
+	return cfg, nil
+}
+
+// read returns PEM text that is given as such or as a file's name.
+func read(part Part, text string) ([]byte, error) {
+	if text == "" || strings.Contains(text, "-----BEGIN") {
+		return []byte(text), nil
+	}
+	if strings.ContainsAny(text, "\r\n") {
+		return nil, &Error{part, errors.New("it is neither PEM text (there is no -----BEGIN in it) nor a file's name")}
+	}
+	content, err := os.ReadFile(text)
+	var failed *os.PathError
+	if part == Key && errors.As(err, &failed) {
+		err = failed.Err // the name may be a key without its PEM frame
+	}
+	if err != nil {
+		return nil, &Error{part, fmt.Errorf("it is not PEM text and cannot be read as a file: %w", err)}
+	}
+	return content, nil
+}
