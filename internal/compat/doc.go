@@ -6,6 +6,9 @@
 //	api_test.go     the Go API below redeliver/, with tools/apidiff
 //	schema_test.go  the provider's schema and functions
 //	flags_test.go   the commands and flags of redeliver
+//	headers_test.go what consumers wrote into the headers of messages
+//	manifest_test.go the manifests of applications
+//	state_test.go   Terraform states and manifests: the same configuration plans nothing
 //
 // The tests know few names of internal packages, so that those can change. The files are never edited by hand. For a
 // later release, set the constant release and write all of them with its code: go test ./internal/compat -update.

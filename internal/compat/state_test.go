@@ -1,0 +1,195 @@
+package compat_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
+)
+
+// sqsAddress is in the state and the manifests of SQS: an address of the tests' own on the loopback interface.
+const sqsAddress = "127.202.102.50:14566"
+
+func TestStateOnRabbitMQ(t *testing.T) {
+	t.Parallel()
+	checkState(t, "rabbitmq", reach(t, brokertest.Shared(t), "compat"))
+}
+
+func TestStateOfShards(t *testing.T) {
+	t.Parallel()
+	broker := brokertest.Dedicated(t, brokertest.Options{Plugins: []string{"rabbitmq_consistent_hash_exchange"}})
+	checkState(t, "rabbitmq-shards", reach(t, broker, "compat-shards"))
+}
+
+func TestStateOfBrokerDelayed(t *testing.T) {
+	t.Parallel()
+	checkState(t, "rabbitmq-delayed", reach(t, brokertest.AtLeast(t, "4.3"), "compat-delayed"))
+}
+
+func TestStateOnSQS(t *testing.T) {
+	t.Parallel()
+	serveAt(t, sqsAddress, sqstest.Local(t).Endpoint())
+	checkState(t, "sqs", nil)
+}
+
+// reach makes the vhost that the state names, and returns the environment that leads the provider to the broker.
+func reach(t *testing.T, broker *brokertest.Broker, vhost string) []string {
+	t.Helper()
+	path := "/api/vhosts/" + vhost
+	brokertest.WaitFor(t, func() (bool, string) { // a busy broker may time out, and is asked again
+		status, answer := brokertest.Request(t, broker, http.MethodPut, path, struct{}{})
+		return status < http.StatusMultipleChoices, string(answer)
+	})
+	t.Cleanup(func() { brokertest.Request(t, broker, http.MethodDelete, path, nil) })
+	all := map[string]string{"configure": ".*", "write": ".*", "read": ".*"}
+	if status, answer := brokertest.Request(t, broker, http.MethodPut, "/api/permissions/"+vhost+"/"+broker.Username(), all); status >= http.StatusMultipleChoices {
+		t.Fatalf("permissions in %s: %d %s", vhost, status, answer)
+	}
+	return []string{
+		"REDELIVER_RABBITMQ_ENDPOINTS=" + broker.ManagementURL(),
+		"REDELIVER_RABBITMQ_USERNAME=" + broker.Username(), "REDELIVER_RABBITMQ_PASSWORD=" + broker.Password(),
+	}
+}
+
+// serveAt passes requests on from a fixed address. Another run of the tests may have it, and is waited for.
+func serveAt(t *testing.T, address, target string) {
+	t.Helper()
+	to, err := url.Parse(target)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var listener net.Listener
+	brokertest.WaitFor(t, func() (bool, string) {
+		listener, err = net.Listen("tcp", address)
+		return err == nil, fmt.Sprint(err)
+	})
+	server := &http.Server{Handler: &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(to) }}}
+	go func() { _ = server.Serve(listener) }()
+	t.Cleanup(func() { _ = server.Close() })
+}
+
+// checkState makes the objects of a release's configuration with this provider, which has to give the same manifests, and
+// has it plan on the release's state, which has to find nothing to do.
+func checkState(t *testing.T, name string, env []string) {
+	t.Helper()
+	now := newWorkspace(t, name, env)
+	now.must("apply", "-auto-approve")
+	manifests := now.manifests()
+	if len(manifests) == 0 {
+		t.Fatal("the configuration has no output manifests")
+	}
+	if *update {
+		write(t, fixture(name, "state.json"), read(t, filepath.Join(now.dir, "terraform.tfstate")))
+		for topic, text := range manifests {
+			write(t, fixture(name, "manifests", topic+".json"), []byte(text))
+		}
+	}
+	for topic, text := range manifests {
+		if old := string(read(t, fixture(name, "manifests", topic+".json"))); text != old {
+			broken(t, "the manifest of %s in %s changed, from\n%s\nto\n%s", topic, name, old, text)
+		}
+	}
+	then := newWorkspace(t, name, env)
+	write(t, filepath.Join(then.dir, "terraform.tfstate"), read(t, fixture(name, "state.json")))
+	if out, err := then.run("plan", "-detailed-exitcode"); err != nil {
+		broken(t, "their state of %s is not up to date with the same configuration: %v\n%s", name, err, out)
+	}
+}
+
+// workspace is a directory in which Terraform runs with this provider.
+type workspace struct {
+	t         *testing.T
+	terraform string
+	dir       string
+	env       []string
+}
+
+func newWorkspace(t *testing.T, name string, env []string) *workspace {
+	t.Helper()
+	terraform := os.Getenv("TF_ACC_TERRAFORM_PATH")
+	if os.Getenv("TF_ACC") == "" || terraform == "" {
+		t.Skip("no TF_ACC or no TF_ACC_TERRAFORM_PATH: run make test")
+	}
+	program, err := buildProvider()
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := &workspace{t: t, terraform: terraform, dir: t.TempDir()}
+	write(t, filepath.Join(w.dir, "main.tf"), read(t, fixture(name, "main.tf")))
+	rc := filepath.Join(w.dir, "cli.tfrc")
+	write(t, rc, fmt.Appendf(nil, "provider_installation {\n  dev_overrides { \"redeliver/redeliver\" = %q }\n  direct {}\n}\n", program))
+	for _, variable := range os.Environ() {
+		if !strings.HasPrefix(variable, "REDELIVER_") && !strings.HasPrefix(variable, "TF_") && !strings.HasPrefix(variable, "AWS_") {
+			w.env = append(w.env, variable)
+		}
+	}
+	w.env = append(w.env, "TF_CLI_CONFIG_FILE="+rc, "CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1", "AWS_EC2_METADATA_DISABLED=true")
+	w.env = append(w.env, env...)
+	return w
+}
+
+func (w *workspace) run(command string, args ...string) (string, error) {
+	cmd := exec.CommandContext(w.t.Context(), w.terraform, append([]string{command, "-no-color"}, args...)...)
+	cmd.Dir, cmd.Env = w.dir, w.env
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func (w *workspace) must(command string, args ...string) {
+	w.t.Helper()
+	if out, err := w.run(command, args...); err != nil {
+		w.t.Fatalf("%s: %v\n%s", command, err, out)
+	}
+}
+
+// manifests are the output of that name.
+func (w *workspace) manifests() map[string]string {
+	w.t.Helper()
+	var state struct {
+		Outputs struct {
+			Manifests struct {
+				Value map[string]string `json:"value"`
+			} `json:"manifests"`
+		} `json:"outputs"`
+	}
+	if err := json.Unmarshal(read(w.t, filepath.Join(w.dir, "terraform.tfstate")), &state); err != nil {
+		w.t.Fatal(err)
+	}
+	return state.Outputs.Manifests.Value
+}
+
+// programs is where the programs under test are built, once for all tests.
+var programs string
+
+func TestMain(m *testing.M) {
+	os.Exit(func() int {
+		var err error
+		if programs, err = os.MkdirTemp("", "redeliver-compat-"); err != nil {
+			panic(err)
+		}
+		defer os.RemoveAll(programs)
+		brokertest.AtOnce(6)
+		return m.Run()
+	}())
+}
+
+// buildProvider returns the directory that has the provider's program.
+var buildProvider = sync.OnceValues(func() (string, error) {
+	out, err := exec.CommandContext(context.Background(), "go", "build", "-o", programs+"/", "../..", "../../cmd/redeliver").CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("building the provider: %w\n%s", err, out)
+	}
+	return programs, nil
+})
