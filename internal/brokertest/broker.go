@@ -26,6 +26,10 @@ const (
 	startAttempts = 5
 )
 
+// StatisticsInterval is how old the counts of a node are at most: a fifth of RabbitMQ's default, because most tests that
+// wait do so for counts. [Options.DefaultStatistics] keeps the default.
+const StatisticsInterval = time.Second
+
 // Options says which node [Start] starts. The zero value is the installed server without extras.
 type Options struct {
 	// Version is the RabbitMQ series to run, such as "4.3". Empty means the server that is installed on
@@ -46,6 +50,9 @@ type Options struct {
 	// "dead_letter_worker_publisher_confirm_timeout 3000".
 	Settings []string
 
+	// DefaultStatistics leaves the intervals of the node's statistics at RabbitMQ's default, 5 s.
+	DefaultStatistics bool
+
 	// Plugins names plugins to enable besides rabbitmq_management, such as
 	// "rabbitmq_consistent_hash_exchange".
 	Plugins []string
@@ -65,8 +72,13 @@ type Options struct {
 
 // erlArgs are the Erlang VM's arguments that make the settings.
 func (o Options) erlArgs() string {
+	settings := o.Settings
+	if !o.DefaultStatistics {
+		interval := strconv.FormatInt(StatisticsInterval.Milliseconds(), 10)
+		settings = append([]string{"collect_statistics_interval " + interval, "quorum_tick_interval " + interval}, settings...)
+	}
 	args := ""
-	for _, setting := range o.Settings {
+	for _, setting := range settings {
 		args += " -rabbit " + setting
 	}
 	return args

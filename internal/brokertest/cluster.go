@@ -26,9 +26,7 @@ type Nodes []*Broker
 // A client connects to any node. A queue is led by the node through which it was declared.
 func Cluster(t testing.TB, size int, opts Options) Nodes {
 	t.Helper()
-	if os.Getenv(EnvAMQPURL) == "" {
-		t.Skip(skipMessage)
-	}
+	needBroker(t)
 	if opts.Version == "" {
 		opts.Version = os.Getenv(EnvVersion)
 	}

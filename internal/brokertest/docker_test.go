@@ -14,7 +14,7 @@ import (
 func TestDockerRunArgs(t *testing.T) {
 	t.Parallel()
 	dir := &workDir{path: "/w/redeliver-broker-7"}
-	args := docker{image: "rabbitmq:4.3-management"}.runArgs(dir, "redeliver-broker-7", ports{amqp: 20001, management: 20002, secure: 20003}, Options{Settings: []string{"a 1", "b 2"}})
+	args := docker{image: "rabbitmq:4.3-management"}.runArgs(dir, "redeliver-broker-7", ports{amqp: 20001, management: 20002, secure: 20003}, Options{DefaultStatistics: true, Settings: []string{"a 1", "b 2"}})
 	line := strings.Join(args, " ")
 	for _, want := range []string{
 		"run --rm --interactive",

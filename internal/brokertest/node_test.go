@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"os"
 	"strconv"
 	"testing"
 )
@@ -13,9 +12,7 @@ import (
 // when the error says so.
 func TestTakenPortsAreTold(t *testing.T) {
 	t.Parallel()
-	if os.Getenv(EnvAMQPURL) == "" {
-		t.Skip(skipMessage)
-	}
+	needBroker(t)
 	src, isNative := mustFindSource(t).(native)
 	if !isNative {
 		t.Skip("Docker takes the ports itself")

@@ -35,9 +35,7 @@ func TestProcessDiesWithItsParent(t *testing.T) {
 
 func TestNodeDiesWithItsParent(t *testing.T) {
 	t.Parallel()
-	if os.Getenv(EnvAMQPURL) == "" {
-		t.Skip(skipMessage)
-	}
+	needBroker(t)
 	helper, line := startHelper(t, "broker")
 	var server, epmd int
 	var dir string

@@ -19,18 +19,21 @@ const (
 	EnvVersion = "REDELIVER_TEST_BROKER_VERSION"
 )
 
-const skipMessage = "no broker: run make test"
+// needBroker skips a test without a broker, and where only quick tests are to be run.
+func needBroker(t testing.TB) {
+	t.Helper()
+	if testing.Short() || os.Getenv(EnvAMQPURL) == "" || os.Getenv(EnvManagementURL) == "" {
+		t.Skip("no broker: run make test")
+	}
+}
 
 // Shared returns the broker that the environment announces, and skips the test without one. All tests use
 // it at once: call [VHost] for a place of one's own, and use [Dedicated] for anything that others would
 // notice.
 func Shared(t testing.TB) *Broker {
 	t.Helper()
-	amqp, management := os.Getenv(EnvAMQPURL), os.Getenv(EnvManagementURL)
-	if amqp == "" || management == "" {
-		t.Skip(skipMessage)
-	}
-	b, err := external(amqp, management)
+	needBroker(t)
+	b, err := external(os.Getenv(EnvAMQPURL), os.Getenv(EnvManagementURL))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,9 +75,7 @@ func parseBrokerURL(name, raw, scheme string) (*url.URL, error) {
 // that a run on one version is about that version alone.
 func Dedicated(t testing.TB, opts Options) *Broker {
 	t.Helper()
-	if os.Getenv(EnvAMQPURL) == "" {
-		t.Skip(skipMessage)
-	}
+	needBroker(t)
 	if opts.Version == "" {
 		opts.Version = os.Getenv(EnvVersion)
 	}

@@ -47,7 +47,7 @@ func TestAstray(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			y := newYard(t, b, topology.Classic, 0)
+			y := newYard(t, b, topology.Classic)
 			y.request(http.MethodPut, "queues/%s/audit", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "classic"}})
 			ids := y.fill(10_000)
 			c := y.client(y.b.ManagementURL(), y.b.Address())

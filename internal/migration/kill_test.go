@@ -7,55 +7,71 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 const killMessages = 300
 
+// afterKill is what the run after a killed one wants.
+type afterKill int
+
+const (
+	same      afterKill = iota // what the killed one wanted
+	takenBack                  // the queue as it was
+	kept                       // the queue as it is, which is to be deleted
+)
+
 // TestKilledAnywhere kills a run after its first request, its second and so on, until one is through before that. The next
 // run finishes what that left, undoes it where the configuration was taken back, or does either where the queue is to be
-// deleted after it: each after every third request, and after others with the other type of queue.
+// deleted after it: each after every third request, and after others with the other type of queue. The quick tests have one
+// request of each.
 func TestKilledAnywhere(t *testing.T) {
 	t.Parallel()
-	b := quick(t)
+	b := brokertest.Shared(t)
 	for _, kind := range []topology.QueueType{topology.Classic, topology.Quorum} {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			total := newKill(t, b, kind, 0).run()
 			t.Logf("a run that is not killed sends %d requests and pieces", total)
 			var mu sync.Mutex
-			doubled := 0
+			killed, doubled := 0, 0
 			t.Run("at", func(t *testing.T) {
+				points := map[afterKill][]int{}
 				for after := 1; after <= total+5; after++ {
-					t.Run(strconv.Itoa(after), func(t *testing.T) {
-						t.Parallel()
-						k := newKill(t, b, kind, after)
-						turn := after
-						if kind == topology.Quorum {
-							turn++
-						}
-						k.takenBack, k.kept = turn%3 == 1, turn%3 == 2
-						k.run()
-						mu.Lock()
-						defer mu.Unlock()
-						doubled += k.doubled
-					})
+					turn := after
+					if kind == topology.Quorum {
+						turn++
+					}
+					next := afterKill(turn % 3)
+					points[next] = append(points[next], after)
+				}
+				for next, all := range points {
+					for _, after := range testtier.Sample(t, 1, all) {
+						killed++
+						t.Run(strconv.Itoa(after), func(t *testing.T) {
+							t.Parallel()
+							k := newKill(t, b, kind, after)
+							k.next = next
+							k.run()
+							mu.Lock()
+							defer mu.Unlock()
+							doubled += k.doubled
+						})
+					}
 				}
 			})
-			t.Logf("%d messages were there twice, of %d", doubled, (total+5)*killMessages)
+			t.Logf("%d messages were there twice, of %d", doubled, killed*killMessages)
 		})
 	}
 }
 
 type kill struct {
 	*yard
-	gate *gate
-	ctx  context.Context //nolint:containedctx // it ends with what is killed
-	// takenBack: the run after the kill wants the queue as it was.
-	takenBack bool
-	// kept: the run after the kill wants the queue as it is.
-	kept    bool
+	gate    *gate
+	ctx     context.Context //nolint:containedctx // it ends with what is killed
+	next    afterKill
 	doubled int
 }
 
@@ -63,7 +79,7 @@ func newKill(t *testing.T, b *brokertest.Broker, kind topology.QueueType, after 
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	t.Cleanup(cancel)
-	k := &kill{yard: newYard(t, b, kind, statisticsInterval), ctx: ctx}
+	k := &kill{yard: newYard(t, b, kind), ctx: ctx}
 	k.gate = newGate(t, b, after, cancel)
 	return k
 }
@@ -84,15 +100,15 @@ func (k *kill) run() int {
 		k.givenBack() // what comes back later comes behind what the next run has taken by then
 		again := k.options()
 		again.AllowDefaultExchangeLoss = true
-		if k.takenBack {
+		switch k.next {
+		case takenBack:
 			want = k.before()
 			again.Queue = want
-		}
-		if k.kept {
+		case kept:
 			again.Queue, again.Keep = topology.Queue{Name: want.Name}, true
 		}
 		k.runTo(again)
-		if k.kept {
+		if k.next == kept {
 			live, err := again.Client.Queue(k.t.Context(), k.vhost, want.Name)
 			must(k.t, err)
 			if topology.CanonicalJSON(live.Arguments) == topology.CanonicalJSON(k.before().Arguments) {
@@ -106,7 +122,7 @@ func (k *kill) run() int {
 	if killed {
 		doubles = transfer.DefaultPrefetch
 	}
-	if k.takenBack || k.kept {
+	if k.next != same {
 		got = inAnyOrder(got)
 	}
 	k.doubled = k.exactly(got, ids, doubles)

@@ -24,10 +24,12 @@ import (
 // TestTwoAtOnce: of two runs that begin together one refuses, while messages are published, and says who the other is. Every
 // message is there, once.
 func TestTwoAtOnce(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []topology.QueueType{topology.Classic, topology.Quorum} {
-		t.Run(string(kind), func(t *testing.T) { // one after another, and before others: they are about load
-			y := newYard(t, brokertest.Shared(t), kind, 0)
-			p := y.publishing()
+		t.Run(string(kind), func(t *testing.T) {
+			t.Parallel() // one of the two waits for as long as a broker may take to give a dead connection up
+			y := newYard(t, brokertest.Shared(t), kind)
+			p := y.publishing(2000)
 			p.await(1000)
 			var runs sync.WaitGroup
 			var reports [2]Report
@@ -97,7 +99,7 @@ func TestLockLost(t *testing.T) {
 	for _, step := range []Step{StepDivert, StepEmpty, StepReplace, StepReturn, StepRestore} {
 		t.Run(string(step), func(t *testing.T) {
 			t.Parallel()
-			y := newYard(t, brokertest.Shared(t), topology.Classic, 0)
+			y := newYard(t, brokertest.Shared(t), topology.Classic)
 			ids := y.fill(2000)
 			o := y.options()
 			lost := false
@@ -146,7 +148,7 @@ func (y *yard) closeHolder(o Options) {
 // connection, and the next run waits for that.
 func TestLockOfADeadPeer(t *testing.T) {
 	t.Parallel()
-	y := newYard(t, brokertest.Shared(t), topology.Classic, 0)
+	y := newYard(t, brokertest.Shared(t), topology.Classic)
 	ids := y.fill(10)
 	r := newRelay(t, y.b.Address())
 	o := y.options()

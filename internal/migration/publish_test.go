@@ -11,12 +11,17 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// published is how many messages are published at least, from before a run until after it: 100,000 to each type of queue, to the
-// classic ones in two runs.
-var published = map[topology.QueueType]int{topology.Classic: 50_000, topology.Quorum: 100_000}
+// published is how many messages are published at least, from before a run until after it.
+func published(kind topology.QueueType) int {
+	if kind == topology.Quorum {
+		return testtier.Size(5_000, 100_000)
+	}
+	return testtier.Size(5_000, 50_000)
+}
 
 // patience is for all of them, on a machine that has other things to do.
 const patience = 15 * time.Minute
@@ -30,18 +35,18 @@ func TestNothingIsLostWhileMessagesArePublished(t *testing.T) {
 				name += ", consumed"
 			}
 			t.Run(name, func(t *testing.T) { // one after another: they are about load
-				y := newYard(t, brokertest.Shared(t), kind, 0)
-				p := y.publishing()
+				y := newYard(t, brokertest.Shared(t), kind)
+				p := y.publishing(published(kind))
 				var c *consuming
 				if consumed {
 					c = y.consuming()
 				}
-				p.await(published[kind] / 10)
+				p.await(published(kind) / 10)
 				began := time.Now()
 				o := y.options()
 				r := y.runWithin(o, patience)
 				took := time.Since(began)
-				p.await(published[kind])
+				p.await(published(kind))
 				p.stop()
 				y.settled(y.after())
 				seen := map[string]int{}
@@ -82,14 +87,14 @@ type publishing struct {
 }
 
 const (
-	// inFlight is how many messages are unconfirmed at most, and atOnce how many are published every pace: some less than a busy
-	// machine moves in that time, so that it is over before long.
+	// inFlight is how many messages are unconfirmed at most, and atOnce how many are published every pace.
 	inFlight = 200
 	atOnce   = 20
 	pace     = 10 * time.Millisecond
 )
 
-func (y *yard) publishing() *publishing {
+// publishing publishes n messages quickly, and then one every pace: a migration catches up with that on the busiest machine.
+func (y *yard) publishing(n int) *publishing {
 	y.t.Helper()
 	nodes, err := amqp.NewBroker(amqp.Config{URL: y.b.AMQPURL(y.vhost), Name: y.t.Name()})
 	must(y.t, err)
@@ -101,7 +106,7 @@ func (y *yard) publishing() *publishing {
 		ticker := time.NewTicker(pace)
 		defer ticker.Stop()
 		for i := 0; ; i++ {
-			if i%atOnce == 0 {
+			if i%atOnce == 0 || i > n {
 				<-ticker.C
 			}
 			select {

@@ -132,7 +132,7 @@ func TestResumed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			y := newYard(t, b, topology.Classic, 0)
+			y := newYard(t, b, topology.Classic)
 			o := y.options()
 			ids := tc.prepare(y, &o)
 			_, err := Run(t.Context(), o)
@@ -167,7 +167,7 @@ func (y *yard) refusing() *rabbitmqadmin.Client {
 // TestDeletedWithoutAnAnswer: the queue is deleted and nobody learns of it. The way back makes the new one, and says so.
 func TestDeletedWithoutAnAnswer(t *testing.T) {
 	t.Parallel()
-	y := newYard(t, brokertest.Shared(t), topology.Classic, 0)
+	y := newYard(t, brokertest.Shared(t), topology.Classic)
 	ids := y.fill(10)
 	g := newGate(t, y.b, 0, func() {})
 	g.answer = func(w http.ResponseWriter, r *http.Request) bool {
@@ -191,7 +191,7 @@ func TestUnauthorizedIsNoRefusal(t *testing.T) {
 	for _, path := range []string{"/orders-migrating", "/orders"} {
 		t.Run(path, func(t *testing.T) {
 			t.Parallel()
-			y := newYard(t, brokertest.Shared(t), topology.Classic, 0)
+			y := newYard(t, brokertest.Shared(t), topology.Classic)
 			ids := y.fill(10)
 			g := newGate(t, y.b, 0, func() {})
 			g.answer = func(w http.ResponseWriter, r *http.Request) bool {

@@ -14,7 +14,7 @@ import (
 // overfull is a run that was killed when the new queue, which holds 10 messages, was there; 35 have come since.
 func overfull(t *testing.T, kind topology.QueueType, overflow string) (y *yard, o Options, ids []string) {
 	t.Helper()
-	y = newYard(t, brokertest.Shared(t), kind, 0)
+	y = newYard(t, brokertest.Shared(t), kind)
 	l := y.left(y.before())
 	ids = l.diverted(35)
 	l.deleted()
@@ -65,7 +65,7 @@ func TestOverflowIsAccepted(t *testing.T) {
 // TestCheckRefusesAFullQueue: a plan says what the run will, and whose limit it is.
 func TestCheckRefusesAFullQueue(t *testing.T) {
 	t.Parallel()
-	y := newYard(t, brokertest.Shared(t), topology.Classic, 0)
+	y := newYard(t, brokertest.Shared(t), topology.Classic)
 	y.fill(3)
 	o := y.options()
 	must(t, o.Client.PutPolicy(t.Context(), y.vhost, topology.Policy{Name: "short", Pattern: "^orders$", ApplyTo: "queues", Definition: topology.Arguments{"max-length": int64(3)}}))

@@ -74,7 +74,7 @@ func TestRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			y := newYard(t, b, topology.Classic, 0)
+			y := newYard(t, b, topology.Classic)
 			o := y.options()
 			tc.prepare(y, &o)
 			if strings.HasPrefix(name, "the migrating queue") {
@@ -93,7 +93,7 @@ func TestRefused(t *testing.T) {
 
 func TestWithoutAMQP(t *testing.T) {
 	t.Parallel()
-	y := newYard(t, brokertest.Shared(t), topology.Classic, 0)
+	y := newYard(t, brokertest.Shared(t), topology.Classic)
 	o := y.options()
 	o.Client = y.client(y.b.ManagementURL(), "")
 	if _, err := Run(t.Context(), o); !errors.Is(err, ErrNoAMQP) {
@@ -104,7 +104,7 @@ func TestWithoutAMQP(t *testing.T) {
 // TestProgress: at the end of each step all that was moved in it is told.
 func TestProgress(t *testing.T) {
 	t.Parallel()
-	y := newYard(t, brokertest.Shared(t), topology.Classic, 0)
+	y := newYard(t, brokertest.Shared(t), topology.Classic)
 	y.fill(100)
 	o := y.options()
 	last := map[Step]Progress{}
@@ -129,7 +129,7 @@ func TestProgress(t *testing.T) {
 // TestUndone is about a broker that takes the arguments at first, and refuses them when there is no way back any more.
 func TestUndone(t *testing.T) {
 	t.Parallel()
-	y := newYard(t, brokertest.Shared(t), topology.Classic, 0)
+	y := newYard(t, brokertest.Shared(t), topology.Classic)
 	ids := y.fill(100)
 	o := y.options()
 	o.Client = y.refusing()
@@ -149,7 +149,7 @@ func TestConsumerThatHolds(t *testing.T) {
 	for _, kind := range []topology.QueueType{topology.Classic, topology.Quorum} {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
-			y := newYard(t, brokertest.Shared(t), kind, 0)
+			y := newYard(t, brokertest.Shared(t), kind)
 			ids := y.fill(20)
 			ch := brokertest.Channel(t, y.b, y.vhost)
 			d, ok, err := ch.Get("orders", false)
@@ -192,7 +192,7 @@ func TestConsumerThatHolds(t *testing.T) {
 // TestBindingsMadeMeanwhile: a binding that is made while the switch is thrown is led through it too.
 func TestBindingsMadeMeanwhile(t *testing.T) {
 	t.Parallel()
-	y := newYard(t, brokertest.Shared(t), topology.Quorum, 0)
+	y := newYard(t, brokertest.Shared(t), topology.Quorum)
 	y.fill(10)
 	ch := brokertest.Channel(t, y.b, y.vhost)
 	d, _, err := ch.Get("orders", false)
@@ -222,7 +222,7 @@ func TestBindingsMadeOnTheWayBack(t *testing.T) {
 	for name, moved := range map[string]int{"before anything is moved": 0, "while messages are moved": 1} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			y := newYard(t, brokertest.Shared(t), topology.Classic, 0)
+			y := newYard(t, brokertest.Shared(t), topology.Classic)
 			y.fill(10_000)
 			again := y.bindings[slices.IndexFunc(y.bindings, func(b topology.Binding) bool { return b.Source == "topic" })]
 			c := y.client(y.b.ManagementURL(), y.b.Address())
@@ -260,7 +260,7 @@ func TestBindingsMadeOnTheWayBack(t *testing.T) {
 func TestIgnoredArgumentsStay(t *testing.T) {
 	t.Parallel()
 	for _, resumed := range []bool{false, true} {
-		y := newYard(t, brokertest.Shared(t), topology.Classic, 0)
+		y := newYard(t, brokertest.Shared(t), topology.Classic)
 		if resumed {
 			l := y.left(y.before())
 			l.diverted(1)

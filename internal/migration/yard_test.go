@@ -18,23 +18,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// quick is a broker whose counts are young, so that it is soon known that a queue is empty.
-func quick(t *testing.T) *brokertest.Broker {
-	t.Helper()
-	return brokertest.Dedicated(t, brokertest.Options{Settings: []string{"quorum_tick_interval 1000", "collect_statistics_interval 1000"}})
-}
-
-// statisticsInterval is quick's.
-const statisticsInterval = time.Second
-
 // yard is a vhost with a queue whose arguments are to change.
 type yard struct {
 	t     *testing.T
 	b     *brokertest.Broker
 	vhost string
 	kind  topology.QueueType
-	// interval is the broker's statistics interval, 0 for the default.
-	interval time.Duration
 	// bindings are the queue's before anything happens.
 	bindings []topology.Binding
 }
@@ -54,9 +43,9 @@ func (y *yard) queue(args topology.Arguments) topology.Queue {
 }
 
 // newYard makes the queue as before, bound to exchanges of all types.
-func newYard(t *testing.T, b *brokertest.Broker, kind topology.QueueType, interval time.Duration) *yard {
+func newYard(t *testing.T, b *brokertest.Broker, kind topology.QueueType) *yard {
 	t.Helper()
-	y := &yard{t: t, b: b, vhost: brokertest.VHost(t, b), kind: kind, interval: interval}
+	y := &yard{t: t, b: b, vhost: brokertest.VHost(t, b), kind: kind}
 	c := y.client(b.ManagementURL(), b.Address())
 	must(t, c.CreateQueue(t.Context(), y.vhost, y.before()))
 	for _, exchange := range []string{"direct", "fanout", "topic", "headers"} {
@@ -86,7 +75,7 @@ func must(t *testing.T, err error) {
 // client makes a client of the broker as a run has one, at these addresses; "" is no AMQP.
 func (y *yard) client(management, amqp string) *rabbitmqadmin.Client {
 	y.t.Helper()
-	cfg := rabbitmqadmin.Config{Endpoints: []string{management}, Username: y.b.Username(), Password: y.b.Password(), StatisticsInterval: y.interval, MaxRetries: -1}
+	cfg := rabbitmqadmin.Config{Endpoints: []string{management}, Username: y.b.Username(), Password: y.b.Password(), StatisticsInterval: brokertest.StatisticsInterval, MaxRetries: -1}
 	if amqp != "" {
 		cfg.AMQPEndpoints = []string{"amqp://" + amqp}
 	}

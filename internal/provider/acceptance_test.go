@@ -85,7 +85,7 @@ func factories() map[string]func() (tfprotov6.ProviderServer, error) {
 }
 
 func factoriesWith(env map[string]string) map[string]func() (tfprotov6.ProviderServer, error) {
-	served := &redeliverProvider{version: "test", getenv: func(name string) string { return env[name] }}
+	served := &redeliverProvider{version: "test", getenv: func(name string) string { return env[name] }, statistics: brokertest.StatisticsInterval}
 	return map[string]func() (tfprotov6.ProviderServer, error){"redeliver": providerserver.NewProtocol6WithError(served)}
 }
 

@@ -3,6 +3,7 @@ package provider
 import (
 	"context"
 	"os"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/action"
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
@@ -39,6 +40,8 @@ type redeliverProvider struct {
 	version string
 	// getenv reads the environment variables that stand in for attributes.
 	getenv func(string) string
+	// statistics is the statistics interval of the brokers; 0 is RabbitMQ's default.
+	statistics time.Duration
 }
 
 type providerModel struct {
@@ -80,6 +83,7 @@ func (p *redeliverProvider) Configure(ctx context.Context, req provider.Configur
 		return
 	}
 	rt := newRuntime(model.Convention, model.ConsumerGroup)
+	rt.rabbitMQ.statistics = p.statistics
 	resp.Diagnostics.Append(rt.configureRabbitMQ(ctx, model.RabbitMQ, p.getenv, p.version)...)
 	resp.Diagnostics.Append(rt.configureSQS(ctx, model.SQS, p.version)...)
 	if resp.Diagnostics.HasError() {

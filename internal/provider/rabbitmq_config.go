@@ -47,6 +47,7 @@ func (rt *runtime) configureRabbitMQ(ctx context.Context, object types.Object, g
 		fail("username", errors.New("no user is named: set username and password, or token, or token_file"))
 		return diags
 	}
+	cfg.StatisticsInterval = rt.rabbitMQ.statistics
 	cfg.UserAgent = "terraform-provider-redeliver/" + version
 	cfg.Logf = func(ctx context.Context, msg string, fields map[string]any) { tflog.Debug(ctx, msg, fields) }
 	client, err := rabbitmqadmin.New(cfg)

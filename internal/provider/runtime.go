@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -21,7 +22,8 @@ type runtime struct {
 	vhost, convention, consumerGroup types.String
 
 	rabbitMQ struct {
-		client *rabbitmqadmin.Client // nil where it is not configured, or not known yet
+		client     *rabbitmqadmin.Client // nil where it is not configured, or not known yet
+		statistics time.Duration         // the brokers' statistics interval; 0 is RabbitMQ's default
 		// unknown: some part of the configuration is only known after another resource was applied.
 		unknown bool
 		// unreachable is why no broker answered when the provider was configured; said is that a resource reported it.

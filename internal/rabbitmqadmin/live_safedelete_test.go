@@ -14,6 +14,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -106,35 +107,54 @@ func TestLiveSafeDeleteEmpty(t *testing.T) {
 }
 
 // TestLiveSafeDeleteJustPublished: the statistics do not know the message yet.
-func TestLiveSafeDeleteJustPublished(t *testing.T) {
-	bothWays(t, func(t *testing.T, c *Client, b *brokertest.Broker, vhost string) {
-		for _, kind := range bothTypes {
-			t.Run(string(kind), func(t *testing.T) {
+func TestLiveSafeDeleteJustPublished(t *testing.T) { bothWays(t, deleteJustPublished) }
+
+// TestLiveSafeDeleteAtDefaultIntervals: a broker that nobody has configured counts every 5 s.
+func TestLiveSafeDeleteAtDefaultIntervals(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	b := brokertest.Dedicated(t, brokertest.Options{DefaultStatistics: true})
+	for name, change := range map[string]func(*Config){"statistics": func(*Config) {}, "amqp": withAMQP(t, b)} {
+		c := liveClient(t, b, func(cfg *Config) {
+			cfg.StatisticsInterval = 0
+			change(cfg)
+		})
+		for what, test := range map[string]func(*testing.T, *Client, *brokertest.Broker, string){"published": deleteJustPublished, "unacknowledged": deleteUnacknowledged} {
+			t.Run(name+", "+what, func(t *testing.T) {
 				t.Parallel()
-				exchange, queue := "x-"+string(kind), "q-"+string(kind)
-				makeExchange(t, c, vhost, exchange, "direct")
-				makeQueue(t, c, vhost, queue, kind, nil)
-				own, foreign := bindingTo(exchange, queue, "own"), bindingTo(exchange, queue, "foreign")
-				bind(t, c, vhost, own, foreign)
-				waitKnown(t, c, vhost, queue)
-				brokertest.Publish(t, b, vhost, exchange, "own", amqp091.Publishing{Body: []byte("precious")})
-				result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}, OwnBindings: []topology.Binding{own}})
-				e := wantRefused(t, result, err, queue)
-				if d := e.Depths[0]; d.Total != 1 || d.Ready != 1 || !d.Known || !d.Exists {
-					t.Errorf("depth %+v", d)
-				}
-				wantBindings(t, c, vhost, queue, foreign, own)
-				if got := brokertest.Drain(t, b, vhost, queue); len(got) != 1 {
-					t.Errorf("%d messages are left", len(got))
-				}
-				// Drained a moment ago: old counts that still say 1 are no refusal.
-				result, err = c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}, OwnBindings: []topology.Binding{own}})
-				if err != nil || len(result.Deleted) != 1 {
-					t.Errorf("after draining: %+v, %v", result, err)
-				}
+				test(t, c, b, brokertest.VHost(t, b))
 			})
 		}
-	})
+	}
+}
+
+func deleteJustPublished(t *testing.T, c *Client, b *brokertest.Broker, vhost string) {
+	for _, kind := range bothTypes {
+		t.Run(string(kind), func(t *testing.T) {
+			t.Parallel()
+			exchange, queue := "x-"+string(kind), "q-"+string(kind)
+			makeExchange(t, c, vhost, exchange, "direct")
+			makeQueue(t, c, vhost, queue, kind, nil)
+			own, foreign := bindingTo(exchange, queue, "own"), bindingTo(exchange, queue, "foreign")
+			bind(t, c, vhost, own, foreign)
+			waitKnown(t, c, vhost, queue)
+			brokertest.Publish(t, b, vhost, exchange, "own", amqp091.Publishing{Body: []byte("precious")})
+			result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}, OwnBindings: []topology.Binding{own}})
+			e := wantRefused(t, result, err, queue)
+			if d := e.Depths[0]; d.Total != 1 || d.Ready != 1 || !d.Known || !d.Exists {
+				t.Errorf("depth %+v", d)
+			}
+			wantBindings(t, c, vhost, queue, foreign, own)
+			if got := brokertest.Drain(t, b, vhost, queue); len(got) != 1 {
+				t.Errorf("%d messages are left", len(got))
+			}
+			// Drained a moment ago: old counts that still say 1 are no refusal.
+			result, err = c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}, OwnBindings: []topology.Binding{own}})
+			if err != nil || len(result.Deleted) != 1 {
+				t.Errorf("after draining: %+v, %v", result, err)
+			}
+		})
+	}
 }
 
 // waitKnown waits until the statistics know the queue, so that they can be wrong about it.
@@ -148,30 +168,30 @@ func waitKnown(t *testing.T, c *Client, vhost, queue string) {
 }
 
 // TestLiveSafeDeleteUnacknowledged: a consumer took the message as soon as it was there.
-func TestLiveSafeDeleteUnacknowledged(t *testing.T) {
-	bothWays(t, func(t *testing.T, c *Client, b *brokertest.Broker, vhost string) {
-		for _, kind := range bothTypes {
-			t.Run(string(kind), func(t *testing.T) {
-				t.Parallel()
-				queue := "q-" + string(kind)
-				makeQueue(t, c, vhost, queue, kind, nil)
-				ch := brokertest.Channel(t, b, vhost)
-				deliveries, err := ch.Consume(queue, "", false, false, false, false, nil)
-				must(t, err)
-				waitKnown(t, c, vhost, queue)
-				brokertest.Publish(t, b, vhost, "", queue, amqp091.Publishing{})
-				<-deliveries
-				result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}})
-				e := wantRefused(t, result, err, queue)
-				if d := e.Depths[0]; d.Total != 1 || d.Unacknowledged != 1 {
-					t.Errorf("depth %+v", d)
-				}
-				if !strings.Contains(err.Error(), "1 message (0 ready, 1 unacknowledged)") {
-					t.Error(err)
-				}
-			})
-		}
-	})
+func TestLiveSafeDeleteUnacknowledged(t *testing.T) { bothWays(t, deleteUnacknowledged) }
+
+func deleteUnacknowledged(t *testing.T, c *Client, b *brokertest.Broker, vhost string) {
+	for _, kind := range bothTypes {
+		t.Run(string(kind), func(t *testing.T) {
+			t.Parallel()
+			queue := "q-" + string(kind)
+			makeQueue(t, c, vhost, queue, kind, nil)
+			ch := brokertest.Channel(t, b, vhost)
+			deliveries, err := ch.Consume(queue, "", false, false, false, false, nil)
+			must(t, err)
+			waitKnown(t, c, vhost, queue)
+			brokertest.Publish(t, b, vhost, "", queue, amqp091.Publishing{})
+			<-deliveries
+			result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}})
+			e := wantRefused(t, result, err, queue)
+			if d := e.Depths[0]; d.Total != 1 || d.Unacknowledged != 1 {
+				t.Errorf("depth %+v", d)
+			}
+			if !strings.Contains(err.Error(), "1 message (0 ready, 1 unacknowledged)") {
+				t.Error(err)
+			}
+		})
+	}
 }
 
 // TestLiveSafeDeleteWaitingToBeDeadLettered: at-least-once without a target keeps a message that only the total shows.

@@ -47,7 +47,7 @@ func TestLiveSafeDeletesShareReads(t *testing.T) {
 	if got := lists.Load(); got > 6 {
 		t.Errorf("%d deletions read %d lists", n, got)
 	}
-	if took := time.Since(start); took > 15*time.Second {
+	if took := time.Since(start); took > 10*c.settling() {
 		t.Errorf("they took %s: they did not wait together", took)
 	}
 }
@@ -57,6 +57,7 @@ func TestLiveSafeDeleteWithAMQPIsQuick(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Shared(t)
 	c, b, vhost := live(t, withAMQP(t, b))
+	c.cfg.StatisticsInterval = DefaultStatisticsInterval // long enough to tell waiting from a busy machine
 	makeQueue(t, c, vhost, "idle", topology.Quorum, nil)
 	makeQueue(t, c, vhost, "consumed", topology.Quorum, nil)
 	waitKnown(t, c, vhost, "idle")
