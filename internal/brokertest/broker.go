@@ -98,6 +98,10 @@ type Broker struct {
 	stopped bool
 }
 
+// starting is held while a node starts. That is all computing: two at once take as long as one after the other, and many at
+// once run out of time.
+var starting = make(chan struct{}, 1)
+
 // Start starts a private node and waits until it serves both AMQP and the management API. The context
 // bounds the start only: the node runs until Stop is called or this process ends, however it ends.
 //
@@ -109,6 +113,12 @@ func Start(ctx context.Context, opts Options) (*Broker, error) {
 	src, err := findSource(ctx, opts)
 	if err != nil {
 		return nil, err
+	}
+	select {
+	case starting <- struct{}{}:
+		defer func() { <-starting }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	}
 	var n *node
 	for attempt := 1; ; attempt++ {

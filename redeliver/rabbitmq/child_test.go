@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -32,6 +33,7 @@ type childConfig struct {
 func TestMain(m *testing.M) {
 	text := os.Getenv(envChild)
 	if text == "" {
+		brokertest.AtOnce(8) // most of their time they wait for delays
 		os.Exit(m.Run())
 	}
 	if err := runChild(text); err != nil {

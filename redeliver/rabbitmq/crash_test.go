@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// TestConsumerKilled: kill -9 for a consumer, five times, while another one goes on.
+// TestConsumerKilled: kill -9 for a consumer, again and again, while another one goes on.
 func TestConsumerKilled(t *testing.T) {
 	t.Parallel()
 	underStrategies(t, func(t *testing.T, change func(*topology.Spec)) { killConsumers(begin(newWorld(t, change), false)) })
@@ -33,6 +34,7 @@ func TestSequencedConsumerKilled(t *testing.T) {
 	})
 	t.Run("shards", func(t *testing.T) {
 		t.Parallel()
+		testtier.Full(t)
 		w := newShardedWorld(t)
 		w.pace *= 5
 		run(w)
@@ -42,7 +44,7 @@ func TestSequencedConsumerKilled(t *testing.T) {
 func killConsumers(tr *trial) {
 	tr.Helper()
 	last := tr.child()
-	for range 5 {
+	for range testtier.Size(2, 5) {
 		next := tr.child()
 		tr.goOn(150)
 		last()
@@ -57,7 +59,7 @@ func killConsumers(tr *trial) {
 // deadLetterWindow is how many dead letters a queue may have on their way, unconfirmed, when its broker dies.
 const deadLetterWindow = 32
 
-// TestBrokerKilled: kill -9 for the broker, twice.
+// TestBrokerKilled: kill -9 for the broker, twice where everything is tested.
 func TestBrokerKilled(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Dedicated(t, hurried())
@@ -74,7 +76,7 @@ func TestBrokerKilled(t *testing.T) {
 	for _, tr := range trials {
 		tr.consume()
 	}
-	for crash := range 2 {
+	for crash := range testtier.Size(1, 2) {
 		for _, tr := range trials {
 			tr.goOn(200)
 		}
@@ -118,6 +120,7 @@ const nodesPace = 2 * feedEvery
 // are the node that the consumer is connected to, or both. Where the topic is sequenced, the order of every key counts.
 func TestNodeLost(t *testing.T) {
 	t.Parallel()
+	testtier.Full(t)
 	nodes := brokertest.Cluster(t, 3, hurried())
 	var trials []*trial
 	for strategy, change := range strategiesOn(nodes[0]) {

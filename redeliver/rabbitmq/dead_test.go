@@ -16,6 +16,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
@@ -301,6 +302,7 @@ func TestHandleDeadLostConnection(t *testing.T) {
 // duplicates and nothing else.
 func TestHandleDeadBrokerKilled(t *testing.T) {
 	t.Parallel()
+	testtier.Full(t)
 	w := newWorldOn(t, brokertest.Dedicated(t, brokertest.Options{}))
 	if err := w.broker.Restart(t.Context()); err != nil { // as in TestBrokerKilled
 		t.Fatal(err)

@@ -101,12 +101,11 @@ func TestConsumerTimeout(t *testing.T) {
 // TestBrokerGoneForGood: with a bound on attempts, Run ends with the reason.
 func TestBrokerGoneForGood(t *testing.T) {
 	t.Parallel()
-	b := brokertest.Dedicated(t, brokertest.Options{})
-	w := newWorldOn(t, b)
+	w := newWorld(t)
+	p := newProxy(t, w.url())
+	w.via = p.url
 	l := w.consume(redeliver.Config{MaxReconnectAttempts: 3}, acking)
-	if err := b.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	p.close()
 	err := l.ended()
 	if err == nil || !strings.Contains(err.Error(), "gave up connecting after 3 attempts") || !strings.Contains(err.Error(), "refused") {
 		t.Errorf("Run returned %v", err)

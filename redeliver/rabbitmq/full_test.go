@@ -11,6 +11,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -19,6 +20,7 @@ import (
 // pass then and copies wait, until those messages are consumed: the alarm ends by itself.
 func TestBrokerFull(t *testing.T) {
 	t.Parallel()
+	testtier.Full(t)
 	// A broker soon closes a connection that is not read, unless it is told to be patient.
 	b := brokertest.Dedicated(t, brokertest.Options{Config: []string{fmt.Sprintf("tcp_listen_options.send_timeout = %d", time.Hour.Milliseconds())}})
 	var trials []*trial

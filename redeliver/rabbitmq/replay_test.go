@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
@@ -205,12 +206,12 @@ func TestReplayWhileFailing(t *testing.T) {
 	}
 }
 
-// TestReplayInterrupted: 5,000 dead letters, replayed in three runs: one loses its connections, one its context. Nothing is
+// TestReplayInterrupted: dead letters, 5,000 where everything is tested, are replayed in three runs: one loses its connections, one its context. Nothing is
 // lost, and there twice is at most what the reports doubt.
 func TestReplayInterrupted(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	all := ids(5000)
+	all := ids(testtier.Size(1000, 5000))
 	msgs := make([]amqp091.Publishing, len(all))
 	for i, id := range all {
 		msgs[i] = amqp091.Publishing{MessageId: id, DeliveryMode: amqp091.Persistent}
@@ -226,7 +227,7 @@ func TestReplayInterrupted(t *testing.T) {
 	}
 
 	r, err := rabbitmq.Replay(t.Context(), cfg, redeliver.ReplayOptions{Filter: func(m *redeliver.DeadMessage) bool {
-		if m.ID == all[1500] {
+		if m.ID == all[len(all)*3/10] {
 			brokertest.Request(t, w.broker, http.MethodDelete, "/api/connections/username/"+at.User.Username(), nil)
 		}
 		return true
@@ -239,7 +240,7 @@ func TestReplayInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	r, err = rabbitmq.Replay(ctx, cfg, redeliver.ReplayOptions{Filter: func(m *redeliver.DeadMessage) bool {
-		if m.ID == all[3500] {
+		if m.ID == all[len(all)*7/10] {
 			cancel()
 		}
 		return true
@@ -277,6 +278,7 @@ const transferWindow = 256
 // TestReplaySharded: dead letters of a topic that is spread over shards go back through its exchange with the key they had.
 func TestReplaySharded(t *testing.T) {
 	t.Parallel()
+	testtier.Full(t)
 	b := brokertest.Dedicated(t, brokertest.Options{Plugins: []string{topology.ConsistentHashPlugin}})
 	w := newWorldOn(t, b, func(s *topology.Spec) {
 		s.Convention, s.Sequenced, s.SequenceShards = topology.Shove, true, 3

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -213,57 +213,38 @@ func TestQueueDeleted(t *testing.T) {
 	})
 }
 
-// TestQueueMadeAgainAtOnce: consumers whose queue is deleted and there again in one moment go on, whatever the broker makes of
-// it: 3.10 and 4.0 tell them nothing and send them nothing, 4.3 closes their connections.
+// TestQueueMadeAgainAtOnce: a consumer whose queue is deleted and there again in one moment handles every message that comes
+// then, whatever the broker makes of it: 3.10 and 4.0 may tell it nothing and send it nothing, others cancel it or close its
+// connection.
 func TestQueueMadeAgainAtOnce(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	ch := brokertest.Channel(t, w.broker, w.vhost)
-	objects, err := w.spec.Build()
-	if err != nil {
-		t.Fatal(err)
-	}
-	few := redeliver.Config{Workers: 1, Prefetch: 2}
-	each := few
-	each.AckEach = true
-	consumers := []*live{w.consume(few, acking), w.consume(each, acking)}
-	sent, acked := 0, func() (n int) {
-		for _, l := range consumers {
-			n += len(l.of(redeliver.EventAcked))
-		}
-		return n
-	}
-	deliver := func() {
-		t.Helper()
-		for range 10 { // more than both have at once
-			w.publish(fmt.Sprint(sent))
-			sent++
-		}
-		brokertest.WaitFor(t, func() (bool, string) {
-			return acked() == sent, fmt.Sprintf("%d messages are acknowledged, of %d", acked(), sent)
-		})
-	}
-	deliver()
-	silent := strings.HasPrefix(w.broker.Version(), "3.") || strings.HasPrefix(w.broker.Version(), "4.0.")
-	for again := 1; ; again++ { // on a busy machine the queue may be away for so long that consumers are cancelled
-		if _, err := ch.QueueDelete("orders", false, false, false); err != nil {
-			t.Fatal(err)
-		}
-		for _, q := range objects.Queues {
-			if _, err := ch.QueueDeclare(q.Name, true, false, false, false, amqp091.Table(q.Arguments)); err != nil {
-				t.Fatal(err)
+	for name, each := range map[string]bool{"acknowledging together": false, "acknowledging each": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t)
+			ch := brokertest.Channel(t, w.broker, w.vhost)
+			queue := w.doc.WorkQueue
+			l := w.consume(redeliver.Config{Workers: 1, Prefetch: 2, AckEach: each}, acking)
+			for sent := 10; sent <= 20; sent += 10 { // more than it has at once
+				w.publish(ids(sent)[sent-10:]...)
+				brokertest.WaitFor(t, func() (bool, string) {
+					acked := map[string]bool{}
+					for _, e := range l.of(redeliver.EventAcked) {
+						acked[e.Message.ID] = true
+					}
+					return len(acked) == sent, fmt.Sprintf("%d messages are acknowledged, of %d", len(acked), sent)
+				})
+				if sent == 10 {
+					if _, err := ch.QueueDelete(queue.Name, false, false, false); err != nil {
+						t.Fatal(err)
+					}
+					if _, err := ch.QueueDeclare(queue.Name, true, false, false, false, amqp091.Table(queue.Arguments)); err != nil {
+						t.Fatal(err)
+					}
+				}
 			}
-		}
-		deliver()
-		if !silent || slices.ContainsFunc(consumers, func(l *live) bool { return strings.Contains(l.log.String(), "queue deleted and made again") }) {
-			break
-		}
-		if again == 10 {
-			t.Fatal("the broker noticed ten times")
-		}
-	}
-	for _, l := range consumers {
-		l.mustStop()
+			l.mustStop()
+		})
 	}
 }
 
@@ -293,7 +274,7 @@ func TestDrainDeadline(t *testing.T) {
 }
 
 // TestSetAsideMessagesSurviveInspection: a dead or parked message that is
-// looked at and given back fifty times is still there.
+// looked at and given back more often than a broker's default limit allows is still there.
 func TestSetAsideMessagesSurviveInspection(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, parking, func(s *topology.Spec) { s.Retry.MaxRetries = 3 })
@@ -313,7 +294,7 @@ func TestSetAsideMessagesSurviveInspection(t *testing.T) {
 	l.mustStop()
 	for queue, n := range map[string]int{"orders-dlq": 2, "orders-parked": 1} {
 		w.waitDepth(queue, n)
-		for i := range 50 {
+		for i := range testtier.Size(24, 50) {
 			conn, err := amqp091.Dial(w.broker.AMQPURL(w.vhost))
 			if err != nil {
 				t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -23,7 +24,11 @@ func (w *world) deleteQueue(name string) {
 func TestHoldQueueDeleted(t *testing.T) {
 	t.Parallel()
 	underStrategies(t, func(t *testing.T, change func(*topology.Spec)) {
-		tr := begin(newWorld(t, change), true)
+		w := newWorld(t, change)
+		if w.spec.Retry.Strategy == topology.Hybrid {
+			testtier.Full(t) // it takes the minute
+		}
+		tr := begin(w, true)
 		tr.goOn(200)
 		tr.account() // what is in a queue is deleted with it
 		tr.w.deleteQueue("orders-hold-300ms")

@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// TestNothingIsLostOrStuck: 10,000 messages, every outcome at random, the
+// TestNothingIsLostOrStuck: 10,000 messages where everything is tested, every outcome at random, the
 // consumer stopped and started three times in between. Every message ends in
 // exactly one place, by id, and none is with two handlers at a time.
 func TestNothingIsLostOrStuck(t *testing.T) {
@@ -28,7 +29,7 @@ func TestNothingIsLostOrStuck(t *testing.T) {
 	for name, change := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			const n = 10_000
+			n := testtier.Size(1_000, 10_000)
 			w := newWorld(t, append(change, func(s *topology.Spec) {
 				s.Retry.Delays = []time.Duration{time.Millisecond, 5 * time.Millisecond, 20 * time.Millisecond}
 			})...)
