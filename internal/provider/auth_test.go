@@ -16,6 +16,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 func TestAuthenticationThatCannotWorkNamesTheAttribute(t *testing.T) {
@@ -144,6 +145,9 @@ func TestSecretsAreNowhere(t *testing.T) {
 	for name, secret := range map[string][]string{"password": {"USERNAME", "PASSWORD"}, "token": {"TOKEN"}} {
 		for _, from := range []string{"environment", "configuration"} {
 			t.Run(name+" from the "+from, func(t *testing.T) {
+				if (name == "password") == (from == "configuration") {
+					testtier.Full(t)
+				}
 				b := setup(t)
 				cert, key := newAuthority(t).pair("client")
 				// What knows the token, and the proxy in front of that, which wants a password.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -85,6 +86,7 @@ resource "redeliver_rabbitmq_topic" "first" {
 
 // TestBrokerDelayedViaPolicy: the delays are in a policy unless something else is said, and change in place.
 func TestBrokerDelayedViaPolicy(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(shortest, longest string) string { return b.provider + delayed(shortest, longest, "") }
 	c := b.commandLine(config("400ms", "2s"))
@@ -144,6 +146,7 @@ func TestBrokerDelayedViaPolicy(t *testing.T) {
 
 // What the queue's settings follow from is not known while something is applied: arguments are replaced, a policy changes.
 func TestBrokerDelayedThatIsNotKnownYet(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(shortest, more string) string {
 		return b.provider + pending("shortest", fmt.Sprintf("%q", shortest)) +

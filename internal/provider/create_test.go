@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 func TestCreateOverWhatExistsIsRefused(t *testing.T) {
@@ -64,6 +65,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "two" { topic = "orders" }
 }
 
 func TestReplaceUnderAnInheritedCreateBeforeDestroy(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + shovePair("lifecycle { create_before_destroy = true }"))
 	c.apply()
@@ -240,6 +242,7 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 }
 
 func TestTaintedResourceIsReplacedWithDeleteNonEmptyOfTheSameApply(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + shovePair(""))
 	c.apply()

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // pair is a topic with its dead-letter queue; more goes into the topic.
@@ -67,6 +68,7 @@ func TestDriftOfAWorkQueueShowsEveryArgumentAndIsRepaired(t *testing.T) {
 }
 
 func TestDriftOfADeadLetterQueueIsRepaired(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + `resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }`)
 	c.apply()
@@ -79,6 +81,7 @@ func TestDriftOfADeadLetterQueueIsRepaired(t *testing.T) {
 }
 
 func TestDeadLetterQueueThatIsPointedAtIsReplacedOnlyWhenToldTo(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(""))
 	c.apply()
@@ -198,6 +201,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 }
 
 func TestExchangeOfAnotherKindIsShown(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(`resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }`))
 	c.apply()
@@ -222,6 +226,7 @@ func TestQueueThatIsDeletedByHandIsPlannedAgain(t *testing.T) {
 }
 
 func TestIgnoredArgumentsAreLeftAsTheyAre(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(shovePair("")))
 	c.apply()
@@ -249,6 +254,7 @@ func TestClassicQueueWithoutItsTypeWrittenOutIsNoDrift(t *testing.T) {
 }
 
 func TestClassicQueueStaysClassicWhereTheVHostsDefaultIsQuorum(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	b.request("PUT", "vhosts/%s", map[string]any{"default_queue_type": "quorum"})
 	c := b.commandLine(b.provider + losing(shovePair("")))

@@ -11,6 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 const examplesDir = "../../examples"
@@ -51,6 +52,7 @@ func TestExamplesAreApplied(t *testing.T) {
 
 // TestExamplesAreImported runs every import.sh against what resource.tf beside it made.
 func TestExamplesAreImported(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	scripts, err := filepath.Glob(filepath.Join(examplesDir, "resources", "*", "import.sh"))
 	if err != nil || len(scripts) == 0 {

@@ -10,6 +10,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // declared is what an application declares over AMQP when it starts.
@@ -175,6 +176,7 @@ func (c *commandLine) generate() string {
 // TestImportOfALadderWithAGap: a hold queue that a convention numbers and that is missing leaves a gap, whose delay the
 // import id says.
 func TestImportOfALadderWithAGap(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	hold := func(ttl int32) amqp091.Table {
 		return amqp091.Table{"x-queue-type": "classic", "x-message-ttl": ttl, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders"}

@@ -3,11 +3,13 @@ package provider
 import (
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // A policy that changes between a plan and its apply.
 func TestPolicyToMergeChangesAfterThePlan(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(more string) string { return b.provider + viaPolicy(orders(more), "merge_policy = true") }
 	others := func(length int) { b.policy("policies", "everything", ".*", map[string]any{"max-length": length}) }

@@ -9,6 +9,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // hold takes n messages out of a queue and acknowledges none of them.
@@ -62,6 +63,7 @@ func TestQueueWithMessagesIsNotDestroyed(t *testing.T) {
 }
 
 func TestQueueWithUnacknowledgedMessagesIsNotDestroyed(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(`bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]`))
 	c.apply()
@@ -82,6 +84,7 @@ func TestQueueWithUnacknowledgedMessagesIsNotDestroyed(t *testing.T) {
 
 // TestQueueWhoseMessagesWaitToBeDeadLetteredIsNotDestroyed is about messages that are neither ready nor unacknowledged.
 func TestQueueWhoseMessagesWaitToBeDeadLetteredIsNotDestroyed(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(""))
 	c.apply()
@@ -108,6 +111,7 @@ func TestQueueWhoseMessagesWaitToBeDeadLetteredIsNotDestroyed(t *testing.T) {
 
 // TestPlanSaysWhatItCouldNotCount: counts that a broker does not have, and a list of them that fails.
 func TestPlanSaysWhatItCouldNotCount(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	c := b.commandLine(b.blockAt(p.URL, b.broker.Username(), b.broker.Password(), "max_retries = 0") + losing(pair("")))
@@ -172,6 +176,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 }
 
 func TestQueueWithMessagesIsReplacedOnlyWhenToldTo(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(""))
 	c.apply()
@@ -199,6 +204,7 @@ func TestQueueWithMessagesIsReplacedOnlyWhenToldTo(t *testing.T) {
 }
 
 func TestDeleteNonEmptyNeedsAnApplyBeforeADestroy(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + shovePair(""))
 	c.apply()
@@ -263,6 +269,7 @@ func TestTierIsAddedInPlace(t *testing.T) {
 }
 
 func TestTierThatExistsAlreadyIsNotAdded(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(delays string) string {
 		return b.provider + fmt.Sprintf("resource \"redeliver_rabbitmq_hold_ladder\" \"orders\" {\n  topic = \"orders\"\n  convention = \"shove\"\n  delays = %s\n}\n", delays)
@@ -295,6 +302,7 @@ func TestTierThatIsRemovedIsWaitedOut(t *testing.T) {
 }
 
 func TestTierThatIsRemovedAndStuckIsKept(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(delays, more string) string {
 		return b.provider + fmt.Sprintf("resource \"redeliver_rabbitmq_hold_ladder\" \"orders\" {\n  topic = \"orders\"\n  delays = %s\n  %s\n}\n", delays, more)
@@ -334,6 +342,7 @@ func TestTierThatIsRemovedIsKeptWhenTheApplyIsInterrupted(t *testing.T) {
 }
 
 func TestTierThatDiffersAndHoldsMessagesIsRepairedOnlyWhenToldTo(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(more string) string {
 		return b.provider + fmt.Sprintf("resource \"redeliver_rabbitmq_hold_ladder\" \"orders\" {\n  topic = \"orders\"\n  convention = \"shove\"\n  delays = [\"5s\", \"1h\"]\n  %s\n}\n", more)

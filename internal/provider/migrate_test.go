@@ -15,6 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/migration"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -240,6 +241,7 @@ func TestInterruptedMigrationIsFinished(t *testing.T) {
 // TestUnreadableMigration: a queue that is not there is no reason to forget the resource, or to call it destroyed, while it
 // cannot be told whether a migration has its messages elsewhere.
 func TestUnreadableMigration(t *testing.T) {
+	testtier.Full(t)
 	for _, kind := range interruptibles() {
 		t.Run(kind.noun, func(t *testing.T) {
 			i := interrupt(t, kind)
@@ -268,6 +270,7 @@ func TestUnreadableMigration(t *testing.T) {
 
 // TestMigrationThatBeginsDuringADelete: the resource is kept when its queue was deleted under a migration of another apply.
 func TestMigrationThatBeginsDuringADelete(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	c := b.commandLine(b.throughProxy(p) + migratingOrders("delivery_limit = 100"))
@@ -292,6 +295,7 @@ func TestMigrationThatBeginsDuringADelete(t *testing.T) {
 
 // TestTimeoutsBoundAMigration: somebody holds a message of the migrating queue, and so neither an apply nor a destroy can end.
 func TestTimeoutsBoundAMigration(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	config := func(limit int) string {
@@ -409,6 +413,7 @@ func (b *bundle) limited(want int) {
 }
 
 func TestDriftIsRepairedByMigration(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + migratingOrders("delivery_limit = 100"))
 	c.apply()
@@ -454,6 +459,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 }
 
 func TestSettingsMoveIntoAPolicyByMigration(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + migratingOrders("delivery_limit = 100"))
 	c.apply()

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // policy makes a policy or, with kind "operator-policies", an operator policy for all queues whose names match.
@@ -100,6 +101,7 @@ resource "redeliver_rabbitmq_binding" "more" {
 }
 
 func TestPlanSaysWhichPoliciesContradict(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + orders(""))
 	expectNot(t, c.plan(), "A policy contradicts")

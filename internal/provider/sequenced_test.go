@@ -9,6 +9,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -149,6 +150,7 @@ func TestSequencedTopicOverShards(t *testing.T) {
 }
 
 func TestShardsThatHoldMessagesAreNotReplaced(t *testing.T) {
+	testtier.Full(t)
 	b := withPlugin(t)
 	c := b.commandLine(b.provider + shards(2, ""))
 	c.apply()

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -160,6 +161,7 @@ func TestDriftOfPoliciesIsRepaired(t *testing.T) {
 }
 
 func TestOtherPoliciesBesideAQueuesOwn(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(more ...string) string { return b.provider + viaPolicy(losing(pair("")), more...) }
 	b.policy("policies", "everything", ".*", map[string]any{"max-length": 5000, "overflow": "drop-head"})
@@ -200,6 +202,7 @@ func TestOtherPoliciesBesideAQueuesOwn(t *testing.T) {
 }
 
 func TestPoliciesTakeATag(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	user, password := brokertest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
 	as := b.blockAt(b.broker.ManagementURL(), user, password, "")
@@ -239,6 +242,7 @@ func TestPolicyOfAQueueThatIsNotMade(t *testing.T) {
 }
 
 func TestSwitchingSettingsViaReplaces(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	arguments := b.provider + shovePair("")
 	policy := b.provider + viaPolicy(shovePair(""))
@@ -336,6 +340,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 }
 
 func TestLowerLimitInAPolicyDropsNothingUnasked(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(more string) string { return b.provider + viaPolicy(shovePair(more)) }
 	const two = `extra_arguments = { "x-max-length" = 2 }`

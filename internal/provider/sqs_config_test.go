@@ -14,6 +14,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/knownvalue"
 	"github.com/hashicorp/terraform-plugin-testing/plancheck"
 	"github.com/hashicorp/terraform-plugin-testing/tfjsonpath"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // nobody is a server that nobody may call.
@@ -49,6 +51,7 @@ func TestRabbitMQAlone(t *testing.T) {
 
 // TestSQSAlone: a configuration without RabbitMQ says nothing about it.
 func TestSQSAlone(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	server := nobody(t)
 	c := b.commandLine(b.config(sqsOrders("")))
@@ -78,6 +81,7 @@ func TestSQSNotConfigured(t *testing.T) {
 
 // TestSQSUnknownConfiguration: a provider whose endpoint another resource makes plans, and does not replace what it has.
 func TestSQSUnknownConfiguration(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	config := func(input string) string {
 		return "resource \"terraform_data\" \"endpoint\" { input = " + input + " }\n" +
@@ -112,6 +116,7 @@ func TestSQSUnknownPolicy(t *testing.T) {
 
 // TestSQSElsewhere: a queue that the state has in another region is not looked for here.
 func TestSQSElsewhere(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsDeadLetters("delete_non_empty = true")))
 	c.apply()
@@ -159,6 +164,7 @@ func TestSQSSecrets(t *testing.T) {
 
 // TestSQSErrorsTeach: a refusal of SQS says which permission is missing, of a plan and of an apply.
 func TestSQSErrorsTeach(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	var mu sync.Mutex
 	refused := ""

@@ -8,6 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -94,6 +95,7 @@ resource "redeliver_sqs_topic" "on%s" {
 
 // TestSQSRemovingUnsets: what is no longer configured is what it is by default again, encryption included.
 func TestSQSRemovingUnsets(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsOrders(`
   visibility_timeout = "2m"
@@ -126,6 +128,7 @@ func TestSQSRemovingUnsets(t *testing.T) {
 
 // TestSQSPolicyByMeaning: a policy that is written in another way is the same one.
 func TestSQSPolicyByMeaning(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	config := func(policy string) string { return b.config(sqsOrders("policy = " + hcl(policy))) }
 	const one = `{"Version":"2012-10-17","Statement":[{"Sid":"x","Effect":"Allow","Principal":{"AWS":"111122223333"},"Action":["sqs:SendMessage"],"Resource":"arn:aws:sqs:us-east-1:000000000000:TOPIC"}]}`

@@ -3,6 +3,8 @@ package provider
 import (
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // sqsDeadLetters is a dead-letter queue that is kept while it holds messages; more goes into it.
@@ -78,6 +80,7 @@ func TestSQSReplaced(t *testing.T) {
 
 // TestSQSExists: what is there is not taken over, unless that is asked for.
 func TestSQSExists(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsOrders("")))
 	c.apply()

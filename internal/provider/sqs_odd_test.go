@@ -1,9 +1,14 @@
 package provider
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+)
 
 // TestSQSOddValues: values that say nothing are as if they were not written, or are refused.
 func TestSQSOddValues(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsDeadLetters("tags = { team = \"shop\", left_out = null }\n  delete_non_empty = true")))
 	c.apply()

@@ -3,6 +3,8 @@ package provider
 import (
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // TestSQSRefusals: what SQS cannot carry, or would lose messages by, is refused by the plan with the way out.
@@ -28,6 +30,7 @@ func TestSQSRefusals(t *testing.T) {
 
 // TestSQSStandingWarnings are shown until they are acknowledged.
 func TestSQSStandingWarnings(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	few := strings.Replace(sqsOrders(""), "{ delays", "{ max_retries = 1, delays", 1)
 	expect(t, b.commandLine(b.config(few)).plan(), "Every receive counts as a retry", `acknowledge_warnings = ["few_receives"]`)
@@ -43,6 +46,7 @@ func TestSQSStandingWarnings(t *testing.T) {
 // TestSQSShortDeadLife: a dead-letter queue that keeps messages for a shorter time than its topic is seen from its own plan
 // too, and by an apply whose plan did not look.
 func TestSQSShortDeadLife(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	config := b.config(sqsOrders(""))
 	c := b.commandLine(config)

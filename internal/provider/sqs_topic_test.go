@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/tfjsonpath"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -153,6 +154,7 @@ func (b *sqsBundle) manifest(final topology.FinalMode) resource.TestCheckFunc {
 
 // TestSQSOnFaux checks on the other emulator what it knows: the queues of a topic, and a drift.
 func TestSQSOnFaux(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("short")

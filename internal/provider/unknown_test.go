@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // pending is a value that is not known while an apply changes it.
@@ -36,6 +38,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 }
 
 func TestDriftIsPlannedWhileABindingIsNotKnownYet(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(key string) string {
 		return b.provider + pending("key", fmt.Sprintf("%q", key)) +
