@@ -132,6 +132,24 @@ linters:
               desc: the administration does not consume
             - pkg: github.com/redeliver/terraform-provider-redeliver/redeliver
               desc: the administration does not consume
+        ops:
+          files: ["${config-path}/internal/ops/*.go", "${config-path}/internal/importconfig/*.go", "!$test"]
+          deny:
+            - pkg: net/http
+              desc: an operation on a topic is for every front end
+            - pkg: github.com/michaelklishin/rabbit-hole
+              desc: clients of brokers are for the packages below
+            - pkg: github.com/rabbitmq/amqp091-go
+              desc: clients of brokers are for the packages below
+            - pkg: github.com/aws
+              desc: clients of brokers are for the packages below
+        frontend:
+          files: ["${config-path}/internal/ops/**", "${config-path}/internal/importconfig/**", "!$test"]
+          deny:
+            - pkg: github.com/spf13/cobra
+              desc: an operation on a topic is for every front end
+            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/command
+              desc: the command imports the operations, not the other way round
         consumer:
           files: ["${config-path}/redeliver/**", "${config-path}/internal/consumer/**", "!$test"]
           deny:

@@ -8,12 +8,13 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/term"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -42,12 +43,11 @@ type app struct {
 	read     bool
 	coloured bool
 	conn     connection
-	broker   *rabbitMQ // nil until a command needs it
-	regions  map[string]*amazonSQS
+	brokers  *brokers.Brokers // nil until the command line is understood
 }
 
 func newApp(version string, std Streams) *app {
-	a := &app{version: version, std: std, out: io.Discard, err: io.Discard, regions: map[string]*amazonSQS{}}
+	a := &app{version: version, std: std, out: io.Discard, err: io.Discard}
 	if std.Out != nil {
 		a.out = &a.unwritten
 		a.unwritten.to = std.Out
@@ -74,8 +74,8 @@ func (n *noting) Write(p []byte) (int, error) {
 }
 
 func (a *app) close() {
-	if a.broker != nil {
-		a.broker.close()
+	if a.brokers != nil {
+		a.brokers.Close()
 	}
 }
 
@@ -102,7 +102,7 @@ func (a *app) confirm(ctx context.Context, question, otherwise string) (bool, er
 		return false, fmt.Errorf("standard input is no terminal, so that nobody can be asked: %s", otherwise)
 	}
 	fmt.Fprintf(a.err, "%s [y/N] ", question)
-	answer, err := answered(ctx, func() (string, error) { return bufio.NewReader(a.std.In).ReadString('\n') })
+	answer, err := ops.Await(ctx, func() (string, error) { return bufio.NewReader(a.std.In).ReadString('\n') })
 	if err != nil && !errors.Is(err, io.EOF) {
 		fmt.Fprintln(a.err)
 		return false, err
@@ -112,26 +112,6 @@ func (a *app) confirm(ctx context.Context, question, otherwise string) (bool, er
 		return true, nil
 	}
 	return false, nil
-}
-
-// answered waits for an answer, or until ctx is done: what reads it, or works it out, goes with the process.
-func answered[T any](ctx context.Context, read func() (T, error)) (T, error) {
-	type answer struct {
-		value T
-		err   error
-	}
-	given := make(chan answer, 1)
-	go func() {
-		value, err := read()
-		given <- answer{value, err}
-	}()
-	select {
-	case got := <-given:
-		return got.value, got.err
-	case <-ctx.Done():
-		var none T
-		return none, context.Cause(ctx)
-	}
 }
 
 // style is what text looks like on a terminal.
@@ -152,28 +132,6 @@ func (a *app) styled(s style, text string) string {
 		return text
 	}
 	return "\x1b[" + string(s) + "m" + text + "\x1b[0m"
-}
-
-// count writes a number with a comma between thousands.
-func count[T int | int64](n T) string {
-	digits := strconv.FormatInt(int64(n), 10)
-	for at := len(digits) - 3; at > 0 && digits[at-1] != '-'; at -= 3 {
-		digits = digits[:at] + "," + digits[at:]
-	}
-	return digits
-}
-
-// messages writes how many messages.
-func messages[T int | int64](n T) string {
-	return count(n) + " " + plural(n, "message", "messages")
-}
-
-// plural is the word that goes with so many.
-func plural[T int | int64](n T, one, many string) string {
-	if n == 1 {
-		return one
-	}
-	return many
 }
 
 // about writes a duration for people, as exact as makes sense.

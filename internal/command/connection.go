@@ -16,6 +16,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 )
@@ -172,7 +173,7 @@ func (a *app) password(ctx context.Context, user string, external bool) (string,
 	if err != nil {
 		return "", fmt.Errorf("reading the password: %w", err)
 	}
-	typed, err := answered(ctx, func() (string, error) {
+	typed, err := ops.Await(ctx, func() (string, error) {
 		prompt := term.NewTerminal(struct {
 			io.Reader
 			io.Writer

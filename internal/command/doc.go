@@ -4,14 +4,14 @@
 //	root.go       the command line as a whole, exit codes
 //	app.go        what every command has: streams, colours, the output format
 //	connection.go which broker, as whom: flags, environment, files, a prompt
-//	backend.go    what the commands need of a broker; rabbitmq.go is RabbitMQ's, sqs.go Amazon SQS's
+//	brokers.go    the brokers that operations reach by that
 //	manifests.go  reading manifests
 //	table.go      tables for people
 //
-// and one file for each command. A command reads manifests, asks the [backend] of
-// the manifest's broker, and prints a table or JSON. Which queue has which name
-// and argument, the comparison with a broker and the picture are package
-// topology's and verify's; how messages are moved is package transfer's.
+// and one file for each command. A command reads manifests, has package ops do
+// something with their topics, and prints a table or JSON. It does not ask which
+// broker a topic is on: the result says what differs. Which queue has which name
+// and argument, and the picture, are package topology's.
 //
 // It must not know Terraform, and prints no secret: credentials come from the
 // environment, files or a prompt, and a URL with a password in a flag is refused.

@@ -1,22 +1,23 @@
 package command
 
 import (
-	"context"
 	"fmt"
-	"slices"
 	"strings"
 
-	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/spf13/cobra"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
+	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // importFlags say what import-config looks for.
 type importFlags struct {
-	vhost, group, prefix string
-	sqs                  bool
-	conventions          []string
+	importconfig.Options
+	vhost string
+	sqs   bool
 }
 
 func (a *app) importCommand() *cobra.Command {
@@ -50,81 +51,40 @@ The exit code is 1 where no topic was recognised.`,
 			switch named := cmd.Flags().Changed("vhost"); {
 			case named == f.sqs:
 				return usagef("say what to read, and one of them: a vhost of RabbitMQ with --vhost VHOST, or Amazon SQS with --sqs")
-			case named && f.prefix != "":
+			case named && f.Prefix != "":
 				return usagef("--name-prefix is for Amazon SQS, which has no vhosts")
 			case named:
-				return a.importRabbitMQ(cmd.Context(), f)
+				config, err := rabbitmq.Write(cmd.Context(), a.brokers.RabbitMQ, f.vhost, f.Options)
+				return a.printConfig(config, err)
 			}
-			return a.importSQS(cmd.Context(), f)
+			config, err := sqs.Write(cmd.Context(), a.brokers.SQS, f.Options)
+			return a.printConfig(config, err)
 		},
 	}
 	cmd.Flags().StringVar(&f.vhost, "vhost", "", "the virtual host of RabbitMQ")
 	cmd.Flags().BoolVar(&f.sqs, "sqs", false, "read the queues of Amazon SQS")
-	cmd.Flags().StringVar(&f.prefix, "name-prefix", "", "on Amazon SQS, only queues whose names start so, and where they redrive to")
-	cmd.Flags().StringSliceVar(&f.conventions, "convention", nil, "only topics of this convention: "+strings.Join(known, ", ")+" (default all)")
-	cmd.Flags().StringVar(&f.group, "consumer-group", "", "the consumer group, under a convention that has groups")
+	cmd.Flags().StringVar(&f.Prefix, "name-prefix", "", "on Amazon SQS, only queues whose names start so, and where they redrive to")
+	cmd.Flags().StringSliceVar(&f.Conventions, "convention", nil, "only topics of this convention: "+strings.Join(known, ", ")+" (default all)")
+	cmd.Flags().StringVar(&f.Group, "consumer-group", "", "the consumer group, under a convention that has groups")
 	_ = cmd.RegisterFlagCompletionFunc("convention", cobra.FixedCompletions(known, cobra.ShellCompDirectiveNoFileComp))
 	a.connects(cmd)
 	cmd.Flags().Lookup("region").Usage = "the region of Amazon SQS (default: the environment's or the profile's); credentials come from where the AWS SDK looks for them"
 	return cmd
 }
 
-// chosen are the conventions that are looked for, of those that the broker's names can have.
-func (f importFlags) chosen(possible []topology.Convention) ([]topology.Convention, error) {
-	if len(f.conventions) == 0 {
-		return possible, nil
-	}
-	var chosen []topology.Convention
-	for _, name := range f.conventions {
-		c, err := topology.ParseConvention(name)
-		if err != nil {
-			return nil, usagef("--convention: %w", err)
-		}
-		if !slices.Contains(possible, c) {
-			return nil, usagef("--convention: names on SQS have no dots, and those of convention %q do", c)
-		}
-		chosen = append(chosen, c)
-	}
-	return chosen, nil
-}
-
-func (a *app) importRabbitMQ(ctx context.Context, f importFlags) error {
-	chosen, err := f.chosen(topology.Conventions())
+// printConfig prints the configuration of topics, unless it could not be written.
+func (a *app) printConfig(f *importconfig.File, err error) error {
 	if err != nil {
 		return err
 	}
-	b, err := a.rabbitMQ(ctx)
-	if err != nil {
-		return err
-	}
-	v, err := b.vhost(ctx, f.vhost)
-	if err != nil {
-		return err
-	}
-	w := &configWriter{v: v, configFile: newConfigFile()}
-	topics := []string{}
-	for _, r := range v.topics(chosen, f.group) {
-		t, err := v.imported(ctx, r)
-		if err != nil {
-			return err
-		}
-		w.topic(t)
-		topics = append(topics, r.Topic)
-	}
-	return a.printConfig(w.configFile, topics, fmt.Sprintf("vhost %q", v.name), map[string]any{"vhost": v.name})
-}
-
-// printConfig prints the configuration of topics. where says for people, and place for programs, where those are.
-func (a *app) printConfig(f *configFile, topics []string, where string, place map[string]any) error {
-	config := string(hclwrite.Format(f.file.Bytes()))
 	if a.json() {
-		place["topics"], place["config"], place["notes"] = topics, config, append([]string{}, f.notes...)
-		if err := a.printJSON(place); err != nil {
+		f.Place["topics"], f.Place["config"], f.Place["notes"] = append([]string{}, f.Topics...), f.String(), append([]string{}, f.Notes...)
+		if err := a.printJSON(f.Place); err != nil {
 			return err
 		}
 	} else {
-		a.printf("%s", config)
-		for i, note := range f.notes {
+		a.printf("%s", f)
+		for i, note := range f.Notes {
 			if i == 0 {
 				a.printf("\n")
 			}
@@ -134,11 +94,11 @@ func (a *app) printConfig(f *configFile, topics []string, where string, place ma
 			}
 		}
 	}
-	if len(topics) == 0 {
-		a.say("redeliver: no topic was recognised in %s", where)
+	if len(f.Topics) == 0 {
+		a.say("redeliver: no topic was recognised in %s", f.Where)
 		return errFindings
 	}
-	a.say("%s in %s", counted(len(topics), "topic"), where)
+	a.say("%s in %s", counted(len(f.Topics), "topic"), f.Where)
 	return nil
 }
 
@@ -146,5 +106,5 @@ func counted(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
-	return fmt.Sprintf("%s %ss", count(n), noun)
+	return fmt.Sprintf("%s %ss", ops.Count(n), noun)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -57,7 +58,7 @@ func (a *app) showCommand() *cobra.Command {
 }
 
 func (a *app) printManifest(m topology.Manifest) {
-	a.printf("topic %s %s, convention %s: %s\n", a.styled(bold, shown(m.Topic)), place(m.VHost), m.Convention, policyOf(m))
+	a.printf("topic %s %s, convention %s: %s\n", a.styled(bold, shown(m.Topic)), shown(m.Location()), m.Convention, ops.PolicyText(m))
 	about := table{indent: "  "}
 	line := func(name, text string) { about.add(cell{name, dim}, cell{text: shown(text)}) }
 	if len(m.Retry.Delays) > 0 {
@@ -77,14 +78,12 @@ func (a *app) printManifest(m topology.Manifest) {
 	line("fingerprint", m.Fingerprint)
 	a.printf("%s\n", about.render(a))
 	t := table{indent: "  ", head: []string{"KIND", "NAME", "WHAT"}}
-	if m.Broker == topology.BrokerSQS {
-		for _, q := range queuesOf(m) {
-			t.add(cells(roleName(q.Role), shown(q.Name), shown(attributesText(q.queue)))...)
-		}
-		a.printf("%s", t.render(a))
-		return
-	}
 	objects := m.Objects()
+	if len(objects.Queues) == 0 { // they have attributes, and no arguments
+		for _, q := range ops.QueuesOf(m) {
+			t.add(cells(ops.RoleName(q.Role), shown(q.Name), shown(attributesText(q.Manifest)))...)
+		}
+	}
 	for _, e := range objects.Exchanges {
 		t.add(cells("exchange", shown(e.Name), e.Type)...)
 	}
@@ -95,20 +94,12 @@ func (a *app) printManifest(m topology.Manifest) {
 				what = append(what, key+"="+topology.CanonicalJSON(q.Arguments[key]))
 			}
 		}
-		t.add(cells(roleName(q.Role), shown(q.Name), shown(strings.Join(what, " ")))...)
+		t.add(cells(ops.RoleName(q.Role), shown(q.Name), shown(strings.Join(what, " ")))...)
 	}
 	for _, b := range objects.Bindings {
 		t.add(cells("binding", shown(b.Source+" -> "+b.Destination), shown(b.RoutingKey))...)
 	}
 	a.printf("%s", t.render(a))
-}
-
-// place says where a topic is: in a vhost, which brokers other than RabbitMQ do not have.
-func place(vhost string) string {
-	if vhost == "" {
-		return "on Amazon SQS"
-	}
-	return "in vhost " + shown(vhost)
 }
 
 // attributesText is a queue of SQS on one line.
@@ -221,8 +212,8 @@ type change struct {
 
 func changesBetween(before, after topology.Manifest) []change {
 	out := []change{}
-	if before.Broker == topology.BrokerRabbitMQ && after.Broker == topology.BrokerRabbitMQ {
-		out = append(out, objectChanges(before.Objects(), after.Objects())...)
+	if old, changed := before.Objects(), after.Objects(); len(old.Queues) > 0 && len(changed.Queues) > 0 {
+		out = append(out, objectChanges(old, changed)...)
 	}
 	old, changed := fields(before), fields(after)
 	for _, key := range slices.Sorted(maps.Keys(union(old, changed))) {

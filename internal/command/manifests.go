@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -24,7 +25,7 @@ func (a *app) readFile(ctx context.Context, name string) ([]byte, error) {
 		return nil, usagef("- names standard input, which can be read once, and it is given twice: name a file for all manifests but one")
 	case a.std.In != nil:
 		a.read = true
-		if text, err = answered(ctx, func() ([]byte, error) { return io.ReadAll(a.std.In) }); err != nil {
+		if text, err = ops.Await(ctx, func() ([]byte, error) { return io.ReadAll(a.std.In) }); err != nil {
 			return nil, fmt.Errorf("reading standard input: %w", err)
 		}
 	}

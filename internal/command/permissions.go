@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -66,46 +67,33 @@ type permissionView struct {
 	Read      string          `json:"read,omitempty"`
 	Policy    json.RawMessage `json:"policy,omitempty"`
 	Notes     []string        `json:"notes"`
+
+	location string
 }
 
 func permissionsOf(m topology.Manifest, role string) (permissionView, error) {
-	v := permissionView{VHost: m.VHost, Topic: m.Topic, Role: role, Notes: []string{}}
-	if m.Broker == topology.BrokerSQS {
-		policy, notes, err := topology.IAMPolicy(m, topology.AccessRole(role))
-		v.Policy, v.Notes = json.RawMessage(policy), append(v.Notes, notes...)
-		return v, err
-	}
-	set, err := topology.Permissions(m, topology.AccessRole(role))
-	v.Configure, v.Write, v.Read, v.Notes = set.Configure, set.Write, set.Read, append(v.Notes, set.Notes...)
-	return v, err
+	grant, err := m.Grant(topology.AccessRole(role))
+	return permissionView{
+		VHost: m.VHost, Topic: m.Topic, Role: role, Configure: grant.Configure, Write: grant.Write, Read: grant.Read,
+		Policy: json.RawMessage(grant.Policy), Notes: append([]string{}, grant.Notes...), location: m.Location(),
+	}, err
 }
 
 func (a *app) printPermissions(v permissionView, user string) {
-	if v.Policy != nil {
+	if len(v.Policy) > 0 {
 		a.printf("%s\n", v.Policy)
 		for _, note := range v.Notes { // what is printed is a policy, which has no place for them
 			a.say("note: %s", note)
 		}
 		return
 	}
-	a.printf("%s of topic %s %s\n", v.Role, a.styled(bold, shown(v.Topic)), place(v.VHost))
+	a.printf("%s of topic %s %s\n", v.Role, a.styled(bold, shown(v.Topic)), shown(v.location))
 	t := table{indent: "  "}
 	for _, may := range [][2]string{{"configure", v.Configure}, {"write", v.Write}, {"read", v.Read}} {
 		t.add(cell{may[0], dim}, cell{text: may[1]})
 	}
-	a.printf("%s\n  rabbitmqctl set_permissions -p %s %s %s %s %s\n", t.render(a), shellQuote(v.VHost), shellQuote(user), shellQuote(v.Configure), shellQuote(v.Write), shellQuote(v.Read))
+	a.printf("%s\n  rabbitmqctl set_permissions -p %s %s %s %s %s\n", t.render(a), ops.ShellQuote(v.VHost), ops.ShellQuote(user), ops.ShellQuote(v.Configure), ops.ShellQuote(v.Write), ops.ShellQuote(v.Read))
 	for _, note := range v.Notes {
 		a.printf("  %s %s\n", a.styled(warned, "note:"), shown(note))
 	}
-}
-
-// shellQuote writes a word so that a shell reads it as it is.
-func shellQuote(text string) string {
-	special := func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("._-/", r)
-	}
-	if text != "" && strings.IndexFunc(text, special) < 0 {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

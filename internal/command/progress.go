@@ -6,6 +6,7 @@ import (
 
 	"github.com/schollz/progressbar/v3"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
@@ -46,7 +47,7 @@ func (p *progress) tell(r transfer.Report) {
 	p.told = time.Now()
 	spent := time.Since(p.begun)
 	left := time.Duration(float64(spent) / float64(seen) * float64(total-seen))
-	p.a.say("queue %s: %s of %s, %.0f/s, %s left%s", shown(p.queue), count(seen), count(total), float64(seen)/spent.Seconds(), about(left), failures(r))
+	p.a.say("queue %s: %s of %s, %.0f/s, %s left%s", shown(p.queue), ops.Count(seen), ops.Count(total), float64(seen)/spent.Seconds(), about(left), failures(r))
 }
 
 func (p *progress) draw(total, seen int, r transfer.Report) {
@@ -66,7 +67,7 @@ func failures(r transfer.Report) string {
 	if r.Failed+r.Doubtful == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (%s failed, %s doubtful)", count(r.Failed), count(r.Doubtful))
+	return fmt.Sprintf(" (%s failed, %s doubtful)", ops.Count(r.Failed), ops.Count(r.Doubtful))
 }
 
 // end takes the bar away.

@@ -7,14 +7,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 // moveFlags are those that replay and move have.
 type moveFlags struct {
-	filters filterFlags
-	o       moveOptions
+	filters ops.Filters
+	o       ops.MoveOptions
 }
 
 func (f *moveFlags) add(cmd *cobra.Command) {
@@ -24,7 +24,7 @@ func (f *moveFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.o.Exchange, "to-exchange", "", "publish them to this exchange, with the routing key that each had unless --routing-key says another; one whose key is unknown stays")
 	cmd.Flags().StringVar(&f.o.RoutingKey, "routing-key", "", "the routing key that goes with --to-exchange")
 	addAcceptLoss(cmd, &f.o.AcceptLoss)
-	f.filters.add(cmd)
+	addFilters(cmd, &f.filters)
 }
 
 const moveHelp = `A message leaves the queue when the broker has confirmed its copy and a queue has taken it, and not before: whatever is interrupted
@@ -45,8 +45,8 @@ limit, a rate or --to, and from a parked queue, each message is sent and, when S
 Exit codes: 0 all that were wanted were moved, 1 some were not, or are doubtful, or --where could not be evaluated on some, 2 it ended
 before it had looked at all.`
 
-func (a *app) replayCommand(s setAside) *cobra.Command {
-	f := moveFlags{o: moveOptions{Replay: true}}
+func (a *app) replayCommand(s failedQueue) *cobra.Command {
+	f := moveFlags{o: ops.MoveOptions{Replay: true}}
 	cmd := &cobra.Command{
 		Use: "replay MANIFEST", Short: "Move the messages of the " + s.noun + " back to their topic",
 		Long: "Replay moves messages back to the topic's queue (a sequenced topic's shards: to the exchange that spreads messages over them), as if they had\n" +
@@ -62,7 +62,7 @@ func (a *app) replayCommand(s setAside) *cobra.Command {
 	return a.connects(cmd)
 }
 
-func (a *app) moveCommand(s setAside) *cobra.Command {
+func (a *app) moveCommand(s failedQueue) *cobra.Command {
 	var f moveFlags
 	cmd := &cobra.Command{
 		Use: "move MANIFEST", Short: "Move the messages of the " + s.noun + " to another queue or exchange",
@@ -82,7 +82,7 @@ func (a *app) moveCommand(s setAside) *cobra.Command {
 	return a.connects(cmd)
 }
 
-func (a *app) move(cmd *cobra.Command, s setAside, f *moveFlags, manifest, done string) error {
+func (a *app) move(cmd *cobra.Command, s failedQueue, f *moveFlags, manifest, done string) error {
 	switch o := f.o; {
 	case o.Limit < 0, o.Rate < 0:
 		return usagef("--limit and --rate are not negative; 0 is no limit")
@@ -91,157 +91,84 @@ func (a *app) move(cmd *cobra.Command, s setAside, f *moveFlags, manifest, done 
 	case o.RoutingKey != "" && o.Exchange == "":
 		return usagef("--routing-key goes with --to-exchange; a queue is named with --to")
 	}
-	m, q, b, err := a.queue(cmd.Context(), s, manifest)
+	m, q, topic, err := a.open(cmd.Context(), s, manifest)
 	if err != nil {
 		return err
 	}
 	ctx, end := context.WithCancelCause(cmd.Context())
 	defer end(nil)
-	if f.o.Filter, err = f.filters.filter(ctx, end, m); err != nil {
+	if f.o.Filter, err = f.filters.Filter(ctx, end); err != nil {
 		return err
 	}
 	if f.o.Queue == q.Name {
 		return usagef("--to %q is the queue itself", q.Name)
 	}
-	handedOut, err := b.HandedOut(ctx, m, q)
-	if err != nil {
-		return err
-	}
 	p := a.newProgress(q.Name, f.o.Limit)
 	f.o.Progress = p.tell
-	var notes []string
-	f.o.Note = func(text string) { notes = append(notes, text) }
-	report, err := b.Move(ctx, m, q, f.o)
+	moved, err := topic.Move(ctx, s.role, f.o)
 	p.end()
-	if usage := (*usageError)(nil); errors.As(err, &usage) {
+	if usage := (*ops.InvalidError)(nil); errors.As(err, &usage) {
 		return err
 	}
-	if counted := report.Found > 0 || report.Left >= 0; err != nil && !counted { // it was refused before there was anything to report
+	if counted := moved.Found > 0 || moved.Left >= 0; err != nil && !counted { // it was refused before there was anything to report
 		return fmt.Errorf("queue %q: %w", q.Name, err)
 	}
-	f.filters.sayMisfits(a)
-	return a.printMove(m, q, f, moved{report, handedOut, done, notes, err})
-}
-
-// moved is what became of messages that were to be moved.
-type moved struct {
-	transfer.Report
-	handedOut *int64
-	done      string
-	notes     []string
-	err       error
-}
-
-// moveView is a report as JSON.
-type moveView struct {
-	VHost    string `json:"vhost"`
-	Topic    string `json:"topic"`
-	Queue    string `json:"queue"`
-	DryRun   bool   `json:"dry_run,omitempty"`
-	Found    int    `json:"found"`
-	Moved    int    `json:"moved"`
-	Skipped  int    `json:"skipped"`
-	Failed   int    `json:"failed"`
-	Doubtful int    `json:"doubtful"`
-	Left     *int   `json:"left,omitempty"`
-	// HandedOut is how many messages somebody had been handed when it began.
-	HandedOut *int64        `json:"handed_out,omitempty"`
-	Failures  []failureView `json:"failures"`
-	Notes     []string      `json:"notes"`
-	Error     string        `json:"error,omitempty"`
-	misfitView
-}
-
-// failureView is a reason why messages failed or are doubtful.
-type failureView struct {
-	Error     string `json:"error"`
-	MessageID string `json:"message_id"`
-	Count     int    `json:"count"`
-	Doubtful  bool   `json:"doubtful,omitempty"`
-}
-
-func (a *app) printMove(m topology.Manifest, q topology.ManifestQueue, f *moveFlags, r moved) error {
-	dry := f.o.DryRun
-	if dry {
-		r.done = "would be " + r.done
+	a.sayMisfits(f.filters.Misfits())
+	if f.o.DryRun {
+		done = "would be " + done
 	}
+	return a.printMove(ops.NewMoveView(m, q.Name, f.o, moved, f.filters.Misfits(), err), moved, done, f.o.AcceptLoss, err)
+}
+
+// printMove prints what became of messages that were to be moved; failed is why the run ended early.
+func (a *app) printMove(v ops.MoveView, r ops.Moved, done string, acceptLoss bool, failed error) error {
 	if a.json() {
-		v := moveView{
-			VHost: m.VHost, Topic: m.Topic, Queue: q.Name, DryRun: dry,
-			Found: r.Found, Moved: r.Moved, Skipped: r.Skipped, Failed: r.Failed, Doubtful: r.Doubtful, HandedOut: r.handedOut, Failures: []failureView{},
-			Notes:      append([]string{}, r.notes...),
-			misfitView: f.filters.misfitView(),
-		}
-		if r.Left >= 0 {
-			v.Left = &r.Left
-		}
-		for _, f := range r.Failures {
-			v.Failures = append(v.Failures, failureView{f.Err.Error(), f.MessageID, f.Count, f.Unknown})
-		}
-		if r.err != nil {
-			v.Error = r.err.Error()
-		}
 		if err := a.printJSON(v); err != nil {
 			return err
 		}
 	} else {
-		a.printf("queue %s: %s\n", shown(q.Name), sumUp(r))
+		a.printf("queue %s: %s\n", shown(v.Queue), sumUp(r, done))
 		for _, f := range r.Failures {
-			kind, stay := "not moved:", plural(f.Count, "stays", "stay")
+			kind, stay := "not moved:", ops.Plural(f.Count, "stays", "stay")
 			if f.Unknown {
 				kind, stay = "doubtful:", stay+" and may have been copied too"
 			}
-			a.printf("  %s %s %s, the first with id %q: %s\n", a.styled(bad, kind), messages(f.Count), stay, f.MessageID, shown(f.Err.Error()))
+			a.printf("  %s %s %s, the first with id %q: %s\n", a.styled(bad, kind), ops.MessageCount(f.Count), stay, f.MessageID, shown(f.Err.Error()))
 		}
-		a.printf("%s", a.notes(r.notes))
+		a.printf("%s", a.notes(r.Notes))
 	}
-	elsewhere := 0
-	blocked := q.Type == topology.FIFO && (dry || r.Skipped+r.Failed > 0)
-	if (m.Broker == topology.BrokerRabbitMQ || blocked) && r.Left > 0 { // SQS counts about
-		wanted := r.Found
-		if f.o.Limit > 0 {
-			wanted = min(wanted, f.o.Limit)
-		}
-		elsewhere = wanted - r.Moved - r.Skipped - r.Failed - r.Doubtful
+	if r.Unseen != "" {
+		a.say("queue %s: %s", shown(v.Queue), r.Unseen)
 	}
 	switch {
-	case elsewhere <= 0, r.err != nil:
-	case blocked:
-		a.say("queue %s: about %s %s not seen: a FIFO queue gives out nothing of a group behind a message that stays; move that one elsewhere first",
-			shown(q.Name), messages(elsewhere), plural(elsewhere, "was", "were"))
-	default:
-		a.say("queue %s: %s %s not seen: somebody else had %s, another replay, inspect or a consumer; run it again",
-			shown(q.Name), messages(elsewhere), plural(elsewhere, "was", "were"), plural(elsewhere, "it", "them"))
-	}
-	switch {
-	case errors.Is(r.err, ErrInterrupted) && f.o.AcceptLoss:
-		return fmt.Errorf("queue %q: %w; what was given back may have been dropped (--accept-loss), and the same command goes on with the rest", q.Name, r.err)
-	case errors.Is(r.err, ErrInterrupted):
-		return fmt.Errorf("queue %q: %w; nothing is lost, and the same command goes on with the rest", q.Name, r.err)
-	case r.err != nil:
-		return fmt.Errorf("queue %q: %w", q.Name, r.err)
-	case r.Failed > 0, r.Doubtful > 0, elsewhere > 0, f.filters.misfits > 0:
+	case errors.Is(failed, ErrInterrupted) && acceptLoss:
+		return fmt.Errorf("queue %q: %w; what was given back may have been dropped (--accept-loss), and the same command goes on with the rest", v.Queue, failed)
+	case errors.Is(failed, ErrInterrupted):
+		return fmt.Errorf("queue %q: %w; nothing is lost, and the same command goes on with the rest", v.Queue, failed)
+	case failed != nil:
+		return fmt.Errorf("queue %q: %w", v.Queue, failed)
+	case r.Failed > 0, r.Doubtful > 0, r.Unseen != "", v.MisfitView.Failed > 0:
 		return errFindings
 	}
 	return nil
 }
 
 // sumUp says what became of the messages.
-func sumUp(r moved) string {
-	text := fmt.Sprintf("%s found, %s %s", count(r.Found), count(r.Moved), r.done)
+func sumUp(r ops.Moved, done string) string {
+	text := fmt.Sprintf("%s found, %s %s", ops.Count(r.Found), ops.Count(r.Moved), done)
 	for _, part := range []struct {
 		n    int
 		what string
-	}{{r.Skipped, "not wanted by the filter"}, {r.Failed, "failed and " + plural(r.Failed, "stays", "stay")}, {r.Doubtful, "doubtful, which may be there twice"}} {
+	}{{r.Skipped, "not wanted by the filter"}, {r.Failed, "failed and " + ops.Plural(r.Failed, "stays", "stay")}, {r.Doubtful, "doubtful, which may be there twice"}} {
 		if part.n > 0 {
-			text += fmt.Sprintf(", %s %s", count(part.n), part.what)
+			text += fmt.Sprintf(", %s %s", ops.Count(part.n), part.what)
 		}
 	}
 	if r.Left >= 0 {
-		text += fmt.Sprintf(", %s left", count(r.Left))
+		text += fmt.Sprintf(", %s left", ops.Count(r.Left))
 	}
-	if r.handedOut != nil && *r.handedOut > 0 {
-		text += fmt.Sprintf("; %s more that somebody had been handed %s not looked at", count(*r.handedOut), plural(*r.handedOut, "was", "were"))
+	if r.Unacked != nil && *r.Unacked > 0 {
+		text += fmt.Sprintf("; %s more that somebody had been handed %s not looked at", ops.Count(*r.Unacked), ops.Plural(*r.Unacked, "was", "were"))
 	}
 	return text
 }

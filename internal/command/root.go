@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 )
 
 // The exit codes of every command.
@@ -59,7 +61,7 @@ type errorView struct {
 // sayError says why a command failed, as the last thing that is printed to standard error; one line where it is JSON.
 func (a *app) sayError(cmd *cobra.Command, err error, args []string) {
 	v := errorView{Error: err.Error(), ExitCode: ExitFailed}
-	var usage *usageError
+	var usage *ops.InvalidError
 	if errors.As(err, &usage) || !a.understood {
 		v.Help = cmd.CommandPath() + " --help"
 	}
@@ -81,12 +83,8 @@ func (a *app) sayError(cmd *cobra.Command, err error, args []string) {
 	}
 }
 
-// usageError is a command line that says nothing that can be done.
-type usageError struct{ error }
-
-func (e *usageError) Unwrap() error { return e.error }
-
-func usagef(format string, args ...any) error { return &usageError{fmt.Errorf(format, args...)} }
+// usagef is the error of a command line that says nothing that can be done.
+func usagef(format string, args ...any) error { return ops.Invalidf(format, args...) }
 
 // Root is the command line, for its documentation.
 func Root() *cobra.Command { return newApp("", Streams{}).root() }
@@ -118,17 +116,18 @@ func (a *app) root() *cobra.Command {
 			}
 			err := cmd.ValidateRequiredFlags()
 			a.understood = err == nil
+			a.brokers = a.reachable()
 			return err
 		},
 	}
 	root.SetIn(a.std.In)
 	root.SetOut(a.out)
 	root.SetErr(a.err)
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return &usageError{err} })
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usagef("%w", err) })
 	root.PersistentFlags().StringVarP(&a.output, "output", "o", outputTable, "what to print: "+strings.Join(outputs, " or "))
 	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(outputs, cobra.ShellCompDirectiveNoFileComp))
 	root.AddCommand(
-		a.verifyCommand(), a.statusCommand(), a.setAsideCommand(deadLetters), a.setAsideCommand(parked), a.graphCommand(), a.manifestCommand(),
+		a.verifyCommand(), a.statusCommand(), a.failedQueueCommand(deadLetters), a.failedQueueCommand(parked), a.graphCommand(), a.manifestCommand(),
 		a.permissionsCommand(), a.scheduleCommand(), a.importCommand(), a.versionCommand(),
 	)
 	return root

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -205,12 +206,9 @@ func wait(m topology.Manifest, n int) (where string, delay, least, most time.Dur
 	delay = time.Duration(m.Retry.Delays[tier])
 	if m.Retry.Strategy == topology.InPlace || m.Retry.Strategy == topology.Hybrid && delay < time.Duration(m.Retry.HoldFrom) {
 		where = "the consumer"
-		if m.Broker == topology.BrokerSQS && m.Sequence == nil {
-			where = "the queue"
-		}
 		least, most = topology.Jitter(delay, m.Retry.Jitter, 0), topology.Jitter(delay, m.Retry.Jitter, 1)
-		if where == "the queue" { // which waits in whole seconds, and never shorter
-			least, most = topology.RoundUp(least, time.Second), topology.RoundUp(most, time.Second)
+		if step := topology.CapabilitiesOf(m, topology.RoleWork).DelayStep; step > 0 && m.Sequence == nil { // the broker waits in whole steps, and never shorter
+			where, least, most = "the queue", topology.RoundUp(least, step), topology.RoundUp(most, step)
 		}
 		return where, delay, least, most
 	}
@@ -233,7 +231,7 @@ func (a *app) printSchedule(m topology.Manifest, retries []retry, handling time.
 	if a.json() {
 		return a.printJSON(map[string]any{"strategy": m.Retry.Strategy, "max_retries": m.Retry.MaxRetries, "jitter": m.Retry.Jitter, "retries": retries})
 	}
-	a.printf("%s\n", policyOf(m))
+	a.printf("%s\n", ops.PolicyText(m))
 	if len(retries) == 0 {
 		a.printf("a message that fails once has failed for good\n")
 		return nil

@@ -7,28 +7,22 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// setAside is one of the two queues that messages are set aside in.
-type setAside struct {
+// failedQueue is one of the two queues that messages which failed are in.
+type failedQueue struct {
 	use, noun, short string
 	role             topology.Role
-	of               func(topology.Manifest) *topology.ManifestTarget
 }
 
 var (
-	deadLetters = setAside{
-		use: "dlq", noun: "dead-letter queue", short: "Look into dead-letter queues, replay, move and purge them", role: topology.RoleDeadLetter,
-		of: func(m topology.Manifest) *topology.ManifestTarget { return m.DeadLetter },
-	}
-	parked = setAside{
-		use: "parked", noun: "parked queue", short: "Look into parked queues, replay, move and purge them", role: topology.RoleParked,
-		of: func(m topology.Manifest) *topology.ManifestTarget { return m.Parked },
-	}
+	deadLetters = failedQueue{"dlq", "dead-letter queue", "Look into dead-letter queues, replay, move and purge them", topology.RoleDeadLetter}
+	parked      = failedQueue{"parked", "parked queue", "Look into parked queues, replay, move and purge them", topology.RoleParked}
 )
 
-func (a *app) setAsideCommand(s setAside) *cobra.Command {
+func (a *app) failedQueueCommand(s failedQueue) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: s.use, Short: s.short,
 		Example: fmt.Sprintf("  redeliver %[1]s list manifests/*.json\n  redeliver %[1]s inspect orders.json\n  redeliver %[1]s replay orders.json --dry-run", s.use),
@@ -44,21 +38,21 @@ func (a *app) setAsideCommand(s setAside) *cobra.Command {
 	return cmd
 }
 
-// queue is the queue of a manifest that a command is about, and the broker that has it.
-func (a *app) queue(ctx context.Context, s setAside, name string) (topology.Manifest, topology.ManifestQueue, backend, error) {
+// open is the topic of a manifest, and its queue that a command is about.
+func (a *app) open(ctx context.Context, s failedQueue, name string) (topology.Manifest, topology.ManifestQueue, ops.Topic, error) {
 	m, err := a.manifest(ctx, name)
 	if err != nil {
 		return m, topology.ManifestQueue{}, nil, err
 	}
-	target := s.of(m)
-	if target == nil {
-		return m, topology.ManifestQueue{}, nil, fmt.Errorf("topic %q has no %s: its manifest says so", m.Topic, s.noun)
+	q, err := ops.FailedQueue(m, s.role)
+	if err != nil {
+		return m, q, nil, err
 	}
-	b, err := a.backend(ctx, m)
-	return m, target.ManifestQueue, b, err
+	topic, err := a.brokers.Open(ctx, m)
+	return m, q, topic, err
 }
 
-func (a *app) listCommand(s setAside) *cobra.Command {
+func (a *app) listCommand(s failedQueue) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list MANIFEST...", Short: "List the " + s.noun + "s and how many messages they hold",
 		Long: "List shows the " + s.noun + " of each topic: how many messages it holds, how many of them somebody has been handed, who consumes it, and how\n" +
@@ -72,22 +66,18 @@ func (a *app) listCommand(s setAside) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rows := []listRow{}
+			statuses, err := a.statuses(cmd.Context(), manifests)
+			if err != nil {
+				return err
+			}
+			rows := []ops.QueueRow{}
 			var notes []string
 			missing := false
-			for _, m := range manifests {
-				b, err := a.backend(cmd.Context(), m)
-				if err != nil {
-					return err
-				}
-				snap, err := b.Snapshot(cmd.Context(), m)
-				if err != nil {
-					return err
-				}
-				notes = append(notes, snap.Notes...)
-				for _, q := range snap.Queues {
+			for _, v := range statuses {
+				notes = append(notes, v.Notes...)
+				for _, q := range v.Queues {
 					if q.Role == s.role {
-						rows = append(rows, listRow{VHost: m.VHost, Topic: m.Topic, queueView: viewOfQueue(q)})
+						rows = append(rows, ops.QueueRow{VHost: v.VHost, Topic: v.Topic, Queue: q, CountsDelayed: v.CountsDelayed})
 						missing = missing || q.Missing
 						if q.Migration != "" {
 							a.say("%s", q.Migration)
@@ -107,13 +97,7 @@ func (a *app) listCommand(s setAside) *cobra.Command {
 	return a.connects(cmd)
 }
 
-type listRow struct {
-	VHost string `json:"vhost,omitempty"`
-	Topic string `json:"topic"`
-	queueView
-}
-
-func (a *app) printList(rows []listRow, notes []string) error {
+func (a *app) printList(rows []ops.QueueRow, notes []string) error {
 	if a.json() {
 		return a.printJSON(rows)
 	}
@@ -128,10 +112,10 @@ func (a *app) printList(rows []listRow, notes []string) error {
 			held.style = bad
 		}
 		consumers := cell{}
-		if r.VHost != "" { // SQS knows of none
+		if !r.CountsDelayed {
 			consumers.text = number(r.Consumers)
 		}
-		t.add(cell{text: shown(r.VHost)}, cell{text: shown(r.Topic)}, cell{text: shown(r.Name)}, held, cell{text: number(r.Unacknowledged)}, consumers, cell{text: age(r.oldest)})
+		t.add(cell{text: shown(r.VHost)}, cell{text: shown(r.Topic)}, cell{text: shown(r.Name)}, held, cell{text: number(r.Unacked)}, consumers, cell{text: age(r.Oldest)})
 	}
 	a.printf("%s%s", t.render(a), a.notes(notes))
 	for _, r := range rows {
@@ -147,7 +131,7 @@ func number[T int | int64](n *T) string {
 	if n == nil {
 		return "?"
 	}
-	return count(*n)
+	return ops.Count(*n)
 }
 
 // age is how old something is; empty where that is not known.
@@ -158,24 +142,15 @@ func age(since time.Time) string {
 	return about(max(0, time.Since(since)))
 }
 
-// holds is how many messages a queue holds, as exactly as its broker says.
-func holds(m topology.Manifest, n int) string {
-	if m.Broker == topology.BrokerSQS {
-		return "about " + messages(n)
+// held is how many messages a queue has that is to be purged, as exactly as its broker says.
+func held(p ops.Purged) string {
+	if p.Approximate {
+		return "about " + ops.MessageCount(p.Messages)
 	}
-	return messages(n)
+	return ops.MessageCount(p.Messages)
 }
 
-// purgeView is what was purged as JSON.
-type purgeView struct {
-	VHost     string `json:"vhost"`
-	Topic     string `json:"topic"`
-	Queue     string `json:"queue"`
-	Purged    int    `json:"purged"`
-	HandedOut *int64 `json:"handed_out,omitempty"`
-}
-
-func (a *app) purgeCommand(s setAside) *cobra.Command {
+func (a *app) purgeCommand(s failedQueue) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use: "purge MANIFEST", Short: "Discard all messages of the " + s.noun,
@@ -185,43 +160,36 @@ func (a *app) purgeCommand(s setAside) *cobra.Command {
 		Example: "  redeliver " + s.use + " purge orders.json",
 		Args:    manifestArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			m, q, b, err := a.queue(cmd.Context(), s, args[0])
+			m, q, topic, err := a.open(cmd.Context(), s, args[0])
 			if err != nil {
 				return err
 			}
-			handedOut, err := b.HandedOut(cmd.Context(), m, q)
-			if err != nil {
-				return err
+			stay := func(p ops.Purged) string {
+				if p.Kept == 0 {
+					return ""
+				}
+				return fmt.Sprintf("; %s that somebody has been handed %s", ops.MessageCount(p.Kept), ops.Plural(p.Kept, "stays", "stay"))
 			}
-			n, err := b.Ready(cmd.Context(), m, q)
-			if err != nil {
-				return err
-			}
-			stay := ""
-			if m.Broker == topology.BrokerRabbitMQ && handedOut != nil && *handedOut > 0 { // SQS discards those too
-				stay = fmt.Sprintf("; %s that somebody has been handed %s", messages(*handedOut), plural(*handedOut, "stays", "stay"))
-			}
-			some := n > 0 || m.Broker == topology.BrokerSQS // whose counts are approximate
-			if some && !yes {
-				ok, err := a.confirm(cmd.Context(), fmt.Sprintf("Discard %s of queue %q (%s of topic %q %s) for good%s?", holds(m, n), q.Name, s.noun, m.Topic, place(m.VHost), stay),
-					fmt.Sprintf("queue %q has %s; say --yes to discard %s%s", q.Name, holds(m, n), plural(n, "it", "them"), stay))
-				if err != nil {
+			var o ops.PurgeOptions
+			if !yes {
+				o.Confirm = func(p ops.Purged) error {
+					ok, err := a.confirm(cmd.Context(), fmt.Sprintf("Discard %s of queue %q (%s of topic %q %s) for good%s?", held(p), q.Name, s.noun, m.Topic, shown(m.Location()), stay(p)),
+						fmt.Sprintf("queue %q has %s; say --yes to discard %s%s", q.Name, held(p), ops.Plural(p.Messages, "it", "them"), stay(p)))
+					if err == nil && !ok {
+						a.say("Nothing was discarded.")
+						return errFindings
+					}
 					return err
 				}
-				if !ok {
-					a.say("Nothing was discarded.")
-					return errFindings
-				}
 			}
-			if some {
-				if n, err = b.Purge(cmd.Context(), m, q); err != nil {
-					return err
-				}
+			purged, err := topic.Purge(cmd.Context(), s.role, o)
+			if err != nil {
+				return err
 			}
 			if a.json() {
-				return a.printJSON(purgeView{VHost: m.VHost, Topic: m.Topic, Queue: q.Name, Purged: n, HandedOut: handedOut})
+				return a.printJSON(ops.PurgeView{VHost: m.VHost, Topic: m.Topic, Queue: q.Name, Purged: purged.Messages, Unacked: purged.Unacked})
 			}
-			a.printf("queue %s: %s discarded%s\n", shown(q.Name), holds(m, n), stay)
+			a.printf("queue %s: %s discarded%s\n", shown(q.Name), held(purged), stay(purged))
 			return nil
 		},
 	}

@@ -13,13 +13,14 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // barWidth is how long the bar of the fullest hold queue is.
 const barWidth = 20
 
-func (a *app) drawStatuses(views []statusView) string {
+func (a *app) drawStatuses(views []ops.Status) string {
 	var b strings.Builder
 	for i, v := range views {
 		if i > 0 {
@@ -32,7 +33,7 @@ func (a *app) drawStatuses(views []statusView) string {
 }
 
 // drawNotes says what brokers do not show, once for all topics.
-func (a *app) drawNotes(views []statusView) string {
+func (a *app) drawNotes(views []ops.Status) string {
 	var notes []string
 	for _, v := range views {
 		notes = append(notes, v.Notes...)
@@ -51,13 +52,12 @@ func (a *app) notes(texts []string) string {
 	return b.String()
 }
 
-// drawStatus draws a topic: the work queue, under it the ladder, then the dead ends.
-func (a *app) drawStatus(v statusView) string {
+// drawStatus draws a topic: the work queue, under it the ladder, then the dead-letter and the parked queue.
+func (a *app) drawStatus(v ops.Status) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "topic %s %s: %s\n", a.styled(bold, shown(v.Topic)), place(v.VHost), v.policy)
+	fmt.Fprintf(&b, "topic %s %s: %s\n", a.styled(bold, shown(v.Topic)), shown(v.Location), v.Policy)
 	t := table{indent: "  ", head: []string{"", "QUEUE", "MESSAGES", "", "HANDED OUT", "CONSUMERS", "IN/S", "OUT/S", "OLDEST"}, right: map[int]bool{2: true, 4: true, 5: true, 6: true, 7: true}}
-	onSQS := v.VHost == ""
-	if onSQS {
+	if v.CountsDelayed {
 		t.head = []string{"", "QUEUE", "MESSAGES", "", "IN FLIGHT", "DELAYED"}
 	}
 	fullest, tiers := int64(0), 0
@@ -70,7 +70,7 @@ func (a *app) drawStatus(v statusView) string {
 		}
 	}
 	for _, q := range v.Queues {
-		name := roleName(q.Role)
+		name := ops.RoleName(q.Role)
 		bar := ""
 		if q.Role == topology.RoleHold {
 			tiers--
@@ -90,15 +90,15 @@ func (a *app) drawStatus(v statusView) string {
 		if q.Messages != nil && *q.Messages > 0 && (q.Role == topology.RoleDeadLetter || q.Role == topology.RoleParked) {
 			held.style = bad
 		}
-		if onSQS {
-			t.add(cell{text: name}, cell{text: shown(q.Name)}, held, cell{}, cell{text: number(q.Unacknowledged)}, cell{text: number(q.Delayed)})
+		if v.CountsDelayed {
+			t.add(cell{text: name}, cell{text: shown(q.Name)}, held, cell{}, cell{text: number(q.Unacked)}, cell{text: number(q.Delayed)})
 			continue
 		}
 		consumers := cell{text: number(q.Consumers)}
 		if q.Consumers != nil && (*q.Consumers > 0) == (q.Role == topology.RoleHold) && q.Role != topology.RoleDeadLetter && q.Role != topology.RoleParked {
 			consumers.style = warned
 		}
-		t.add(cell{text: name}, cell{text: shown(q.Name)}, held, cell{bar, warned}, cell{text: number(q.Unacknowledged)}, consumers, cell{text: perSecond(q.In)}, cell{text: perSecond(q.Out)}, cell{text: age(q.oldest)})
+		t.add(cell{text: name}, cell{text: shown(q.Name)}, held, cell{bar, warned}, cell{text: number(q.Unacked)}, consumers, cell{text: perSecond(q.In)}, cell{text: perSecond(q.Out)}, cell{text: age(q.Oldest)})
 	}
 	b.WriteString(t.render(a))
 	for _, text := range v.Needs {
@@ -178,7 +178,7 @@ func fit(drawing string, width, height int) string {
 	lines := strings.Split(strings.TrimSuffix(drawing, "\n"), "\n")
 	if hidden := len(lines) - max(1, height-1); hidden > 0 {
 		hidden++ // the line that says so takes one
-		lines = append(lines[:len(lines)-hidden], fmt.Sprintf("… %d more %s: the terminal is too low", hidden, plural(hidden, "line", "lines")))
+		lines = append(lines[:len(lines)-hidden], fmt.Sprintf("… %d more %s: the terminal is too low", hidden, ops.Plural(hidden, "line", "lines")))
 	}
 	for i := range lines {
 		lines[i] = cut(lines[i], width)

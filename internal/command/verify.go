@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
@@ -32,27 +33,27 @@ be a step in CI or gate a deployment.`,
 			}
 			reports := make([]verify.Report, len(manifests))
 			for i, m := range manifests {
-				b, err := a.backend(cmd.Context(), m)
+				topic, err := a.brokers.Open(cmd.Context(), m)
 				if err != nil {
 					return err
 				}
-				if reports[i], err = b.Verify(cmd.Context(), m); err != nil {
-					return fmt.Errorf("verifying topic %q %s: %w", m.Topic, place(m.VHost), err)
+				if reports[i], err = topic.Verify(cmd.Context()); err != nil {
+					return fmt.Errorf("verifying topic %q %s: %w", m.Topic, shown(m.Location()), err)
 				}
 			}
-			return a.printReports(reports, all)
+			return a.printReports(manifests, reports, all)
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "list what is in order too")
 	return a.connects(cmd)
 }
 
-func (a *app) printReports(reports []verify.Report, all bool) error {
+func (a *app) printReports(manifests []topology.Manifest, reports []verify.Report, all bool) error {
 	inOrder := true
-	views := make([]reportView, len(reports))
+	views := make([]ops.VerifyView, len(reports))
 	for i, r := range reports {
 		inOrder = inOrder && r.InOrder()
-		views[i] = viewOfReport(r)
+		views[i] = ops.NewVerifyView(r)
 	}
 	if a.json() {
 		if err := a.printJSON(views); err != nil {
@@ -64,7 +65,7 @@ func (a *app) printReports(reports []verify.Report, all bool) error {
 			if i > 0 {
 				a.printf("\n")
 			}
-			a.printReport(r, all)
+			a.printReport(manifests[i].Location(), r, all)
 			notes = append(notes, r.Notes...)
 		}
 		a.printf("%s", a.notes(notes))
@@ -78,7 +79,7 @@ func (a *app) printReports(reports []verify.Report, all bool) error {
 var statusStyles = map[verify.Status]style{verify.Present: good, verify.Missing: bad, verify.Drifted: bad, verify.Unknown: warned}
 
 // printReport prints what is not in order, and what it means.
-func (a *app) printReport(r verify.Report, all bool) {
+func (a *app) printReport(location string, r verify.Report, all bool) {
 	counts := map[verify.Status]int{}
 	t := table{indent: "  "}
 	var lines []string // of each row, what is said below it
@@ -87,14 +88,14 @@ func (a *app) printReport(r verify.Report, all bool) {
 		if o.Status == verify.Present && !all {
 			continue
 		}
-		t.add(cell{string(o.Status), statusStyles[o.Status]}, cell{text: string(o.Kind)}, cell{text: shown(o.Name)}, cell{roleName(o.Role), dim})
+		t.add(cell{string(o.Status), statusStyles[o.Status]}, cell{text: string(o.Kind)}, cell{text: shown(o.Name)}, cell{ops.RoleName(o.Role), dim})
 		lines = append(lines, details(o))
 	}
 	verdict := cell{"in order", good}
 	if !r.InOrder() {
 		verdict = cell{"not in order", bad}
 	}
-	a.printf("topic %s %s: %s (%s)\n", a.styled(bold, shown(r.Topic)), place(r.VHost), a.styled(verdict.style, verdict.text), tally(counts))
+	a.printf("topic %s %s: %s (%s)\n", a.styled(bold, shown(r.Topic)), shown(location), a.styled(verdict.style, verdict.text), tally(counts))
 	for i, line := range strings.SplitAfter(t.render(a), "\n") {
 		a.printf("%s", line)
 		if i < len(lines) {
@@ -130,80 +131,4 @@ func details(o verify.Object) string {
 		fmt.Fprintf(&b, "      %s\n", shown(e.String()))
 	}
 	return b.String()
-}
-
-// roleName is a role in words.
-func roleName(r topology.Role) string {
-	switch r {
-	case topology.RoleWork:
-		return "work queue"
-	case topology.RoleHold:
-		return "hold queue"
-	case topology.RoleDeadLetter:
-		return "dead-letter queue"
-	case topology.RoleParked:
-		return "parked queue"
-	}
-	return ""
-}
-
-// reportView is a report as JSON.
-type reportView struct {
-	VHost   string       `json:"vhost,omitempty"`
-	Topic   string       `json:"topic"`
-	InOrder bool         `json:"in_order"`
-	Objects []objectView `json:"objects"`
-	Unseen  []string     `json:"unseen"`
-	Notes   []string     `json:"notes"`
-}
-
-type objectView struct {
-	Kind         verify.Kind      `json:"kind"`
-	Name         string           `json:"name"`
-	Role         topology.Role    `json:"role,omitempty"`
-	Status       verify.Status    `json:"status"`
-	Differences  []differenceView `json:"differences"`
-	OverriddenBy []effectView     `json:"overridden_by"`
-	Consumers    *int             `json:"consumers,omitempty"`
-	Messages     *int64           `json:"messages,omitempty"`
-}
-
-type differenceView struct {
-	Key         string           `json:"key"`
-	Want        string           `json:"want"`
-	Live        string           `json:"live"`
-	Meaning     topology.Meaning `json:"meaning"`
-	Explanation string           `json:"explanation"`
-}
-
-type effectView struct {
-	Policy      string `json:"policy"`
-	Operator    bool   `json:"operator"` // it is an operator policy
-	Key         string `json:"key"`
-	Want        string `json:"want"`
-	Applies     string `json:"applies"`
-	Explanation string `json:"explanation"`
-}
-
-func viewOfReport(r verify.Report) reportView {
-	view := reportView{VHost: r.VHost, Topic: r.Topic, InOrder: r.InOrder(), Objects: make([]objectView, len(r.Objects)), Unseen: append([]string{}, r.Unseen...), Notes: append([]string{}, r.Notes...)}
-	for i, o := range r.Objects {
-		v := objectView{Kind: o.Kind, Name: o.Name, Role: o.Role, Status: o.Status, Differences: viewsOf(o.Differences), OverriddenBy: []effectView{}, Consumers: o.Consumers}
-		if o.Messages != nil {
-			v.Messages = &o.Messages.Total
-		}
-		for _, e := range o.OverriddenBy {
-			v.OverriddenBy = append(v.OverriddenBy, effectView{e.Policy.Name, e.Policy.Operator, e.Key, e.Argument, e.Effective, e.String()})
-		}
-		view.Objects[i] = v
-	}
-	return view
-}
-
-func viewsOf(differences []topology.Difference) []differenceView {
-	out := make([]differenceView, len(differences))
-	for i, d := range differences {
-		out[i] = differenceView(d)
-	}
-	return out
 }

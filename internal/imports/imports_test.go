@@ -22,6 +22,7 @@ const (
 	amqp       = "github.com/rabbitmq/amqp091-go"
 	aws        = "github.com/aws/"
 	otel       = "go.opentelemetry.io/"
+	cobra      = "github.com/spf13/cobra"
 )
 
 // rule forbids the packages in dirs, and those below them, to link what begins with one of deny.
@@ -78,8 +79,13 @@ var rules = []rule{
 	},
 	{
 		why:  "the operator's command works without Terraform",
-		dirs: []string{"internal/command", "cmd"},
+		dirs: []string{"internal/command", "internal/ops", "internal/importconfig", "cmd"},
 		deny: []string{terraform, module + "internal/provider", module + "internal/migration"},
+	},
+	{
+		why:  "an operation on a topic is for every front end",
+		dirs: []string{"internal/ops", "internal/importconfig"},
+		deny: []string{cobra, module + "internal/command"},
 	},
 	{
 		why:  "the provider does not consume",

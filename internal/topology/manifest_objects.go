@@ -3,8 +3,12 @@ package topology
 import "time"
 
 // Objects are what must exist on the broker for the manifest to hold, in creation order: the queues with the arguments
-// that it states, and the exchanges and bindings that its convention has for them.
+// that it states, and the exchanges and bindings that its convention has for them. There are none on Amazon SQS, whose queues
+// have attributes instead.
 func (m Manifest) Objects() Objects {
+	if m.Broker == BrokerSQS {
+		return Objects{}
+	}
 	s := m.spec()
 	scheme := s.Convention.scheme()
 	var out Objects

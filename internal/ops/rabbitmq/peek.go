@@ -1,25 +1,26 @@
-package command
+package rabbitmq
 
 import (
 	"context"
 	"fmt"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 const (
-	// lookAtAll is how many messages of a quorum queue are all looked at, however few are wanted: such a queue puts what is
+	// readAll is how many messages of a quorum queue are all looked at, however few are wanted: such a queue puts what is
 	// given back behind what was given back before, so that a look at some of those that an earlier look gave back would
 	// change their order. Looking at all keeps it.
-	lookAtAll = 10_000
+	readAll = 10_000
 	// elseAccept is the other way out of topology.ErrMayLose.
 	elseAccept = "or accept the loss with --accept-loss"
 )
 
-// look is what a broker makes of messages that are looked at and given back.
-type look struct {
+// peek is what the broker makes of messages that are read and requeued.
+type peek struct {
 	deliveries topology.Deliveries
 	// found is how many messages are there.
 	found int
@@ -29,58 +30,59 @@ type look struct {
 	unknown error
 }
 
-func (r *rabbitMQ) look(ctx context.Context, dial transfer.Dial, vhost string, queue topology.ManifestQueue) (look, error) {
-	l := look{}
+// peek asks what is known before messages are read.
+func (t *topic) peek(ctx context.Context, dial transfer.Dial, queue topology.ManifestQueue) (peek, error) {
+	p := peek{}
 	conn, err := dial(ctx, " (look)")
 	if err != nil {
-		return l, err
+		return p, err
 	}
-	l.version, _ = conn.Properties["version"].(string)
+	p.version, _ = conn.Properties["version"].(string)
 	if err := conn.Close(ctx); err != nil {
-		return l, fmt.Errorf("closing the connection to %s: %w", conn.Address, err)
+		return p, fmt.Errorf("closing the connection to %s: %w", conn.Address, err)
 	}
-	if l.found, _, err = transfer.Ready(ctx, dial, queue.Name); err != nil {
-		return l, err
+	if p.found, _, err = transfer.Ready(ctx, dial, queue.Name); err != nil {
+		return p, err
 	}
-	l.deliveries, l.unknown = r.deliveries(ctx, vhost, queue)
-	return l, context.Cause(ctx)
+	p.deliveries, p.unknown = t.deliveries(ctx, queue)
+	return p, context.Cause(ctx)
 }
 
 // deliveries asks the management API, which alone knows. With an error it is what the manifest says.
-func (r *rabbitMQ) deliveries(ctx context.Context, vhost string, queue topology.ManifestQueue) (topology.Deliveries, error) {
-	client, err := r.admin(ctx)
+func (t *topic) deliveries(ctx context.Context, queue topology.ManifestQueue) (topology.Deliveries, error) {
+	client, err := t.Admin(ctx)
 	if err != nil {
 		return queue.Deliveries(), err
 	}
-	return client.View().Deliveries(ctx, vhost, queue)
+	return client.View().Deliveries(ctx, t.m.VHost, queue)
 }
 
-func (l look) quorum() bool { return l.deliveries.Queue.Type == topology.Quorum }
+func (p peek) quorum() bool { return p.deliveries.Queue.Type == topology.Quorum }
 
 // counts says whether each look spends a delivery: on a quorum queue, until 4.3 tells a look from a failure.
-func (l look) counts() bool { return l.quorum() && !topology.AtLeast(l.version, "4.3") }
+func (p peek) counts() bool { return p.quorum() && !topology.AtLeast(p.version, "4.3") }
 
 // refuse is the error where a message may be lost by looking at it: a quorum queue drops what was delivered too often, and
 // messages keep their counts when they are dead-lettered.
-func (l look) refuse(accepted bool) error {
-	if accepted || l.found == 0 {
+func (p peek) refuse(accepted bool) error {
+	if accepted || p.found == 0 {
 		return nil
 	}
-	if l.unknown != nil { // what the manifest says may have drifted, its type and its limit too
+	if p.unknown != nil { // what the manifest says may have drifted, its type and its limit too
 		return fmt.Errorf("looking at queue %q may lose messages: a quorum queue drops a message that was delivered too often, a message that is looked at and given back was delivered, "+
 			"and how many deliveries the live queue and its policies allow only RabbitMQ's management API says, which could not be asked: %w. "+
 			"Let it be asked (--management-url or %s, by a user with the tag management), or accept the loss with --accept-loss",
-			l.deliveries.Queue.Name, l.unknown, config.EnvName("endpoints"))
+			p.deliveries.Queue.Name, p.unknown, config.EnvName("endpoints"))
 	}
-	if err := l.deliveries.Check(l.version); err != nil {
+	if err := p.deliveries.Check(p.version); err != nil {
 		return fmt.Errorf("%w; %s", err, elseAccept)
 	}
 	return nil
 }
 
 // wanted is how many messages are looked at where so many are wanted; 0 is all.
-func (l look) wanted(n int) int {
-	if l.quorum() && l.found <= lookAtAll {
+func (p peek) wanted(n int) int {
+	if p.quorum() && p.found <= readAll {
 		return 0
 	}
 	return n
@@ -88,28 +90,28 @@ func (l look) wanted(n int) int {
 
 // notes say what the broker cannot promise of messages that were looked at and given back; all says that no message was
 // left out.
-func (l look) notes(given int, all bool) []string {
-	if !l.quorum() || given == 0 {
+func (p peek) notes(given int, all bool) []string {
+	if !p.quorum() || given == 0 {
 		return nil
 	}
 	var out []string
-	limit, limited := l.deliveries.Limit(l.version)
-	if l.counts() {
+	limit, limited := p.deliveries.Limit(p.version)
+	if p.counts() {
 		of := "which has no limit of them"
 		switch {
-		case l.unknown != nil && limited:
-			of = "of the " + count(limit) + " that the queue is assumed to allow: so its manifest says, and the live queue was not asked"
-		case l.unknown != nil:
+		case p.unknown != nil && limited:
+			of = "of the " + ops.Count(limit) + " that the queue is assumed to allow: so its manifest says, and the live queue was not asked"
+		case p.unknown != nil:
 			of = "and how many the queue allows was not asked"
 		case limited:
-			of = "of the " + count(limit) + " that the queue allows"
+			of = "of the " + ops.Count(limit) + " that the queue allows"
 		}
-		out = append(out, fmt.Sprintf("RabbitMQ %s counts a look as a delivery: %s %s spent one, %s.", l.version, messages(given), plural(given, "has", "have each"), of))
+		out = append(out, fmt.Sprintf("RabbitMQ %s counts a look as a delivery: %s %s spent one, %s.", p.version, ops.MessageCount(given), ops.Plural(given, "has", "have each"), of))
 	}
 	switch {
 	case all:
-	case !topology.AtLeast(l.version, "4") && !limited:
-		out = append(out, fmt.Sprintf("RabbitMQ %s puts what is given back to a quorum queue without a delivery limit behind everything else: these messages are now the last ones.", l.version))
+	case !topology.AtLeast(p.version, "4") && !limited:
+		out = append(out, fmt.Sprintf("RabbitMQ %s puts what is given back to a quorum queue without a delivery limit behind everything else: these messages are now the last ones.", p.version))
 	default:
 		out = append(out, "RabbitMQ puts what is given back to a quorum queue behind what was given back before, and not all messages were looked at: if some had been given back earlier, these are now behind them.")
 	}

@@ -1,4 +1,4 @@
-package command
+package rabbitmq
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -19,15 +20,15 @@ const (
 
 // configWriter writes topics of RabbitMQ.
 type configWriter struct {
-	*configFile
+	*importconfig.File
 	v *vhostState
 }
 
 // topic writes everything that belongs to a topic, and what imports it.
 func (w *configWriter) topic(t importedTopic) {
-	label := w.label(t.Topic)
+	label := w.Label(t.Topic)
 	for _, note := range t.notes {
-		w.note(t.Topic, "%s", note)
+		w.Note(t.Topic, "%s", note)
 	}
 	if t.DeadLetterQueue != "" {
 		w.deadEnd(t, typeDeadLetter, label, topology.RoleDeadLetter)
@@ -45,10 +46,10 @@ func (w *configWriter) topic(t importedTopic) {
 
 // resource begins a resource with the attributes of the identity, behind what imports it.
 func (w *configWriter) resource(t importedTopic, kind, label, topicAttribute, name string) *hclwrite.Body {
-	made := w.imported(kind, label, importIDOf(t.Identity, name))
-	made.SetAttributeValue(topicAttribute, text(t.Topic))
-	made.SetAttributeValue("vhost", text(t.VHost))
-	w.scheme(made, t.Convention, t.ConsumerGroup)
+	made := w.Import(kind, label, importIDOf(t.Identity, name))
+	made.SetAttributeValue(topicAttribute, importconfig.Text(t.Topic))
+	made.SetAttributeValue("vhost", importconfig.Text(t.VHost))
+	w.Scheme(made, t.Convention, t.ConsumerGroup)
 	return made
 }
 
@@ -63,13 +64,13 @@ func (w *configWriter) deadEnd(t importedTopic, kind, label string, role topolog
 	}
 	body := w.resource(t, kind, label, "topic", own)
 	if own != "" {
-		body.SetAttributeValue("name", text(own))
+		body.SetAttributeValue("name", importconfig.Text(own))
 	}
 	s := topology.Spec{Identity: t.Identity}
 	// Where the convention leaves the type open, that of the queue is what was asked for.
 	live := w.v.queues[name]
 	if kinds := t.Convention.QueueTypes(); live.Type != kinds[0] && slices.Contains(kinds, live.Type) {
-		body.SetAttributeValue("work_queue_type", text(string(live.Type)))
+		body.SetAttributeValue("work_queue_type", importconfig.Text(string(live.Type)))
 		s.QueueType = live.Type
 	}
 	var objects topology.Objects
@@ -82,7 +83,7 @@ func (w *configWriter) deadEnd(t importedTopic, kind, label string, role topolog
 		objects, err = s.BuildDeadLetterQueue()
 	}
 	if err != nil {
-		w.note(t.Topic, "%v", err)
+		w.Note(t.Topic, "%v", err)
 		return
 	}
 	w.beyond(body, t, objects.Queues)
@@ -91,7 +92,7 @@ func (w *configWriter) deadEnd(t importedTopic, kind, label string, role topolog
 func (w *configWriter) ladder(t importedTopic, label string) {
 	s := t.ladder()
 	body := w.resource(t, typeLadder, label, "topic", "")
-	body.SetAttributeValue("delays", durations(s.HoldDelays))
+	body.SetAttributeValue("delays", importconfig.Durations(s.HoldDelays))
 	if s.JitterShards > 1 {
 		body.SetAttributeValue("jitter_shards", cty.NumberIntVal(int64(s.JitterShards)))
 		body.SetAttributeValue("jitter_factor", cty.NumberFloatVal(s.JitterFactor))
@@ -101,7 +102,7 @@ func (w *configWriter) ladder(t importedTopic, label string) {
 	}
 	objects, err := s.BuildLadder()
 	if err != nil {
-		w.note(t.Topic, "%v", err)
+		w.Note(t.Topic, "%v", err)
 		return
 	}
 	w.beyond(body, t, objects.Queues)
@@ -111,21 +112,21 @@ func (w *configWriter) work(t importedTopic, label string) {
 	s := t.spec
 	body := w.resource(t, typeTopic, label, "name", "")
 	if s.QueueType != "" {
-		body.SetAttributeValue("queue_type", text(string(s.QueueType)))
+		body.SetAttributeValue("queue_type", importconfig.Text(string(s.QueueType)))
 	}
 	switch s.DeadLetterQueue {
 	case "":
 		body.SetAttributeValue("allow_message_loss", cty.True)
 	case t.DeadLetterQueue:
-		body.SetAttributeTraversal("dead_letter_queue", traversal(typeDeadLetter, label, "name"))
+		body.SetAttributeTraversal("dead_letter_queue", importconfig.Traversal(typeDeadLetter, label, "name"))
 	default:
-		body.SetAttributeValue("dead_letter_queue", text(s.DeadLetterQueue))
+		body.SetAttributeValue("dead_letter_queue", importconfig.Text(s.DeadLetterQueue))
 	}
 	if t.ParkedQueue != "" {
-		body.SetAttributeTraversal("parked_queue", traversal(typeParked, label, "name"))
+		body.SetAttributeTraversal("parked_queue", importconfig.Traversal(typeParked, label, "name"))
 	}
 	if len(s.HoldDelays) > 0 {
-		body.SetAttributeTraversal("hold_queues", traversal(typeLadder, label, "queues"))
+		body.SetAttributeTraversal("hold_queues", importconfig.Traversal(typeLadder, label, "queues"))
 	}
 	if s.Sequenced {
 		body.SetAttributeValue("sequenced", cty.True)
@@ -142,25 +143,25 @@ func (w *configWriter) work(t importedTopic, label string) {
 	switch r := s.Retry; {
 	case r.Strategy == topology.BrokerDelayed:
 		body.SetAttributeValue("retry", cty.ObjectVal(map[string]cty.Value{
-			"strategy": text(string(r.Strategy)), "delay_min": text(topology.FormatDuration(r.DelayMin)), "delay_max": text(topology.FormatDuration(r.DelayMax)),
+			"strategy": importconfig.Text(string(r.Strategy)), "delay_min": importconfig.Text(topology.FormatDuration(r.DelayMin)), "delay_max": importconfig.Text(topology.FormatDuration(r.DelayMax)),
 		}))
 	case !t.defaultRetry:
 		retry := map[string]cty.Value{"max_retries": cty.NumberIntVal(int64(r.MaxRetries))}
 		if r.Strategy != "" {
-			retry["strategy"] = text(string(r.Strategy))
+			retry["strategy"] = importconfig.Text(string(r.Strategy))
 		}
 		body.SetAttributeValue("retry", cty.ObjectVal(retry))
 	}
 	if len(s.Bindings) > 0 {
 		bindings := make([]cty.Value, len(s.Bindings))
 		for i, b := range s.Bindings {
-			bindings[i] = cty.ObjectVal(map[string]cty.Value{"exchange": text(b.Source), "routing_key": text(b.RoutingKey)})
+			bindings[i] = cty.ObjectVal(map[string]cty.Value{"exchange": importconfig.Text(b.Source), "routing_key": importconfig.Text(b.RoutingKey)})
 		}
 		body.SetAttributeValue("bindings", cty.TupleVal(bindings))
 	}
 	objects, err := s.BuildWorkQueue()
 	if err != nil {
-		w.note(t.Topic, "%v", err)
+		w.Note(t.Topic, "%v", err)
 		return
 	}
 	work := slices.DeleteFunc(objects.Queues, func(q topology.Queue) bool { return q.Role != topology.RoleWork })
@@ -171,17 +172,17 @@ func (w *configWriter) work(t importedTopic, label string) {
 func (w *configWriter) beyond(body *hclwrite.Body, t importedTopic, queues []topology.Queue) {
 	extra, left := w.v.extra(queues)
 	if len(extra) > 0 {
-		body.SetAttributeValue("extra_arguments", valueOf(map[string]any(extra)))
+		body.SetAttributeValue("extra_arguments", importconfig.Value(map[string]any(extra)))
 	}
 	if w.v.merged(queues) {
 		body.SetAttributeValue("merge_policy", cty.True)
 	}
 	for _, text := range left {
-		w.note(t.Topic, "it differs from its convention, and the plan will say so: %s", text)
+		w.Note(t.Topic, "it differs from its convention, and the plan will say so: %s", text)
 	}
 }
 
 // importIDOf is the identifier that a part of a topic is imported by; name is its own where it is not derived.
 func importIDOf(id topology.Identity, name string) string {
-	return withParams(encoded(id.VHost)+"/"+encoded(id.Topic), id.Convention, id.ConsumerGroup, "name", name)
+	return importconfig.ImportID(importconfig.Encoded(id.VHost)+"/"+importconfig.Encoded(id.Topic), id.Convention, id.ConsumerGroup, "name", name)
 }

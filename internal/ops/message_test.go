@@ -1,4 +1,4 @@
-package command
+package ops
 
 import (
 	"encoding/json"
@@ -7,7 +7,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -27,7 +26,7 @@ func TestOddMessagesAsJSON(t *testing.T) {
 		"too deep":                 {redeliver.Message{Body: deep(9999)}, "body_text"},
 		"not UTF-8":                {redeliver.Message{Body: []byte("\"\xff\"")}, "body_base64"},
 	} {
-		out, err := json.MarshalIndent([]messageView{viewOfMessage(topology.Manifest{}, &redeliver.DeadMessage{Message: tt.msg}, true)}, "", " ")
+		out, err := json.MarshalIndent([]MessageView{NewMessageView(&Message{DeadMessage: redeliver.DeadMessage{Message: tt.msg}}, true)}, "", " ")
 		if err != nil || !utf8.Valid(out) || !strings.Contains(string(out), tt.want) {
 			t.Errorf("%s: %.200s, %v; want %s in it", name, out, err, tt.want)
 		}

@@ -1,4 +1,4 @@
-package command
+package sqs
 
 import (
 	"cmp"
@@ -9,8 +9,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// sqsTopic is a topic that an account's queues show, with the names of those that belong to it; "" is one that is not there.
-type sqsTopic struct {
+// foundTopic is a topic that an account's queues show, with the names of those that belong to it; "" is one that is not there.
+type foundTopic struct {
 	topology.SQSIdentity
 	work, deadLetter, parked string
 	// other is a dead-letter queue whose name the convention does not derive from the topic.
@@ -18,7 +18,7 @@ type sqsTopic struct {
 }
 
 // parts is how much of a topic is there as its convention names it.
-func (t sqsTopic) parts() int {
+func (t foundTopic) parts() int {
 	n := 0
 	for _, name := range []string{t.work, t.deadLetter, t.parked} {
 		if name != "" {
@@ -30,8 +30,8 @@ func (t sqsTopic) parts() int {
 
 // topics are the topics of these conventions, in the order of their names. Where several recognise one, it is that which most
 // of its queues have their names by, or else the first. A queue belongs to one topic.
-func (v *sqsState) topics(conventions []topology.Convention, group string) []sqsTopic {
-	best := map[string]sqsTopic{} // by the work queue's name
+func (v *regionState) topics(conventions []topology.Convention, group string) []foundTopic {
+	best := map[string]foundTopic{} // by the work queue's name
 	for _, c := range conventions {
 		for name, t := range v.named(c, group) {
 			if have, ok := best[name]; !ok || t.parts() > have.parts() {
@@ -39,10 +39,10 @@ func (v *sqsState) topics(conventions []topology.Convention, group string) []sqs
 			}
 		}
 	}
-	all := slices.SortedFunc(maps.Values(best), func(a, b sqsTopic) int { return strings.Compare(a.WorkQueueName(), b.WorkQueueName()) })
-	all = apartSQS(all)
+	all := slices.SortedFunc(maps.Values(best), func(a, b foundTopic) int { return strings.Compare(a.WorkQueueName(), b.WorkQueueName()) })
+	all = apart(all)
 	v.others(all)
-	return slices.DeleteFunc(all, func(t sqsTopic) bool {
+	return slices.DeleteFunc(all, func(t foundTopic) bool {
 		alone := t.deadLetter == "" && t.parked == "" && t.other == ""
 		_, _, redrives := v.queues[t.work].RedriveTarget()
 		return alone && !redrives // a queue, and no topic that can be told
@@ -50,11 +50,11 @@ func (v *sqsState) topics(conventions []topology.Convention, group string) []sqs
 }
 
 // named are the topics that queues are named after under a convention, by the names of their work queues.
-func (v *sqsState) named(c topology.Convention, group string) map[string]sqsTopic {
+func (v *regionState) named(c topology.Convention, group string) map[string]foundTopic {
 	if !c.HasConsumerGroups() {
 		group = ""
 	}
-	topics := map[string]sqsTopic{}
+	topics := map[string]foundTopic{}
 	for queue := range v.queues {
 		topic, role, fifo, ok := topology.SQSTopicOf(c, group, queue)
 		if !ok {
@@ -83,7 +83,7 @@ func (v *sqsState) named(c topology.Convention, group string) map[string]sqsTopi
 }
 
 // grouped is a topic with the consumer group that the name of the queue it redrives to tells, where no topic has that name.
-func (v *sqsState) grouped(t sqsTopic) sqsTopic {
+func (v *regionState) grouped(t foundTopic) foundTopic {
 	target := v.target(t.work)
 	ending := strings.TrimPrefix(t.DeadLetterQueueName(), t.Topic)
 	group, ok := strings.CutSuffix(strings.TrimPrefix(target, t.Topic+"-"), ending)
@@ -97,11 +97,11 @@ func (v *sqsState) grouped(t sqsTopic) sqsTopic {
 	if id.DeadLetterQueueName() != target || id.Validate(topology.RoleWork) != nil || v.queues[other.WorkQueueName()] != nil {
 		return t
 	}
-	return sqsTopic{SQSIdentity: id, work: t.work, deadLetter: target}
+	return foundTopic{SQSIdentity: id, work: t.work, deadLetter: target}
 }
 
-// apartSQS leaves out what belongs to another topic: first come topics that have a work queue.
-func apartSQS(all []sqsTopic) []sqsTopic {
+// apart leaves out what belongs to another topic: first come topics that have a work queue.
+func apart(all []foundTopic) []foundTopic {
 	taken := map[string]bool{}
 	take := func(name *string) {
 		if *name != "" && taken[*name] {
@@ -125,8 +125,8 @@ func apartSQS(all []sqsTopic) []sqsTopic {
 
 // others gives dead-letter queues that have names of their own to the topics that redrive to them: to that which the queue
 // takes messages of, or else the first. One that is named after a topic without a work queue is the former's.
-func (v *sqsState) others(all []sqsTopic) {
-	owner := map[string]*sqsTopic{}
+func (v *regionState) others(all []foundTopic) {
+	owner := map[string]*foundTopic{}
 	for i := range all {
 		if t := &all[i]; t.work != "" && t.deadLetter != "" {
 			owner[t.deadLetter] = t
@@ -153,7 +153,7 @@ func (v *sqsState) others(all []sqsTopic) {
 }
 
 // end is a dead-letter or parked queue as it would be configured, and why it cannot be, where it cannot.
-func (v *sqsState) end(id topology.SQSIdentity, role topology.Role, name string) (end topology.SQSDeadEnd, differs string) {
+func (v *regionState) end(id topology.SQSIdentity, role topology.Role, name string) (end topology.SQSDeadEnd, differs string) {
 	live := v.queues[name]
 	end = topology.SQSDeadEnd{SQSIdentity: id, SQSQueueSettings: topology.SQSSettingsOf(live, role), Role: role}
 	if name != end.QueueName() {
@@ -168,7 +168,7 @@ func (v *sqsState) end(id topology.SQSIdentity, role topology.Role, name string)
 }
 
 // spec is a topic as it would be configured, and why it cannot be, where it cannot.
-func (v *sqsState) spec(t sqsTopic) (spec topology.SQSSpec, differs string) {
+func (v *regionState) spec(t foundTopic) (spec topology.SQSSpec, differs string) {
 	live := v.queues[t.work]
 	spec = topology.SQSSpec{SQSIdentity: t.SQSIdentity, SQSQueueSettings: topology.SQSSettingsOf(live, topology.RoleWork)}
 	spec.Retry.Jitter = topology.DefaultJitter

@@ -1,4 +1,4 @@
-package command
+package sqs
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -16,38 +17,38 @@ import (
 
 // Types of the provider's resources on Amazon SQS.
 const (
-	typeSQSDeadLetter = "redeliver_sqs_dead_letter_queue"
-	typeSQSParked     = "redeliver_sqs_parked_queue"
-	typeSQSTopic      = "redeliver_sqs_topic"
+	typeDeadLetter = "redeliver_sqs_dead_letter_queue"
+	typeParked     = "redeliver_sqs_parked_queue"
+	typeTopic      = "redeliver_sqs_topic"
 )
 
-// sqsConfigWriter writes topics of Amazon SQS.
-type sqsConfigWriter struct {
-	*configFile
-	v *sqsState
+// configWriter writes topics of Amazon SQS.
+type configWriter struct {
+	*importconfig.File
+	v *regionState
 }
 
 // topic writes everything that belongs to a topic, and what imports it.
-func (w *sqsConfigWriter) topic(ctx context.Context, t sqsTopic) error {
-	label := w.label(t.Topic)
+func (w *configWriter) topic(ctx context.Context, t foundTopic) error {
+	label := w.Label(t.Topic)
 	names := map[string]hclwrite.Tokens{} // of dead ends that are written, by name
 	for _, end := range []struct {
 		role       topology.Role
 		kind, name string
-	}{{topology.RoleDeadLetter, typeSQSDeadLetter, t.deadLetter}, {topology.RoleDeadLetter, typeSQSDeadLetter, t.other}, {topology.RoleParked, typeSQSParked, t.parked}} {
+	}{{topology.RoleDeadLetter, typeDeadLetter, t.deadLetter}, {topology.RoleDeadLetter, typeDeadLetter, t.other}, {topology.RoleParked, typeParked, t.parked}} {
 		if end.name == "" {
 			continue
 		}
 		own := label
 		if end.name == t.other && t.deadLetter != "" {
-			own = w.label(end.name)
+			own = w.Label(end.name)
 		}
 		written, err := w.deadEnd(ctx, t, end.role, end.kind, own, end.name)
 		if err != nil {
 			return err
 		}
 		if written {
-			names[end.name] = hclwrite.TokensForTraversal(traversal(end.kind, own, "name"))
+			names[end.name] = hclwrite.TokensForTraversal(importconfig.Traversal(end.kind, own, "name"))
 		}
 	}
 	if t.work == "" {
@@ -57,7 +58,7 @@ func (w *sqsConfigWriter) topic(ctx context.Context, t sqsTopic) error {
 }
 
 // deadEnd writes a dead-letter or a parked queue. written is false where it is left out.
-func (w *sqsConfigWriter) deadEnd(ctx context.Context, t sqsTopic, role topology.Role, kind, label, name string) (written bool, err error) {
+func (w *configWriter) deadEnd(ctx context.Context, t foundTopic, role topology.Role, kind, label, name string) (written bool, err error) {
 	end, differs := w.v.end(t.SQSIdentity, role, name)
 	topic := ""
 	if end.Name != "" {
@@ -70,42 +71,42 @@ func (w *sqsConfigWriter) deadEnd(ctx context.Context, t sqsTopic, role topology
 	}
 	body := w.resource(t, kind, label, id, "topic")
 	if end.Name != "" {
-		body.SetAttributeValue("name", text(end.Name))
+		body.SetAttributeValue("name", importconfig.Text(end.Name))
 	}
 	if end.SourceQueue != "" {
-		body.SetAttributeValue("source_queue", text(end.SourceQueue))
+		body.SetAttributeValue("source_queue", importconfig.Text(end.SourceQueue))
 	}
 	w.settings(body, end.SQSQueueSettings, tags)
 	return true, nil
 }
 
 // work writes the topic's own part.
-func (w *sqsConfigWriter) work(ctx context.Context, t sqsTopic, label string, names map[string]hclwrite.Tokens) error {
+func (w *configWriter) work(ctx context.Context, t foundTopic, label string, names map[string]hclwrite.Tokens) error {
 	s, differs := w.v.spec(t)
 	id := w.importID(t, t.work, "")
-	tags, ok, err := w.tags(ctx, t, typeSQSTopic, t.work, id, differs)
+	tags, ok, err := w.tags(ctx, t, typeTopic, t.work, id, differs)
 	if err != nil || !ok {
 		return err
 	}
-	body := w.resource(t, typeSQSTopic, label, id, "name")
+	body := w.resource(t, typeTopic, label, id, "name")
 	for _, end := range []struct{ attribute, name string }{{"dead_letter_queue", s.DeadLetterQueue}, {"parked_queue", s.ParkedQueue}} {
 		switch tokens, written := names[end.name]; {
 		case end.name == "":
 		case written:
 			body.SetAttributeRaw(end.attribute, tokens)
 		default:
-			body.SetAttributeValue(end.attribute, text(end.name))
+			body.SetAttributeValue(end.attribute, importconfig.Text(end.name))
 		}
 	}
 	if s.DeadLetterQueue != "" && w.v.urls[s.DeadLetterQueue] != "" && w.v.queues[s.DeadLetterQueue] == nil {
-		w.note(t.Topic, "it redrives to queue %q, which is not there or cannot be read", s.DeadLetterQueue)
+		w.Note(t.Topic, "it redrives to queue %q, which is not there or cannot be read", s.DeadLetterQueue)
 	}
 	if s.AllowMessageLoss {
 		body.SetAttributeValue("allow_message_loss", cty.True)
 	}
 	retry := map[string]cty.Value{"max_retries": cty.NumberIntVal(int64(s.Retry.MaxRetries))}
 	if len(s.Retry.Delays) > 0 {
-		retry["delays"] = durations(s.Retry.Delays)
+		retry["delays"] = importconfig.Durations(s.Retry.Delays)
 	}
 	body.SetAttributeValue("retry", cty.ObjectVal(retry))
 	w.settings(body, s.SQSQueueSettings, tags)
@@ -113,21 +114,21 @@ func (w *sqsConfigWriter) work(ctx context.Context, t sqsTopic, label string, na
 }
 
 // importID is what a queue is imported by; topic is whose it is, where its name does not tell.
-func (w *sqsConfigWriter) importID(t sqsTopic, name, topic string) string {
-	return withParams(w.v.where.ARN(name), t.Convention, t.ConsumerGroup, "topic", topic)
+func (w *configWriter) importID(t foundTopic, name, topic string) string {
+	return importconfig.ImportID(w.v.where.ARN(name), t.Convention, t.ConsumerGroup, "topic", topic)
 }
 
 // tags are those of a queue that is to be written. ok is false, and a note is made, where it is left out: because it differs,
 // because its tags cannot be read, or because it has gone.
-func (w *sqsConfigWriter) tags(ctx context.Context, t sqsTopic, kind, name, id, differs string) (tags map[string]string, ok bool, err error) {
+func (w *configWriter) tags(ctx context.Context, t foundTopic, kind, name, id, differs string) (tags map[string]string, ok bool, err error) {
 	leave := func(format string, args ...any) {
-		w.note(t.Topic, "queue %q is left out: "+format, append([]any{name}, args...)...)
+		w.Note(t.Topic, "queue %q is left out: "+format, append([]any{name}, args...)...)
 	}
 	if differs != "" {
 		leave("as a %s with the import id %q the plan would change it, or refuse it: %s", kind, id, differs)
 		return nil, false, nil
 	}
-	live, err := w.v.admin.Queue(ctx, sqsadmin.Address{Name: name, URL: w.v.urls[name], ARN: w.v.where.ARN(name)})
+	live, err := w.v.Admin.Queue(ctx, sqsadmin.Address{Name: name, URL: w.v.urls[name], ARN: w.v.where.ARN(name)})
 	denied, _ := sqsapi.Denied(err)
 	switch {
 	case errors.Is(err, sqsadmin.ErrNotFound):
@@ -141,10 +142,10 @@ func (w *sqsConfigWriter) tags(ctx context.Context, t sqsTopic, kind, name, id, 
 }
 
 // resource begins a resource with the attributes of the identity, behind what imports it.
-func (w *sqsConfigWriter) resource(t sqsTopic, kind, label, id, topicAttribute string) *hclwrite.Body {
-	body := w.imported(kind, label, id)
-	body.SetAttributeValue(topicAttribute, text(t.Topic))
-	w.scheme(body, t.Convention, t.ConsumerGroup)
+func (w *configWriter) resource(t foundTopic, kind, label, id, topicAttribute string) *hclwrite.Body {
+	body := w.Import(kind, label, id)
+	body.SetAttributeValue(topicAttribute, importconfig.Text(t.Topic))
+	w.Scheme(body, t.Convention, t.ConsumerGroup)
 	if t.FIFO {
 		body.SetAttributeValue("fifo", cty.True)
 	}
@@ -152,7 +153,7 @@ func (w *sqsConfigWriter) resource(t sqsTopic, kind, label, id, topicAttribute s
 }
 
 // settings writes those of a queue's settings that are not what they are by default.
-func (w *sqsConfigWriter) settings(body *hclwrite.Body, q topology.SQSQueueSettings, tags map[string]string) {
+func (w *configWriter) settings(body *hclwrite.Body, q topology.SQSQueueSettings, tags map[string]string) {
 	for _, length := range []struct {
 		attribute string
 		value     time.Duration
@@ -164,14 +165,14 @@ func (w *sqsConfigWriter) settings(body *hclwrite.Body, q topology.SQSQueueSetti
 		{"kms_data_key_reuse", q.KMSDataKeyReuse},
 	} {
 		if length.value != 0 {
-			body.SetAttributeValue(length.attribute, text(topology.FormatDuration(length.value)))
+			body.SetAttributeValue(length.attribute, importconfig.Text(topology.FormatDuration(length.value)))
 		}
 	}
 	for _, word := range []struct{ attribute, value string }{
 		{"encryption", q.SSE}, {"kms_key", q.KMSKey}, {"deduplication_scope", q.DeduplicationScope}, {"throughput_limit", q.ThroughputLimit},
 	} {
 		if word.value != "" {
-			body.SetAttributeValue(word.attribute, text(word.value))
+			body.SetAttributeValue(word.attribute, importconfig.Text(word.value))
 		}
 	}
 	if q.MaxMessageSize != 0 {
@@ -186,7 +187,7 @@ func (w *sqsConfigWriter) settings(body *hclwrite.Body, q topology.SQSQueueSetti
 	if len(tags) > 0 {
 		values := map[string]cty.Value{}
 		for key, value := range tags {
-			values[key] = text(value)
+			values[key] = importconfig.Text(value)
 		}
 		body.SetAttributeValue("tags", cty.ObjectVal(values))
 	}
@@ -196,7 +197,7 @@ func (w *sqsConfigWriter) settings(body *hclwrite.Body, q topology.SQSQueueSetti
 func policyTokens(policy string) hclwrite.Tokens {
 	var document map[string]any
 	if err := json.Unmarshal([]byte(policy), &document); err != nil {
-		return hclwrite.TokensForValue(text(policy))
+		return hclwrite.TokensForValue(importconfig.Text(policy))
 	}
-	return hclwrite.TokensForFunctionCall("jsonencode", hclwrite.TokensForValue(valueOf(document)))
+	return hclwrite.TokensForFunctionCall("jsonencode", hclwrite.TokensForValue(importconfig.Value(document)))
 }

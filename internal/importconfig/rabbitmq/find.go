@@ -1,4 +1,6 @@
-package command
+// Package rabbitmq writes Terraform configuration for the topics of a vhost: find.go recognises them, drift.go tells what a ladder
+// leaves out, and write.go writes.
+package rabbitmq
 
 import (
 	"context"
@@ -7,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
+	ops "github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -21,12 +25,35 @@ type vhostState struct {
 	shown []topology.Queue
 }
 
-func (r *rabbitMQ) vhost(ctx context.Context, name string) (*vhostState, error) {
-	client, err := r.admin(ctx)
+// Write recognises the topics of a vhost by its queues, and writes their configuration.
+func Write(ctx context.Context, broker *ops.Broker, vhost string, o importconfig.Options) (*importconfig.File, error) {
+	chosen, err := o.Chosen(topology.Conventions())
 	if err != nil {
 		return nil, err
 	}
-	v := &vhostState{name: name, view: client.View(), queues: map[string]rabbitmqadmin.LiveQueue{}}
+	client, err := broker.Admin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	v, err := read(ctx, client.View(), vhost)
+	if err != nil {
+		return nil, err
+	}
+	w := &configWriter{v: v, File: importconfig.NewFile()}
+	w.Where, w.Place = fmt.Sprintf("vhost %q", vhost), map[string]any{"vhost": vhost}
+	for _, r := range v.topics(chosen, o.Group) {
+		t, err := v.imported(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		w.topic(t)
+		w.Topics = append(w.Topics, r.Topic)
+	}
+	return w.File, nil
+}
+
+func read(ctx context.Context, view *rabbitmqadmin.View, name string) (*vhostState, error) {
+	v := &vhostState{name: name, view: view, queues: map[string]rabbitmqadmin.LiveQueue{}}
 	queues, err := v.view.Queues(ctx, name)
 	if err != nil {
 		return nil, err

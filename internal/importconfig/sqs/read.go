@@ -1,4 +1,6 @@
-package command
+// Package sqs writes Terraform configuration for the topics of an account in a region: read.go reads its queues, find.go recognises
+// topics by them, and write.go writes.
+package sqs
 
 import (
 	"context"
@@ -10,44 +12,48 @@ import (
 	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
+	ops "github.com/redeliver/terraform-provider-redeliver/internal/ops/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-func (a *app) importSQS(ctx context.Context, f importFlags) error {
-	chosen, err := f.chosen(topology.SQSConventions())
+// Write recognises the topics of a region by its queues, and writes their configuration.
+func Write(ctx context.Context, broker *ops.Broker, o importconfig.Options) (*importconfig.File, error) {
+	chosen, err := o.Chosen(topology.SQSConventions())
 	if err != nil {
-		return err
+		return nil, err
 	}
-	v, err := a.sqsRegion(ctx, f.prefix)
+	region, err := broker.Region(ctx, "")
 	if err != nil {
-		return err
+		return nil, err
 	}
-	w := &sqsConfigWriter{v: v, configFile: newConfigFile()}
-	w.notes = v.unread
-	topics := []string{}
-	for _, t := range v.topics(chosen, f.group) {
+	v, err := read(ctx, region, o.Prefix)
+	if err != nil {
+		return nil, err
+	}
+	w := &configWriter{v: v, File: importconfig.NewFile()}
+	w.Notes = v.unread
+	for _, t := range v.topics(chosen, o.Group) {
 		if err := w.topic(ctx, t); err != nil {
-			return err
+			return nil, err
 		}
-		topics = append(topics, t.Topic)
+		w.Topics = append(w.Topics, t.Topic)
 	}
-	where := "region " + v.region
+	w.Where, w.Place = "region "+v.Name, map[string]any{"region": v.Name, "account": v.where.Account}
 	if v.where.Account != "" {
-		where += " of account " + v.where.Account
+		w.Where += " of account " + v.where.Account
 	}
-	return a.printConfig(w.configFile, topics, where, map[string]any{"region": v.region, "account": v.where.Account})
+	return w.File, nil
 }
 
-// sqsState is what an account has in a region, as far as topics are recognised by it.
-type sqsState struct {
-	*amazonSQS
-	region string
+// regionState is what an account has in a region, as far as topics are recognised by it.
+type regionState struct {
+	*ops.Region
 	// where has region, account and partition; nothing where no queue was listed, which tells the account.
 	where topology.SQSIdentity
 	// queues are those that could be read, by name, without their tags, and urls those of all.
@@ -57,22 +63,9 @@ type sqsState struct {
 	unread []string
 }
 
-// sqsRegion reads the queues whose names start with a prefix, and those that they redrive to.
-func (a *app) sqsRegion(ctx context.Context, prefix string) (*sqsState, error) {
-	if a.conn.region == "" {
-		settings, err := awsconfig.LoadDefaultConfig(ctx, awsconfig.WithSharedConfigProfile(a.conn.profile))
-		if err != nil {
-			return nil, fmt.Errorf("cannot read the configuration of the AWS SDK: %w", err)
-		}
-		if a.conn.region = settings.Region; settings.Region == "" {
-			return nil, errors.New("no region is said: give --region, or set AWS_REGION, or name a profile that has one")
-		}
-	}
-	b, err := a.sqs(ctx, topology.Manifest{})
-	if err != nil {
-		return nil, err
-	}
-	v := &sqsState{amazonSQS: b, region: a.conn.region, queues: map[string]topology.SQSAttributes{}, urls: map[string]string{}}
+// read reads the queues whose names start with a prefix, and those that they redrive to.
+func read(ctx context.Context, region *ops.Region, prefix string) (*regionState, error) {
+	v := &regionState{Region: region, queues: map[string]topology.SQSAttributes{}, urls: map[string]string{}}
 	if err := v.list(ctx, prefix); err != nil {
 		return nil, err
 	}
@@ -91,22 +84,22 @@ func (a *app) sqsRegion(ctx context.Context, prefix string) (*sqsState, error) {
 }
 
 // list finds the URLs of queues, which tell the account too.
-func (v *sqsState) list(ctx context.Context, prefix string) error {
+func (v *regionState) list(ctx context.Context, prefix string) error {
 	in := &sqs.ListQueuesInput{MaxResults: aws.Int32(1000)}
 	if prefix != "" {
 		in.QueueNamePrefix = &prefix
 	}
-	for pages := sqs.NewListQueuesPaginator(v.client, in); pages.HasMorePages(); {
+	for pages := sqs.NewListQueuesPaginator(v.Client, in); pages.HasMorePages(); {
 		page, err := pages.NextPage(ctx)
 		if err != nil {
-			advice := sqsAdvice(ctx, "", err)
+			advice := ops.Advice(ctx, "", err)
 			if denied, _ := sqsapi.Denied(err); denied {
 				advice = fmt.Sprintf("the credentials lack %s, or a policy denies it", topology.ActionListQueues)
 			}
 			if advice != "" {
 				advice = "; " + advice
 			}
-			return fmt.Errorf("listing the queues of region %s: %w%s", v.region, sqsapi.Said(err), advice)
+			return fmt.Errorf("listing the queues of region %s: %w%s", v.Name, sqsapi.Said(err), advice)
 		}
 		for _, url := range page.QueueUrls {
 			parts := strings.Split(url, "/")
@@ -114,20 +107,20 @@ func (v *sqsState) list(ctx context.Context, prefix string) error {
 				continue
 			}
 			v.urls[parts[len(parts)-1]] = url
-			v.where = topology.SQSIdentity{Region: v.region, Account: parts[len(parts)-2], Partition: topology.SQSPartition(v.region)}
+			v.where = topology.SQSIdentity{Region: v.Name, Account: parts[len(parts)-2], Partition: topology.SQSPartition(v.Name)}
 		}
 	}
 	return nil
 }
 
 // read reads queues. What is gone by now is left out, and so is, with a note, what the credentials do not reach.
-func (v *sqsState) read(ctx context.Context, names []string) error {
+func (v *regionState) read(ctx context.Context, names []string) error {
 	var mu sync.Mutex
 	group, ctx := errgroup.WithContext(ctx)
 	for _, name := range names {
 		q := topology.ManifestQueue{Name: name, URL: v.urls[name], ARN: v.where.ARN(name)}
 		group.Go(func() error {
-			live, err := v.attributes(ctx, q)
+			live, err := v.Attributes(ctx, q)
 			denied, _ := sqsapi.Denied(err)
 			mu.Lock()
 			defer mu.Unlock()
@@ -149,7 +142,7 @@ func (v *sqsState) read(ctx context.Context, names []string) error {
 }
 
 // target is the name of the queue that a queue redrives to; "" where it is elsewhere or there is none.
-func (v *sqsState) target(name string) string {
+func (v *regionState) target(name string) string {
 	arn, _, _ := v.queues[name].RedriveTarget()
 	if _, target, err := topology.ParseSQSARN(arn); err == nil && v.where.ARN(target) == arn {
 		return target

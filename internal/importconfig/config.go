@@ -1,0 +1,181 @@
+// Package importconfig writes Terraform configuration for topics that a live broker has. What recognises them is in a package
+// for each broker.
+package importconfig
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/hashicorp/hcl/v2/hclwrite"
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// File is Terraform configuration that is being written, whatever the broker.
+type File struct {
+	file   *hclwrite.File
+	labels map[string]bool
+	blocks int
+	// Topics are those that were recognised, and Notes say what the configuration does not have.
+	Topics, Notes []string
+	// Where says for people, and Place for programs, what was read.
+	Where string
+	Place map[string]any
+}
+
+// Options say which topics are looked for.
+type Options struct {
+	// Conventions are their names; nil is all that the broker's names can have.
+	Conventions []string
+	// Group is the consumer group, and Prefix what names begin with on a broker without vhosts.
+	Group, Prefix string
+}
+
+// Chosen are the conventions that are looked for, of those that are possible.
+func (o Options) Chosen(possible []topology.Convention) ([]topology.Convention, error) {
+	if len(o.Conventions) == 0 {
+		return possible, nil
+	}
+	var chosen []topology.Convention
+	for _, name := range o.Conventions {
+		c, err := topology.ParseConvention(name)
+		if err != nil {
+			return nil, ops.Invalidf("--convention: %w", err)
+		}
+		if !slices.Contains(possible, c) {
+			return nil, ops.Invalidf("--convention: names on SQS have no dots, and those of convention %q do", c)
+		}
+		chosen = append(chosen, c)
+	}
+	return chosen, nil
+}
+
+// NewFile has nothing in it.
+func NewFile() *File {
+	return &File{file: hclwrite.NewEmptyFile(), labels: map[string]bool{}}
+}
+
+// String is the configuration.
+func (f *File) String() string { return string(hclwrite.Format(f.file.Bytes())) }
+
+// Note adds what the configuration of a topic does not have.
+func (f *File) Note(topic, format string, args ...any) {
+	f.Notes = append(f.Notes, fmt.Sprintf("topic %q: ", topic)+fmt.Sprintf(format, args...))
+}
+
+// Label is the name of a topic's resources: a word that no other topic has.
+func (f *File) Label(topic string) string {
+	word := strings.Map(func(r rune) rune {
+		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '_' || r == '-' {
+			return r
+		}
+		return '_'
+	}, topic)
+	if !hclsyntax.ValidIdentifier(word) {
+		word = "topic_" + word
+	}
+	label := word
+	for n := 2; f.labels[label]; n++ {
+		label = fmt.Sprintf("%s_%d", word, n)
+	}
+	f.labels[label] = true
+	return label
+}
+
+// Import begins a resource, behind the block that imports it.
+func (f *File) Import(kind, label, id string) *hclwrite.Body {
+	body := f.file.Body()
+	if f.blocks > 0 {
+		body.AppendNewline()
+	}
+	f.blocks++
+	imports := body.AppendNewBlock("import", nil).Body()
+	imports.SetAttributeTraversal("to", Traversal(kind, label))
+	imports.SetAttributeValue("id", Text(id))
+	body.AppendNewline()
+	return body.AppendNewBlock("resource", []string{kind, label}).Body()
+}
+
+// Scheme writes under which naming scheme a resource has its names.
+func (f *File) Scheme(body *hclwrite.Body, convention topology.Convention, group string) {
+	body.SetAttributeValue("convention", Text(string(convention)))
+	if group != "" {
+		body.SetAttributeValue("consumer_group", Text(group))
+	}
+}
+
+// Text is a text as a value.
+func Text(s string) cty.Value { return cty.StringVal(s) }
+
+// Durations are delays as a value.
+func Durations(delays []time.Duration) cty.Value {
+	values := make([]cty.Value, len(delays))
+	for i, d := range delays {
+		values[i] = Text(topology.FormatDuration(d))
+	}
+	return cty.TupleVal(values)
+}
+
+// Value is a value of an argument, whose type is kept.
+func Value(value any) cty.Value {
+	switch v := value.(type) {
+	case string:
+		return Text(v)
+	case bool:
+		return cty.BoolVal(v)
+	case int64:
+		return cty.NumberIntVal(v)
+	case float64:
+		return cty.NumberFloatVal(v)
+	case []any:
+		values := make([]cty.Value, len(v))
+		for i, inner := range v {
+			values[i] = Value(inner)
+		}
+		return cty.TupleVal(values)
+	case topology.Arguments:
+		return Value(map[string]any(v))
+	case map[string]any:
+		fields := make(map[string]cty.Value, len(v))
+		for name, inner := range v {
+			fields[name] = Value(inner)
+		}
+		return cty.ObjectVal(fields)
+	}
+	return cty.NullVal(cty.DynamicPseudoType)
+}
+
+// Traversal refers to an attribute.
+func Traversal(root string, rest ...string) hcl.Traversal {
+	out := hcl.Traversal{hcl.TraverseRoot{Name: root}}
+	for _, name := range rest {
+		out = append(out, hcl.TraverseAttr{Name: name})
+	}
+	return out
+}
+
+// Encoded is text as a part of an import id.
+func Encoded(text string) string { return strings.ReplaceAll(url.QueryEscape(text), "+", "%20") }
+
+// ImportID is an import id with what has to be said of the names behind it: own is the parameter that tells of what the
+// convention does not derive.
+func ImportID(head string, convention topology.Convention, group, own, value string) string {
+	if convention == topology.Redeliver {
+		convention = ""
+	}
+	separator := "?"
+	for _, p := range [][2]string{{"consumer_group", group}, {"convention", string(convention)}, {own, value}} {
+		if p[1] != "" {
+			head += separator + p[0] + "=" + Encoded(p[1])
+			separator = "&"
+		}
+	}
+	return head
+}

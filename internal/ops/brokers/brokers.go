@@ -1,0 +1,46 @@
+// Package brokers opens topics on the brokers that manifests name. A new broker is one more line of its table.
+package brokers
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Brokers are all kinds of brokers. They are safe for concurrent use, and connected to when a topic needs it.
+type Brokers struct {
+	RabbitMQ *rabbitmq.Broker
+	SQS      *sqs.Broker
+}
+
+type broker interface {
+	Open(ctx context.Context, m topology.Manifest) (ops.Topic, error)
+	Close()
+}
+
+func (b Brokers) table() map[string]broker {
+	return map[string]broker{
+		topology.BrokerRabbitMQ: b.RabbitMQ,
+		topology.BrokerSQS:      b.SQS,
+	}
+}
+
+// Open binds a manifest to its broker.
+func (b Brokers) Open(ctx context.Context, m topology.Manifest) (ops.Topic, error) {
+	of, known := b.table()[m.Broker]
+	if !known {
+		return nil, fmt.Errorf("the manifest of topic %q is for broker %q, which this version of redeliver cannot talk to: use one that is as new as what wrote the manifest", m.Topic, m.Broker)
+	}
+	return of.Open(ctx, m)
+}
+
+// Close ends all connections that are idle.
+func (b Brokers) Close() {
+	for _, of := range b.table() {
+		of.Close()
+	}
+}

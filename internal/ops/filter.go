@@ -1,0 +1,180 @@
+package ops
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/expr-lang/expr"
+	"github.com/expr-lang/expr/vm"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Filter says whether a message is wanted.
+type Filter func(*Message) bool
+
+// Filters say which messages are wanted: those that match all that are set. A value is for one run.
+type Filters struct {
+	// Headers are NAME=VALUE. Reason is a part of why a message failed, and Where an expression.
+	Headers       []string
+	Reason, Where string
+	// OlderThan and NewerThan are durations since a message failed.
+	OlderThan, NewerThan string
+
+	// misfits are the messages that the expression could not be evaluated on, and misfit is why the first one was none.
+	misfits int
+	misfit  error
+}
+
+// evaluationTimeout is how long an expression may take on one message. Nothing but the end of the command ends one that
+// takes longer.
+const evaluationTimeout = 3 * time.Second
+
+var errTooLong = errors.New("it took longer than " + evaluationTimeout.String())
+
+// Filter is nil if nothing is set. An expression that does not come to an end calls end.
+func (f *Filters) Filter(ctx context.Context, end context.CancelCauseFunc) (Filter, error) {
+	var all []Filter
+	for _, text := range f.Headers {
+		name, value, ok := strings.Cut(text, "=")
+		if !ok || name == "" {
+			return nil, Invalidf("--filter %q: write NAME=VALUE", text)
+		}
+		all = append(all, func(msg *Message) bool {
+			have, there := msg.Headers[name]
+			return there && HeaderText(have) == value
+		})
+	}
+	if f.Reason != "" {
+		all = append(all, func(msg *Message) bool {
+			return strings.Contains(msg.Reason, f.Reason) || strings.Contains(msg.LastError, f.Reason)
+		})
+	}
+	now := time.Now()
+	for _, limit := range []struct {
+		flag, text string
+		older      bool
+	}{{"--older-than", f.OlderThan, true}, {"--newer-than", f.NewerThan, false}} {
+		if limit.text == "" {
+			continue
+		}
+		d, err := topology.ParseDuration(limit.text)
+		if err != nil {
+			return nil, Invalidf("%s: %w", limit.flag, err)
+		}
+		all = append(all, func(msg *Message) bool {
+			at := msg.FailedAt
+			return !at.IsZero() && (now.Sub(at) > d) == limit.older
+		})
+	}
+	if f.Where != "" {
+		where, err := f.expression(ctx, end, now)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, where)
+	}
+	if all == nil {
+		return nil, nil //nolint:nilnil // no filter wants every message
+	}
+	return func(msg *Message) bool {
+		for _, want := range all {
+			if !want(msg) {
+				return false
+			}
+		}
+		return true
+	}, nil
+}
+
+// scope is what an expression may use.
+type scope struct {
+	Body        any            `expr:"body"`
+	Headers     map[string]any `expr:"headers"`
+	ID          string         `expr:"id"`
+	Type        string         `expr:"message_type"`
+	ContentType string         `expr:"content_type"`
+	Reason      string         `expr:"reason"`
+	Error       string         `expr:"error"`
+	Queue       string         `expr:"queue"`
+	Exchange    string         `expr:"exchange"`
+	RoutingKey  string         `expr:"routing_key"`
+	Attempts    int            `expr:"attempts"`
+	Age         time.Duration  `expr:"age"`
+}
+
+func scopeOf(msg *Message, now time.Time) scope {
+	s := scope{
+		Body: bodyOf(msg.Body), Headers: texts(msg.Headers), ID: msg.ID, Type: msg.Type, ContentType: msg.ContentType, Reason: msg.Reason, Error: msg.LastError,
+		Queue: msg.OriginalQueue, Exchange: msg.OriginalExchange, RoutingKey: msg.OriginalRoutingKey, Attempts: msg.Attempts,
+	}
+	if at := msg.FailedAt; !at.IsZero() {
+		s.Age = now.Sub(at)
+	}
+	return s
+}
+
+// expression is a filter that is written as an expression. What it cannot be evaluated on, such as a field of a body that is
+// no object, is not wanted, and counted.
+func (f *Filters) expression(ctx context.Context, end context.CancelCauseFunc, now time.Time) (Filter, error) {
+	program, err := expr.Compile(f.Where, expr.Env(scope{}), expr.AsBool())
+	if err != nil {
+		return nil, Invalidf("--where %q: %w", f.Where, err)
+	}
+	machine := vm.VM{}
+	return func(msg *Message) bool {
+		if ctx.Err() != nil { // the machine may still be at it
+			return false
+		}
+		limited, cancel := context.WithTimeoutCause(ctx, evaluationTimeout, errTooLong)
+		defer cancel()
+		of := scopeOf(msg, now)
+		value, err := Await(limited, func() (any, error) { return machine.Run(program, of) })
+		switch {
+		case errors.Is(err, errTooLong):
+			end(fmt.Errorf("--where %q cannot be evaluated on message %q: %w; nothing was done with the message", f.Where, msg.ID, err))
+			return false
+		case ctx.Err() != nil:
+			return false
+		case err != nil:
+			if f.misfits++; f.misfit == nil {
+				f.misfit = err
+			}
+			return false
+		}
+		yes, isBool := value.(bool)
+		return isBool && yes
+	}, nil
+}
+
+// MisfitView is how many messages the expression could not be evaluated on, and why not on the first of them, as JSON.
+type MisfitView struct {
+	Failed int    `json:"where_failed,omitempty"`
+	Error  string `json:"where_error,omitempty"`
+}
+
+// Misfits is empty if the expression could be evaluated on every message.
+func (f *Filters) Misfits() MisfitView {
+	if f.misfits == 0 {
+		return MisfitView{}
+	}
+	reason, _, _ := strings.Cut(f.misfit.Error(), "\n")
+	return MisfitView{f.misfits, reason}
+}
+
+// bodyOf is a body as an expression sees it: decoded where it is JSON, else text where it is that.
+func bodyOf(body []byte) any {
+	var decoded any
+	if json.Unmarshal(body, &decoded) == nil {
+		return decoded
+	}
+	if utf8.Valid(body) {
+		return string(body)
+	}
+	return nil
+}

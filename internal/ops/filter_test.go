@@ -1,0 +1,30 @@
+package ops
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// TestExpressionWithoutEnd: an expression that takes too long on a message ends the run, and is asked of no other message.
+func TestExpressionWithoutEnd(t *testing.T) {
+	t.Parallel()
+	ctx, end := context.WithCancelCause(t.Context())
+	defer end(nil)
+	f := Filters{Where: "let a = 1..900000; all(1..300, {let x = #; all(a, # + x > 0)})"}
+	want, err := f.Filter(ctx, end)
+	if err != nil {
+		t.Fatal(err)
+	}
+	msg := &Message{DeadMessage: redeliver.DeadMessage{Message: redeliver.Message{ID: "m1"}}}
+	first, second := want(msg), want(msg)
+	if first || second || !errors.Is(context.Cause(ctx), errTooLong) || f.misfits != 0 {
+		t.Errorf("%v, %d misfits", context.Cause(ctx), f.misfits)
+	}
+	if text := context.Cause(ctx).Error(); !strings.Contains(text, `message "m1"`) || !strings.Contains(text, "longer than 3s") {
+		t.Error(text)
+	}
+}

@@ -1,0 +1,195 @@
+package ops
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"time"
+	"unicode/utf8"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// BodyShown is how many bytes of a body are shown unless all is asked for.
+const BodyShown = 2048
+
+// Message is a message of a dead-letter queue or a parked queue.
+type Message struct {
+	redeliver.DeadMessage
+	// Group is its message group, on a broker that has groups.
+	Group string
+	// FailedAt is when it came into the queue, as far as it says so; zero if nothing does.
+	FailedAt time.Time
+}
+
+// NewMessage is a message of the manifest's topic.
+func NewMessage(m topology.Manifest, dead redeliver.DeadMessage) Message {
+	dead.Topic = m.Topic
+	return Message{DeadMessage: dead, FailedAt: failedAt(m, &dead)}
+}
+
+// failedAt is when a message came into the queue, as far as it says so: its last death, when a consumer wrote that it
+// failed last, or when it was made. Zero where nothing says so.
+func failedAt(m topology.Manifest, msg *redeliver.DeadMessage) time.Time {
+	for _, death := range msg.Deaths {
+		if !death.Time.IsZero() {
+			return death.Time
+		}
+	}
+	if name := m.Headers.LastFailedAt; name != "" {
+		if at, err := time.Parse(time.RFC3339, topology.HeaderText(msg.Headers[name])); err == nil {
+			return at
+		}
+	}
+	return msg.Timestamp
+}
+
+// MessageView is a message as JSON. Its body is in one of the fields that begin so.
+type MessageView struct {
+	ID                 string          `json:"id"`
+	Reason             string          `json:"reason"`
+	Error              string          `json:"error,omitempty"`
+	Attempts           int             `json:"attempts,omitempty"`
+	Deaths             int64           `json:"deaths,omitempty"`
+	OriginalQueue      string          `json:"original_queue,omitempty"`
+	OriginalExchange   string          `json:"original_exchange,omitempty"`
+	OriginalRoutingKey string          `json:"original_routing_key,omitempty"`
+	Group              string          `json:"group,omitempty"`
+	SetAsideAt         *time.Time      `json:"set_aside_at,omitempty"`
+	FirstSeen          *time.Time      `json:"first_seen,omitempty"`
+	Timestamp          *time.Time      `json:"timestamp,omitempty"`
+	Type               string          `json:"type,omitempty"`
+	ContentType        string          `json:"content_type,omitempty"`
+	ContentEncoding    string          `json:"content_encoding,omitempty"`
+	CorrelationID      string          `json:"correlation_id,omitempty"`
+	AppID              string          `json:"app_id,omitempty"`
+	Headers            map[string]any  `json:"headers"`
+	Size               int             `json:"size"`
+	BodyJSON           json.RawMessage `json:"body_json,omitempty"`
+	BodyText           *string         `json:"body_text,omitempty"`
+	BodyBase64         string          `json:"body_base64,omitempty"`
+	BodyTruncated      bool            `json:"body_truncated,omitempty"`
+}
+
+// representable says whether JSON has a form for a time: a publisher that counts in milliseconds is in the year 58,000.
+func representable(t time.Time) bool { return t.Year() >= 0 && t.Year() <= 9999 }
+
+func timeOrNil(t time.Time) *time.Time {
+	if t = t.UTC(); t.IsZero() || !representable(t) {
+		return nil
+	}
+	return &t
+}
+
+// NewMessageView is a message as JSON, with the beginning of its body unless full.
+func NewMessageView(msg *Message, full bool) MessageView {
+	v := MessageView{
+		ID: msg.ID, Reason: msg.Reason, Attempts: msg.Attempts, Deaths: msg.DeathCount, OriginalQueue: msg.OriginalQueue,
+		OriginalExchange: msg.OriginalExchange, OriginalRoutingKey: msg.OriginalRoutingKey, Group: msg.Group,
+		SetAsideAt: timeOrNil(msg.FailedAt), FirstSeen: timeOrNil(msg.FirstSeen), Timestamp: timeOrNil(msg.Timestamp),
+		Type: msg.Type, ContentType: msg.ContentType, ContentEncoding: msg.ContentEncoding, CorrelationID: msg.CorrelationID, AppID: msg.AppID,
+		Headers: texts(msg.Headers), Size: len(msg.Body),
+	}
+	if msg.LastError != msg.Reason {
+		v.Error = msg.LastError
+	}
+	switch {
+	case (full || len(msg.Body) <= BodyShown) && embeddable(msg.Body):
+		v.BodyJSON = msg.Body
+	case utf8.Valid(msg.Body):
+		text, cut := CutText(string(msg.Body), full)
+		v.BodyText, v.BodyTruncated = &text, cut
+	default:
+		body := msg.Body
+		if v.BodyTruncated = !full && len(body) > BodyShown; v.BodyTruncated {
+			body = body[:BodyShown]
+		}
+		v.BodyBase64 = base64.StdEncoding.EncodeToString(body)
+	}
+	return v
+}
+
+// bodyLevels is how deeply a body may nest to be shown as JSON. Indentation grows with the square of it, and both
+// encoding/json and jq give up on a whole document that is too deep.
+const bodyLevels = 100
+
+// embeddable says whether a body is JSON that can be part of the output.
+func embeddable(body []byte) bool {
+	if !json.Valid(body) || !utf8.Valid(body) {
+		return false
+	}
+	tokens := json.NewDecoder(bytes.NewReader(body))
+	tokens.UseNumber() // else one beyond a float64 ends the reading
+	for level := 0; level <= bodyLevels; {
+		switch token, err := tokens.Token(); {
+		case err != nil: // its end
+			return true
+		case token == json.Delim('['), token == json.Delim('{'):
+			level++
+		case token == json.Delim(']'), token == json.Delim('}'):
+			level--
+		}
+	}
+	return false
+}
+
+// CutText is as much of a text as is shown, whole characters.
+func CutText(text string, full bool) (string, bool) {
+	if full || len(text) <= BodyShown {
+		return text, false
+	}
+	text = text[:BodyShown]
+	for len(text) > 0 && !utf8.ValidString(text) {
+		text = text[:len(text)-1]
+	}
+	return text, true
+}
+
+// texts are headers as expressions and JSON take them, at any depth: bytes as text, and a time that JSON has no form for as
+// its number.
+func texts(headers map[string]any) map[string]any {
+	out := make(map[string]any, len(headers))
+	for name, value := range headers {
+		out[name] = legible(value)
+	}
+	return out
+}
+
+func legible(value any) any {
+	switch v := value.(type) {
+	case map[string]any:
+		return texts(v)
+	case []any:
+		out := make([]any, len(v))
+		for i, entry := range v {
+			out[i] = legible(entry)
+		}
+		return out
+	case []byte:
+		if utf8.Valid(v) {
+			return string(v)
+		}
+	case time.Time:
+		if !representable(v) {
+			return v.Unix()
+		}
+	}
+	return value
+}
+
+// HeaderText writes a header's value: a text as it is, anything else as JSON.
+func HeaderText(value any) string {
+	switch v := value.(type) {
+	case string, []byte:
+		return topology.HeaderText(v)
+	case time.Time:
+		return v.UTC().Format(time.RFC3339)
+	}
+	text, err := json.Marshal(value)
+	if err != nil {
+		return fmt.Sprint(value)
+	}
+	return string(text)
+}

@@ -1,0 +1,211 @@
+package rabbitmq
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
+)
+
+// messageOf is a delivery, with what is known of how it came where it is.
+func messageOf(m topology.Manifest, d *amqp091.Delivery) ops.Message {
+	return ops.NewMessage(m, consumer.ParseDead(transport.MessageOf(d), m.Headers))
+}
+
+// filterOf is a filter of deliveries; nil wants all.
+func filterOf(m topology.Manifest, want ops.Filter) func(*amqp091.Delivery) bool {
+	if want == nil {
+		return nil
+	}
+	return func(d *amqp091.Delivery) bool {
+		msg := messageOf(m, d)
+		return want(&msg)
+	}
+}
+
+// Peek takes messages and requeues them, whatever ends it.
+func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions) (ops.Peeked, error) {
+	var out ops.Peeked
+	queue, dial, unacked, err := t.begin(ctx, role)
+	if err != nil {
+		return out, err
+	}
+	peek, err := t.peek(ctx, dial, queue)
+	if err != nil {
+		return out, advised(t.m, queue, err)
+	}
+	if err := peek.refuse(o.AcceptLoss); err != nil {
+		return out, err
+	}
+	report, err := transfer.Move(ctx, transfer.Options{
+		Dial: dial, Source: queue.Name, Limit: peek.wanted(o.Limit), DryRun: true, Filter: filterOf(t.m, o.Filter),
+		Each: func(d *amqp091.Delivery) {
+			if o.Limit == 0 || len(out.Messages) < o.Limit {
+				out.Messages = append(out.Messages, messageOf(t.m, d))
+			}
+		},
+	})
+	out.Found, out.Scanned, out.Unacked = report.Found, report.Moved+report.Skipped, unacked
+	out.Notes = peek.notes(out.Scanned, out.Scanned >= out.Found)
+	if err != nil {
+		return out, fmt.Errorf("looking at queue %q: %w", queue.Name, advised(t.m, queue, err))
+	}
+	if n := held(unacked); n > 0 {
+		out.Notes = append(out.Notes, fmt.Sprintf("%s that somebody has been handed, a consumer or another look, %s not seen.", ops.MessageCount(n), ops.Plural(n, "was", "were")))
+	}
+	return out, nil
+}
+
+// begin is what every run needs: its queue, the way there, and how many messages others have unacked.
+func (t *topic) begin(ctx context.Context, role topology.Role) (queue topology.ManifestQueue, dial transfer.Dial, unacked *int64, err error) {
+	if queue, err = ops.FailedQueue(t.m, role); err != nil {
+		return queue, nil, nil, err
+	}
+	broker, err := t.access.AMQP(t.m.VHost)
+	if err != nil {
+		return queue, nil, nil, err
+	}
+	unacked, err = t.unacked(ctx, broker.Dial, queue)
+	return queue, broker.Dial, unacked, err
+}
+
+// held is a count that may be unknown.
+func held(n *int64) int64 {
+	if n == nil {
+		return 0
+	}
+	return *n
+}
+
+// Move copies messages and acknowledges each when its copy is confirmed.
+func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions) (ops.Moved, error) {
+	out := ops.NotMoved()
+	queue, dial, unacked, err := t.begin(ctx, role)
+	if err != nil {
+		return out, err
+	}
+	var peek peek
+	if o.DryRun || o.Filter != nil { // what is only read is requeued
+		if peek, err = t.peek(ctx, dial, queue); err != nil {
+			return out, advised(t.m, queue, err)
+		}
+		if err := peek.refuse(o.AcceptLoss); err != nil {
+			return out, err
+		}
+	}
+	options := transfer.Options{
+		Dial: dial, Source: queue.Name, Exchange: o.Exchange, RoutingKey: o.RoutingKey, Limit: o.Limit, Rate: o.Rate,
+		DryRun: o.DryRun, Filter: filterOf(t.m, o.Filter), Progress: o.Progress,
+	}
+	if o.Queue != "" {
+		options.Exchange, options.RoutingKey = "", o.Queue
+	}
+	if o.Replay {
+		options = transfer.Replay(t.m, options, o.KeepCount)
+	} else {
+		options.Edit = transfer.KeepHistory
+	}
+	if o.Exchange != "" && o.RoutingKey == "" && options.Route == nil { // each message's own
+		options = transfer.ByOriginalKey(t.m.Headers, options)
+	}
+	if options, out.Notes, err = t.guard(ctx, queue, options, o.AcceptLoss); err != nil {
+		return out, err
+	}
+	out.Unacked = unacked
+	r, err := transfer.Move(ctx, options)
+	out.Notes = append(out.Notes, peek.notes(o.Requeued(r), r.Moved+r.Skipped+r.Failed+r.Doubtful >= r.Found)...)
+	for i := range r.Failures {
+		r.Failures[i].Err = advised(t.m, queue, r.Failures[i].Err)
+	}
+	out.Report = r
+	if err == nil {
+		out.Missed(o, func(n int) string {
+			return fmt.Sprintf("%s %s not seen: somebody else had %s, another replay, inspect or a consumer; run it again", ops.MessageCount(n), ops.Plural(n, "was", "were"), ops.Plural(n, "it", "them"))
+		})
+	}
+	return out, advised(t.m, queue, err)
+}
+
+// guard keeps a run from losing messages at either end, and tells of those that a migration has elsewhere. With AMQP alone the
+// manifest is believed.
+func (t *topic) guard(ctx context.Context, queue topology.ManifestQueue, options transfer.Options, acceptLoss bool) (guarded transfer.Options, notes []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, unackedWithin)
+	defer cancel()
+	if text := t.migration(ctx, queue.Name); text != "" {
+		notes = append(notes, text+".")
+	}
+	if acceptLoss {
+		return options, notes, nil
+	}
+	if options.Exchange == "" {
+		if text := t.migration(ctx, options.RoutingKey); text != "" {
+			return options, notes, fmt.Errorf("what is moved to a queue may be deleted with it, and %s; wait for that, %s", text, elseAccept)
+		}
+	}
+	return transfer.Guarded(t.m, queue, options, func(q topology.ManifestQueue) topology.Deliveries {
+		known, _ := t.deliveries(ctx, q)
+		return known
+	}), notes, nil
+}
+
+// migration tells of one of the queue that is not finished; "" where none is seen, or nobody can be asked.
+func (t *topic) migration(ctx context.Context, queue string) string {
+	client, err := t.Admin(ctx)
+	if err != nil {
+		return ""
+	}
+	text, _ := verify.Migration(ctx, client, t.m.VHost, queue)
+	return text
+}
+
+// unackedWithin is how long the management API may take to say what a run can do without: how many messages are unacked, or a
+// live limit.
+const unackedWithin = 5 * time.Second
+
+// unacked asks the management API, if there is one. A quorum queue's count is up to 10 seconds old; without a consumer it may
+// be that of a peek which is over, and is not told.
+func (t *topic) unacked(ctx context.Context, dial transfer.Dial, queue topology.ManifestQueue) (*int64, error) {
+	limited, cancel := context.WithTimeout(ctx, unackedWithin)
+	defer cancel()
+	client, err := t.Admin(limited)
+	if err != nil {
+		return nil, nil //nolint:nilnil // messages are moved without it
+	}
+	depths, err := client.DepthsNow(limited, t.m.VHost, []string{queue.Name})
+	if err != nil || !depths[0].Known {
+		return nil, nil //nolint:nilnil // as above
+	}
+	n := depths[0].Unacknowledged
+	if n == 0 || queue.Type == topology.Classic {
+		return &n, nil
+	}
+	_, consumers, err := transfer.Ready(ctx, dial, queue.Name)
+	if err != nil || consumers == 0 {
+		return nil, advised(t.m, queue, err)
+	}
+	return &n, nil
+}
+
+// Purge discards what is ready. Unacked messages stay.
+func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
+	queue, dial, unacked, err := t.begin(ctx, role)
+	if err != nil {
+		return ops.Purged{}, err
+	}
+	ready, _, err := transfer.Ready(ctx, dial, queue.Name)
+	if err != nil {
+		return ops.Purged{}, advised(t.m, queue, err)
+	}
+	return o.Purge(ops.Purged{Messages: ready, Unacked: unacked, Kept: held(unacked)}, func() (int, error) {
+		n, err := transfer.Purge(ctx, dial, queue.Name)
+		return n, advised(t.m, queue, err)
+	})
+}

@@ -1,0 +1,247 @@
+package sqs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
+	transfersqs "github.com/redeliver/terraform-provider-redeliver/internal/transfer/sqs"
+)
+
+// messageOf is a message, with what is known of how it came where it is. Its group is its routing key for filters.
+func messageOf(m topology.Manifest, from *types.Message) ops.Message {
+	return ops.NewMessage(m, consumer.ParseDead(transport.MessageOf(from), m.Headers))
+}
+
+// shown is a message as people see it: with its group, and without times that only tell when it was sent.
+func shown(msg ops.Message) ops.Message {
+	msg.Group, msg.OriginalRoutingKey = msg.RoutingKey, ""
+	if msg.FailedAt.Equal(msg.Timestamp) { // SQS does not tell when it moved a message
+		msg.FailedAt, msg.FirstSeen = time.Time{}, time.Time{}
+	}
+	return msg
+}
+
+// transferred is a queue as package transfer/sqs has it.
+func transferred(q topology.ManifestQueue) transfersqs.Queue {
+	return transfersqs.Queue{Name: q.Name, URL: q.URL, ARN: q.ARN}
+}
+
+// Peek receives messages and makes them visible again, whatever ends it. Meanwhile nobody else receives them.
+func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions) (ops.Peeked, error) {
+	queue, err := ops.FailedQueue(t.m, role)
+	if err != nil {
+		return ops.Peeked{}, err
+	}
+	live, err := t.Attributes(ctx, queue)
+	if err != nil {
+		return ops.Peeked{}, err
+	}
+	if err := mayPeek(queue, live.Attributes, o.AcceptLoss); err != nil {
+		return ops.Peeked{}, err
+	}
+	inFlight := int64(live.Depth().InFlight)
+	out := ops.Peeked{Unacked: &inFlight}
+	report, err := transfersqs.Move(ctx, transfersqs.Options{
+		Client: t.Client, Source: transferred(queue), Limit: o.Limit, DryRun: true, System: transport.SystemAttributes(),
+		Filter: func(from *types.Message) bool {
+			msg := messageOf(t.m, from)
+			if o.Filter != nil && !o.Filter(&msg) {
+				return false
+			}
+			out.Messages = append(out.Messages, shown(msg))
+			return true
+		},
+	})
+	if err != nil {
+		return ops.Peeked{}, fmt.Errorf("looking at queue %q: %w", queue.Name, caused(ctx, err))
+	}
+	out.Found, out.Scanned = max(0, report.Found, report.Moved+report.Skipped), report.Moved+report.Skipped
+	out.Notes = peekNotes(queue, live.Depth(), out.Scanned)
+	return out, nil
+}
+
+// mayPeek refuses to peek where that may move a message away: a queue with a redrive policy of its own, which no topic's
+// dead end has.
+func mayPeek(queue topology.ManifestQueue, live topology.SQSAttributes, accepted bool) error {
+	target, receives, redrives := live.RedriveTarget()
+	if !redrives || accepted {
+		return nil
+	}
+	return fmt.Errorf("looking at queue %q may move messages away: its own redrive policy has SQS move a message to %s after %d receives, and a look is one. "+
+		"Take that policy from the queue, or accept it with --accept-loss", queue.Name, target, receives)
+}
+
+// peekNotes say what SQS cannot promise.
+func peekNotes(queue topology.ManifestQueue, depth sqsadmin.Depth, looked int) []string {
+	var out []string
+	if n := depth.InFlight + depth.Delayed; n > 0 {
+		out = append(out, fmt.Sprintf("about %s in flight or delayed %s not seen: SQS gives %s to nobody.", ops.MessageCount(n), ops.Plural(n, "was", "were"), ops.Plural(n, "it", "them")))
+	}
+	if looked == 0 {
+		return out
+	}
+	out = append(out, fmt.Sprintf("SQS counts a look as a receive: the receive count of the %s has grown by one%s.", ops.MessageCount(looked), ops.Plural(looked, "", " each")))
+	if queue.Type == topology.FIFO {
+		return append(out, "while a message of a group was looked at, nobody received others of its group; of a group with more messages than a receive returns (10), the rest was not seen.")
+	}
+	return append(out, "a standard queue has no order: another look may show other messages, or the same ones in another order.")
+}
+
+// Move moves messages: the whole of a dead-letter queue by the service's own message-move task, anything else by sending
+// each message and then deleting it.
+func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions) (ops.Moved, error) {
+	out := ops.NotMoved()
+	queue, err := ops.FailedQueue(t.m, role)
+	if err != nil {
+		return out, err
+	}
+	if live, err := t.Attributes(ctx, queue); err == nil { // whoever may move need not be allowed to ask
+		inFlight := int64(live.Depth().InFlight)
+		out.Unacked = &inFlight
+	}
+	target, err := targetOf(t.m, o)
+	if err != nil {
+		return out, err
+	}
+	options := transfersqs.Options{
+		Client: t.Client, Source: transferred(queue), Target: target, FIFO: strings.HasSuffix(target.Name, ".fifo"), Limit: o.Limit, Rate: o.Rate,
+		DryRun: o.DryRun, System: transport.SystemAttributes(),
+	}
+	if o.Replay { // what counts the retries begins again
+		options.Without = append([]string{t.m.Headers.RetryCount, t.m.Headers.Attempts, t.m.Headers.FirstSeen}, t.m.Headers.RetryCountAlso...)
+	}
+	if o.Filter != nil {
+		options.Filter = func(from *types.Message) bool {
+			msg := messageOf(t.m, from)
+			return o.Filter(&msg)
+		}
+	}
+	if o.Progress != nil {
+		options.Progress = func(r transfersqs.Report) { o.Progress(reportOf(r)) }
+	}
+	move := transfersqs.Move
+	if options.Native(role == topology.RoleDeadLetter) && o.Rate == 0 && o.Queue == "" {
+		move = transfersqs.Task
+	} else if err := t.mayMove(ctx, queue, target, o); err != nil {
+		return out, err
+	}
+	moved, err := move(ctx, options)
+	out.Report = reportOf(moved)
+	out.Notes = peekNotes(queue, sqsadmin.Depth{}, o.Requeued(out.Report)) // what is in flight the report counts
+	if err == nil && queue.Type == topology.FIFO && (o.DryRun || out.Skipped+out.Failed > 0) {
+		out.Missed(o, func(n int) string {
+			return fmt.Sprintf("about %s %s not seen: a FIFO queue gives out nothing of a group behind a message that stays; move that one elsewhere first", ops.MessageCount(n), ops.Plural(n, "was", "were"))
+		})
+	}
+	return out, caused(ctx, err)
+}
+
+// targetOf is where messages go: the topic's work queue, or another queue of its account and region.
+func targetOf(m topology.Manifest, o ops.MoveOptions) (transfersqs.Queue, error) {
+	switch {
+	case o.Exchange != "":
+		return transfersqs.Queue{}, ops.Invalidf("--to-exchange %q: Amazon SQS has no exchanges; name a queue with --to", o.Exchange)
+	case o.KeepCount:
+		return transfersqs.Queue{}, ops.Invalidf("--keep-count: Amazon SQS counts a message's receives itself, and what is replayed is a new message, which was never received; leave it out")
+	}
+	work := transferred(m.WorkQueue)
+	name := cmp.Or(o.Queue, work.Name)
+	return transfersqs.Queue{Name: name, URL: strings.TrimSuffix(work.URL, work.Name) + name, ARN: strings.TrimSuffix(work.ARN, work.Name) + name}, nil
+}
+
+// mayMove refuses what would come to nothing: a target that is not there, and a look at messages that a redrive policy
+// would move away for it.
+func (t *topic) mayMove(ctx context.Context, queue topology.ManifestQueue, target transfersqs.Queue, o ops.MoveOptions) error {
+	if _, err := t.Attributes(ctx, topology.ManifestQueue{Name: target.Name, URL: target.URL, ARN: target.ARN}); errors.Is(err, sqsadmin.ErrNotFound) {
+		return err
+	}
+	if !o.DryRun && o.Filter == nil {
+		return nil
+	}
+	live, err := t.Attributes(ctx, queue)
+	if denied, _ := sqsapi.Denied(err); denied {
+		return nil // whoever may move need not be allowed to ask
+	}
+	if err != nil {
+		return err
+	}
+	return mayPeek(queue, live.Attributes, o.AcceptLoss)
+}
+
+// reportOf is a report of package transfer/sqs as that of package transfer.
+func reportOf(r transfersqs.Report) transfer.Report {
+	out := transfer.Report{
+		Found: max(0, r.Found, r.Moved), // the count is approximate, and a task that has ended has none
+		Moved: r.Moved, Skipped: r.Skipped, Failed: r.Failed, Doubtful: r.Doubtful, Left: r.Left,
+	}
+	for _, f := range r.Failures {
+		out.Failures = append(out.Failures, transfer.Failure{Err: f.Err, MessageID: f.MessageID, Count: f.Count, Unknown: f.Unknown})
+	}
+	return out
+}
+
+// caused is an error with the reason why ctx has ended in the place of that it has.
+func caused(ctx context.Context, err error) error {
+	if ctx.Err() == nil || !errors.Is(err, ctx.Err()) {
+		return err
+	}
+	why := []error{context.Cause(ctx)}
+	var several interface{ Unwrap() []error }
+	if errors.As(err, &several) {
+		for _, e := range several.Unwrap() {
+			if !errors.Is(e, ctx.Err()) {
+				why = append(why, e)
+			}
+		}
+	}
+	return errors.Join(why...)
+}
+
+// Purge discards all messages, those in flight and delayed too.
+func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
+	queue, err := ops.FailedQueue(t.m, role)
+	if err != nil {
+		return ops.Purged{}, err
+	}
+	live, err := t.Attributes(ctx, queue)
+	if err != nil {
+		return ops.Purged{}, err
+	}
+	inFlight := int64(live.Depth().InFlight)
+	return o.Purge(ops.Purged{Messages: live.Depth().Total(), Approximate: true, Unacked: &inFlight}, func() (int, error) {
+		live, err := t.Attributes(ctx, queue) // the question may have waited for its answer
+		if err != nil {
+			return 0, err
+		}
+		if _, err := t.Client.PurgeQueue(ctx, &sqs.PurgeQueueInput{QueueUrl: &queue.URL}); err != nil {
+			return 0, fmt.Errorf("purging queue %q: %w%s", queue.Name, sqsapi.Said(err), purgeAdvice(err))
+		}
+		return live.Depth().Total(), nil
+	})
+}
+
+// purgeAdvice is what to do where a queue cannot be purged.
+func purgeAdvice(err error) string {
+	var again *types.PurgeQueueInProgress
+	if errors.As(err, &again) {
+		return "; SQS purges a queue once in 60 seconds: try again in a minute"
+	}
+	if denied, _ := sqsapi.Denied(err); denied {
+		return "; it takes sqs:PurgeQueue on the queue"
+	}
+	return ""
+}

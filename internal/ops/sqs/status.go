@@ -1,0 +1,51 @@
+package sqs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
+)
+
+// nearlyMaxInFlight is how many messages of a queue in flight are soon too many.
+const nearlyMaxInFlight = topology.MaxInFlight * 9 / 10
+
+func (t *topic) Verify(ctx context.Context) (verify.Report, error) {
+	return verify.SQS(ctx, t.Attributes, t.m)
+}
+
+func (t *topic) Status(ctx context.Context) (ops.Status, error) {
+	queues := ops.QueuesOf(t.m)
+	for i := range queues {
+		q := &queues[i]
+		live, err := t.Attributes(ctx, q.Manifest)
+		denied, _ := sqsapi.Denied(err)
+		switch {
+		case errors.Is(err, sqsadmin.ErrNotFound):
+			q.Missing = true
+			continue
+		case denied:
+			q.Unseen = err.Error()
+			continue
+		case err != nil:
+			return ops.Status{}, err
+		}
+		depth := live.Depth()
+		total, visible, inFlight, delayed := int64(depth.Total()), int64(depth.Visible), int64(depth.InFlight), int64(depth.Delayed)
+		q.Messages, q.Ready, q.Unacked, q.Delayed = &total, &visible, &inFlight, &delayed
+		if q.Role == topology.RoleWork && inFlight >= nearlyMaxInFlight {
+			q.NearLimit = fmt.Sprintf("work queue %q has %s in flight, of %s that SQS allows: then it gives out no more until some are settled", q.Name, ops.MessageCount(inFlight), ops.Count(topology.MaxInFlight))
+		}
+	}
+	s := ops.NewStatus(t.m, queues,
+		"SQS counts approximately, and a minute late at times; what waits for its retry is in flight.",
+		"SQS does not tell rates, consumers and the age of the oldest message: CloudWatch has the latter (ApproximateAgeOfOldestMessage).",
+	)
+	s.CountsDelayed = true
+	return s, nil
+}

@@ -1,0 +1,153 @@
+package ops
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Status is the state of a topic at one moment, and its JSON.
+type Status struct {
+	VHost  string  `json:"vhost,omitempty"`
+	Topic  string  `json:"topic"`
+	Queues []Queue `json:"queues"`
+	// Needs says what needs a human, a sentence each.
+	Needs []string `json:"needs_a_human"`
+	// Unseen says what the broker does not show to this user, and Notes what it shows to nobody, or not exactly.
+	Unseen []string `json:"unseen"`
+	Notes  []string `json:"notes"`
+
+	// Location and Policy are where the topic is and how it retries, in words.
+	Location string `json:"-"`
+	Policy   string `json:"-"`
+	// CountsDelayed says that the broker counts delayed messages, and tells neither consumers nor rates.
+	CountsDelayed bool `json:"-"`
+}
+
+// Queue is how one queue is, and its JSON. What the broker does not tell is nil.
+type Queue struct {
+	Role topology.Role `json:"role"`
+	Name string        `json:"name"`
+	// Delay is that of a hold queue.
+	Delay *topology.Duration `json:"delay,omitempty"`
+	// Missing: the broker says that there is no such queue. State is what is wrong with one that is there.
+	Missing bool   `json:"missing,omitempty"`
+	State   string `json:"state,omitempty"`
+	// Messages are all of them: Ready, Unacked, and those that wait for something else.
+	Messages *int64 `json:"messages"`
+	Ready    *int64 `json:"ready"`
+	Unacked  *int64 `json:"unacknowledged"`
+	// Delayed are those that were sent with a delay.
+	Delayed   *int64 `json:"delayed,omitempty"`
+	Consumers *int   `json:"consumers"`
+	// In, Out and Acked are messages per second.
+	In    *float64 `json:"in_per_second,omitempty"`
+	Out   *float64 `json:"out_per_second,omitempty"`
+	Acked *float64 `json:"acked_per_second,omitempty"`
+	// Unseen is why something of it is not known.
+	Unseen        string `json:"unseen,omitempty"`
+	OldestSeconds *int64 `json:"oldest_seconds,omitempty"`
+
+	// Oldest is when the oldest message was made.
+	Oldest time.Time `json:"-"`
+	// Manifest is what the manifest says of the queue.
+	Manifest topology.ManifestQueue `json:"-"`
+	// DelaysRetries: the broker delays retries in it, which only its total counts.
+	DelaysRetries bool `json:"-"`
+	// Migration tells of one that is not finished, and NearLimit of a limit of the broker that is nearly reached.
+	Migration, NearLimit string `json:"-"`
+}
+
+// QueuesOf are a manifest's queues, of which nothing is known yet: the work queues, the hold queues by tier, the dead-letter
+// queue and the parked queue.
+func QueuesOf(m topology.Manifest) []Queue {
+	var out []Queue
+	for _, q := range m.WorkQueues() {
+		out = append(out, Queue{Role: topology.RoleWork, Name: q.Name, Manifest: q})
+	}
+	for _, q := range m.HoldQueues {
+		out = append(out, Queue{Role: topology.RoleHold, Name: q.Name, Delay: &q.Delay, Manifest: q.ManifestQueue})
+	}
+	for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked} {
+		if q, err := FailedQueue(m, role); err == nil {
+			out = append(out, Queue{Role: role, Name: q.Name, Manifest: q})
+		}
+	}
+	return out
+}
+
+// NewStatus is the state of a topic whose queues are so.
+func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
+	s := Status{
+		VHost: m.VHost, Topic: m.Topic, Queues: queues, Needs: needs(queues), Unseen: []string{}, Notes: append([]string{}, notes...),
+		Location: m.Location(), Policy: PolicyText(m),
+	}
+	for i := range queues {
+		q := &queues[i]
+		if q.Unseen != "" {
+			s.Unseen = append(s.Unseen, q.Unseen)
+		}
+		if !q.Oldest.IsZero() {
+			seconds := int64(time.Since(q.Oldest) / time.Second)
+			q.OldestSeconds = &seconds
+		}
+	}
+	return s
+}
+
+// needs says what needs a human.
+func needs(queues []Queue) []string {
+	out := []string{}
+	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+	for _, q := range queues {
+		held := q.Messages != nil && *q.Messages > 0
+		if q.Migration != "" {
+			say("%s", q.Migration)
+		}
+		switch {
+		case q.Missing:
+			say("%s %q is missing: redeliver verify says what else is, and terraform apply makes it", RoleName(q.Role), q.Name)
+			continue
+		case q.State != "":
+			say("queue %q is %s: its messages may be out of reach", q.Name, q.State)
+		}
+		switch q.Role {
+		case topology.RoleWork:
+			if held && q.Consumers != nil && *q.Consumers == 0 {
+				say("work queue %q holds %s and nobody consumes it", q.Name, MessageCount(*q.Messages))
+			}
+			if q.NearLimit != "" {
+				say("%s", q.NearLimit)
+			}
+		case topology.RoleHold:
+			if q.Consumers != nil && *q.Consumers > 0 {
+				say("hold queue %q is consumed: what is taken out of it does not wait its delay", q.Name)
+			}
+		case topology.RoleDeadLetter:
+			if held {
+				say("dead-letter queue %q holds %s: redeliver dlq inspect shows them", q.Name, MessageCount(*q.Messages))
+			}
+		case topology.RoleParked:
+			if held {
+				say("parked queue %q holds %s that nobody could read: redeliver parked inspect shows them", q.Name, MessageCount(*q.Messages))
+			}
+		}
+		if n := waiting(q); n > 0 && !q.DelaysRetries && q.Role != topology.RoleDeadLetter && q.Role != topology.RoleParked {
+			say("%s of queue %q %s to be dead-lettered: the target may be missing, which redeliver verify says; else see the troubleshooting guide", MessageCount(n), q.Name, Plural(n, "waits", "wait"))
+		}
+	}
+	return out
+}
+
+// waiting is how many messages are neither ready nor unacked.
+func waiting(q Queue) int64 {
+	if q.Messages == nil || q.Ready == nil || q.Unacked == nil {
+		return 0
+	}
+	n := *q.Messages - *q.Ready - *q.Unacked
+	if q.Delayed != nil {
+		n -= *q.Delayed
+	}
+	return max(0, n)
+}

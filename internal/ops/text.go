@@ -1,0 +1,86 @@
+package ops
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Count writes a number with a comma between thousands.
+func Count[T int | int64](n T) string {
+	digits := strconv.FormatInt(int64(n), 10)
+	for at := len(digits) - 3; at > 0 && digits[at-1] != '-'; at -= 3 {
+		digits = digits[:at] + "," + digits[at:]
+	}
+	return digits
+}
+
+// MessageCount writes how many messages.
+func MessageCount[T int | int64](n T) string {
+	return Count(n) + " " + Plural(n, "message", "messages")
+}
+
+// Plural is the word that goes with so many.
+func Plural[T int | int64](n T, one, many string) string {
+	if n == 1 {
+		return one
+	}
+	return many
+}
+
+// RoleName is a role in words.
+func RoleName(r topology.Role) string {
+	switch r {
+	case topology.RoleWork:
+		return "work queue"
+	case topology.RoleHold:
+		return "hold queue"
+	case topology.RoleDeadLetter:
+		return "dead-letter queue"
+	case topology.RoleParked:
+		return "parked queue"
+	}
+	return ""
+}
+
+// PolicyText is a retry policy in words.
+func PolicyText(m topology.Manifest) string {
+	if m.Retry.MaxRetries == 0 {
+		return "no retries"
+	}
+	return fmt.Sprintf("%s, at most %d %s", m.Retry.Strategy, m.Retry.MaxRetries, Plural(m.Retry.MaxRetries, "retry", "retries"))
+}
+
+// Await waits for an answer, or until ctx is done: what reads it, or works it out, goes with the process.
+func Await[T any](ctx context.Context, read func() (T, error)) (T, error) {
+	type answer struct {
+		value T
+		err   error
+	}
+	given := make(chan answer, 1)
+	go func() {
+		value, err := read()
+		given <- answer{value, err}
+	}()
+	select {
+	case got := <-given:
+		return got.value, got.err
+	case <-ctx.Done():
+		var none T
+		return none, context.Cause(ctx)
+	}
+}
+
+// ShellQuote writes a word so that a shell reads it as it is.
+func ShellQuote(text string) string {
+	special := func(r rune) bool {
+		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("._-/", r)
+	}
+	if text != "" && strings.IndexFunc(text, special) < 0 {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}

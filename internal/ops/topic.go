@@ -1,0 +1,150 @@
+package ops
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
+)
+
+// Topic is the topic of a manifest on its broker. It is safe for concurrent use. Roles are those of the dead-letter queue and
+// the parked queue.
+type Topic interface {
+	// Verify compares the broker with the manifest.
+	Verify(ctx context.Context) (verify.Report, error)
+	// Status is how the topic's queues are now. It takes no message.
+	Status(ctx context.Context) (Status, error)
+	// Peek reads messages of a queue and leaves them there. With an error the notes hold all the same.
+	Peek(ctx context.Context, role topology.Role, o PeekOptions) (Peeked, error)
+	// Move moves messages of a queue to another place.
+	Move(ctx context.Context, role topology.Role, o MoveOptions) (Moved, error)
+	// Purge discards the messages of a queue.
+	Purge(ctx context.Context, role topology.Role, o PurgeOptions) (Purged, error)
+}
+
+// InvalidError says that what was asked for is wrong in itself, whatever the broker's state.
+type InvalidError struct{ error }
+
+func (e *InvalidError) Unwrap() error { return e.error }
+
+// Invalidf makes an [InvalidError].
+func Invalidf(format string, args ...any) error { return &InvalidError{fmt.Errorf(format, args...)} }
+
+// FailedQueue is the queue of a topic that has this role: its dead-letter queue or its parked queue.
+func FailedQueue(m topology.Manifest, role topology.Role) (topology.ManifestQueue, error) {
+	target := m.DeadLetter
+	if role == topology.RoleParked {
+		target = m.Parked
+	}
+	if target == nil {
+		return topology.ManifestQueue{}, fmt.Errorf("topic %q has no %s: its manifest says so", m.Topic, RoleName(role))
+	}
+	return target.ManifestQueue, nil
+}
+
+// PeekOptions say which messages are read.
+type PeekOptions struct {
+	// Limit is how many messages are wanted at most; 0 is all.
+	Limit int
+	// Filter says which; nil wants all.
+	Filter Filter
+	// AcceptLoss peeks even if that may lose a message.
+	AcceptLoss bool
+}
+
+// Peeked is what Peek read.
+type Peeked struct {
+	// Found is how many messages the queue had, and Scanned how many were read.
+	Found, Scanned int
+	// Unacked is how many messages were delivered to others before, who have not settled them; nil if that is not known.
+	Unacked  *int64
+	Messages []Message
+	// Notes say what the broker cannot promise, a sentence each.
+	Notes []string
+}
+
+// MoveOptions say what is moved where.
+type MoveOptions struct {
+	// Replay moves messages to where the topic takes them from, unless a target is named, and has them begin again unless
+	// KeepCount is set.
+	Replay, KeepCount bool
+	// Queue, or Exchange with RoutingKey, is the target.
+	Queue, Exchange, RoutingKey string
+	Limit                       int
+	Rate                        float64
+	Filter                      Filter
+	// DryRun moves nothing and counts what would be. AcceptLoss moves even if that may lose a message.
+	DryRun, AcceptLoss bool
+	// Progress is called a few times a second; nil is not.
+	Progress func(transfer.Report)
+}
+
+// Requeued is how many messages a run only read, and left in the queue.
+func (o MoveOptions) Requeued(r transfer.Report) int {
+	if o.DryRun {
+		return r.Moved + r.Skipped
+	}
+	return r.Skipped
+}
+
+// unseen is how many messages a run was to read, and did not.
+func (o MoveOptions) unseen(r transfer.Report) int {
+	wanted := r.Found
+	if o.Limit > 0 {
+		wanted = min(wanted, o.Limit)
+	}
+	return wanted - r.Moved - r.Skipped - r.Failed - r.Doubtful
+}
+
+// Moved is what became of messages that were to be moved.
+type Moved struct {
+	transfer.Report
+	// Unacked is how many messages were delivered to others when it began; nil if that is not known.
+	Unacked *int64
+	// Unseen says which messages the run did not reach though it should have, and what to do; "" if there are none.
+	Unseen string
+	Notes  []string
+}
+
+// NotMoved is the result of a run that was refused before it began.
+func NotMoved() Moved { return Moved{Report: transfer.Report{Left: -1}} }
+
+// Missed sets Unseen by a sentence about so many messages, if a run that ended without an error did not reach all.
+func (m *Moved) Missed(o MoveOptions, sentence func(n int) string) {
+	if n := o.unseen(m.Report); n > 0 && m.Left > 0 {
+		m.Unseen = sentence(n)
+	}
+}
+
+// PurgeOptions say who is asked before messages are discarded.
+type PurgeOptions struct {
+	// Confirm is asked with what would be discarded, and keeps it by an error, which Purge returns. Nil discards at once.
+	Confirm func(Purged) error
+}
+
+// Purged is what was discarded.
+type Purged struct {
+	// Messages is how many; Approximate says that the broker does not count exactly.
+	Messages    int
+	Approximate bool
+	// Unacked is how many messages were delivered to others when it began; nil if that is not known. Kept of them stay.
+	Unacked *int64
+	Kept    int64
+}
+
+// Purge asks before it discards by purge, unless the queue is empty.
+func (o PurgeOptions) Purge(would Purged, purge func() (int, error)) (Purged, error) {
+	if would.Messages == 0 && !would.Approximate {
+		return would, nil
+	}
+	if o.Confirm != nil {
+		if err := o.Confirm(would); err != nil {
+			return would, err
+		}
+	}
+	var err error
+	would.Messages, err = purge()
+	return would, err
+}

@@ -1,0 +1,159 @@
+package ops
+
+import (
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
+)
+
+// PeekView is what Peek read, as JSON.
+type PeekView struct {
+	VHost    string        `json:"vhost"`
+	Topic    string        `json:"topic"`
+	Queue    string        `json:"queue"`
+	Found    int           `json:"found"`
+	Scanned  int           `json:"looked_at"`
+	Unacked  *int64        `json:"handed_out,omitempty"`
+	Messages []MessageView `json:"messages"`
+	Notes    []string      `json:"notes"`
+	MisfitView
+}
+
+// NewPeekView is what Peek read as JSON, with the beginnings of bodies unless full.
+func NewPeekView(m topology.Manifest, queue string, p Peeked, misfits MisfitView, full bool) PeekView {
+	v := PeekView{
+		VHost: m.VHost, Topic: m.Topic, Queue: queue, Found: p.Found, Scanned: p.Scanned, Unacked: p.Unacked,
+		Messages: make([]MessageView, len(p.Messages)), Notes: append([]string{}, p.Notes...), MisfitView: misfits,
+	}
+	for i := range p.Messages {
+		v.Messages[i] = NewMessageView(&p.Messages[i], full)
+	}
+	return v
+}
+
+// MoveView is a report as JSON.
+type MoveView struct {
+	VHost    string `json:"vhost"`
+	Topic    string `json:"topic"`
+	Queue    string `json:"queue"`
+	DryRun   bool   `json:"dry_run,omitempty"`
+	Found    int    `json:"found"`
+	Moved    int    `json:"moved"`
+	Skipped  int    `json:"skipped"`
+	Failed   int    `json:"failed"`
+	Doubtful int    `json:"doubtful"`
+	Left     *int   `json:"left,omitempty"`
+	// Unacked is how many messages were delivered to others when it began.
+	Unacked  *int64        `json:"handed_out,omitempty"`
+	Failures []failureView `json:"failures"`
+	Notes    []string      `json:"notes"`
+	Error    string        `json:"error,omitempty"`
+	MisfitView
+}
+
+// NewMoveView is a run's result as JSON; err is why it ended early.
+func NewMoveView(m topology.Manifest, queue string, o MoveOptions, r Moved, misfits MisfitView, err error) MoveView {
+	v := MoveView{
+		VHost: m.VHost, Topic: m.Topic, Queue: queue, DryRun: o.DryRun,
+		Found: r.Found, Moved: r.Moved, Skipped: r.Skipped, Failed: r.Failed, Doubtful: r.Doubtful, Unacked: r.Unacked, Failures: []failureView{},
+		Notes: append([]string{}, r.Notes...), MisfitView: misfits,
+	}
+	if r.Left >= 0 {
+		v.Left = &r.Left
+	}
+	for _, f := range r.Failures {
+		v.Failures = append(v.Failures, failureView{f.Err.Error(), f.MessageID, f.Count, f.Unknown})
+	}
+	if err != nil {
+		v.Error = err.Error()
+	}
+	return v
+}
+
+// failureView is a reason why messages failed or are doubtful.
+type failureView struct {
+	Error     string `json:"error"`
+	MessageID string `json:"message_id"`
+	Count     int    `json:"count"`
+	Doubtful  bool   `json:"doubtful,omitempty"`
+}
+
+// PurgeView is what was purged as JSON.
+type PurgeView struct {
+	VHost   string `json:"vhost"`
+	Topic   string `json:"topic"`
+	Queue   string `json:"queue"`
+	Purged  int    `json:"purged"`
+	Unacked *int64 `json:"handed_out,omitempty"`
+}
+
+// QueueRow is a queue with its topic, as JSON.
+type QueueRow struct {
+	VHost string `json:"vhost,omitempty"`
+	Topic string `json:"topic"`
+	Queue
+
+	// CountsDelayed is that of [Status].
+	CountsDelayed bool `json:"-"`
+}
+
+// VerifyView is a report as JSON.
+type VerifyView struct {
+	VHost   string       `json:"vhost,omitempty"`
+	Topic   string       `json:"topic"`
+	InOrder bool         `json:"in_order"`
+	Objects []objectView `json:"objects"`
+	Unseen  []string     `json:"unseen"`
+	Notes   []string     `json:"notes"`
+}
+
+type objectView struct {
+	Kind         verify.Kind      `json:"kind"`
+	Name         string           `json:"name"`
+	Role         topology.Role    `json:"role,omitempty"`
+	Status       verify.Status    `json:"status"`
+	Differences  []differenceView `json:"differences"`
+	OverriddenBy []effectView     `json:"overridden_by"`
+	Consumers    *int             `json:"consumers,omitempty"`
+	Messages     *int64           `json:"messages,omitempty"`
+}
+
+type differenceView struct {
+	Key         string           `json:"key"`
+	Want        string           `json:"want"`
+	Live        string           `json:"live"`
+	Meaning     topology.Meaning `json:"meaning"`
+	Explanation string           `json:"explanation"`
+}
+
+type effectView struct {
+	Policy      string `json:"policy"`
+	Operator    bool   `json:"operator"` // it is an operator policy
+	Key         string `json:"key"`
+	Want        string `json:"want"`
+	Applies     string `json:"applies"`
+	Explanation string `json:"explanation"`
+}
+
+// NewVerifyView is a report as JSON.
+func NewVerifyView(r verify.Report) VerifyView {
+	view := VerifyView{VHost: r.VHost, Topic: r.Topic, InOrder: r.InOrder(), Objects: make([]objectView, len(r.Objects)), Unseen: append([]string{}, r.Unseen...), Notes: append([]string{}, r.Notes...)}
+	for i, o := range r.Objects {
+		v := objectView{Kind: o.Kind, Name: o.Name, Role: o.Role, Status: o.Status, Differences: viewsOf(o.Differences), OverriddenBy: []effectView{}, Consumers: o.Consumers}
+		if o.Messages != nil {
+			v.Messages = &o.Messages.Total
+		}
+		for _, e := range o.OverriddenBy {
+			v.OverriddenBy = append(v.OverriddenBy, effectView{e.Policy.Name, e.Policy.Operator, e.Key, e.Argument, e.Effective, e.String()})
+		}
+		view.Objects[i] = v
+	}
+	return view
+}
+
+func viewsOf(differences []topology.Difference) []differenceView {
+	out := make([]differenceView, len(differences))
+	for i, d := range differences {
+		out[i] = differenceView(d)
+	}
+	return out
+}
