@@ -4,6 +4,7 @@
 // these tests; additions pass. What is compared:
 //
 //	api_test.go     the Go API below redeliver/, with tools/apidiff
+//	output_test.go  the exit codes and the JSON output of redeliver
 //	schema_test.go  the provider's schema and functions
 //	flags_test.go   the commands and flags of redeliver
 //	headers_test.go what consumers wrote into the headers of messages

@@ -152,8 +152,11 @@ func (c schemas) attributes(what string, old, now map[string]*tfjson.SchemaAttri
 		nested := after.AttributeNestedType
 		switch {
 		case before.AttributeNestedType == nil && nested == nil:
-			isOutput := !before.Required && !before.Optional
-			if !before.AttributeType.Equals(after.AttributeType) && !(isOutput && extends(before.AttributeType, after.AttributeType)) {
+			same := before.AttributeType.Equals(after.AttributeType)
+			if !before.Required && !before.Optional { // it is only read
+				same = extends(before.AttributeType, after.AttributeType)
+			}
+			if !same {
 				broken(c.t, "%s was %s and is %s", path, before.AttributeType.FriendlyName(), after.AttributeType.FriendlyName())
 			}
 		case before.AttributeNestedType == nil || nested == nil || nested.NestingMode != before.AttributeNestedType.NestingMode:

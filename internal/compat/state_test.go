@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -24,7 +25,10 @@ const sqsAddress = "127.202.102.50:14566"
 
 func TestStateOnRabbitMQ(t *testing.T) {
 	t.Parallel()
-	checkState(t, "rabbitmq", reach(t, brokertest.Shared(t), "compat"))
+	broker := brokertest.Shared(t)
+	env := reach(t, broker, "compat")
+	checkState(t, "rabbitmq", env)
+	checkRabbitMQOutput(t, broker, "compat", env)
 }
 
 func TestStateOfShards(t *testing.T) {
@@ -122,7 +126,7 @@ func newWorkspace(t *testing.T, name string, env []string) *workspace {
 	if os.Getenv("TF_ACC") == "" || terraform == "" {
 		t.Skip("no TF_ACC or no TF_ACC_TERRAFORM_PATH: run make test")
 	}
-	program, err := buildProvider()
+	program, err := buildPrograms()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,14 +134,16 @@ func newWorkspace(t *testing.T, name string, env []string) *workspace {
 	write(t, filepath.Join(w.dir, "main.tf"), read(t, fixture(name, "main.tf")))
 	rc := filepath.Join(w.dir, "cli.tfrc")
 	write(t, rc, fmt.Appendf(nil, "provider_installation {\n  dev_overrides { \"redeliver/redeliver\" = %q }\n  direct {}\n}\n", program))
-	for _, variable := range os.Environ() {
-		if !strings.HasPrefix(variable, "REDELIVER_") && !strings.HasPrefix(variable, "TF_") && !strings.HasPrefix(variable, "AWS_") {
-			w.env = append(w.env, variable)
-		}
-	}
-	w.env = append(w.env, "TF_CLI_CONFIG_FILE="+rc, "CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1", "AWS_EC2_METADATA_DISABLED=true")
+	w.env = append(environment(), "TF_CLI_CONFIG_FILE="+rc, "CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1", "AWS_EC2_METADATA_DISABLED=true")
 	w.env = append(w.env, env...)
 	return w
+}
+
+// environment is the tests' own without what configures the programs under test.
+func environment() []string {
+	return slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		return strings.HasPrefix(variable, "REDELIVER_") || strings.HasPrefix(variable, "TF_") || strings.HasPrefix(variable, "AWS_")
+	})
 }
 
 func (w *workspace) run(command string, args ...string) (string, error) {
@@ -185,11 +191,11 @@ func TestMain(m *testing.M) {
 	}())
 }
 
-// buildProvider returns the directory that has the provider's program.
-var buildProvider = sync.OnceValues(func() (string, error) {
+// buildPrograms returns the directory that has the provider and the command.
+var buildPrograms = sync.OnceValues(func() (string, error) {
 	out, err := exec.CommandContext(context.Background(), "go", "build", "-o", programs+"/", "../..", "../../cmd/redeliver").CombinedOutput()
 	if err != nil {
-		return "", fmt.Errorf("building the provider: %w\n%s", err, out)
+		return "", fmt.Errorf("building the programs: %w\n%s", err, out)
 	}
 	return programs, nil
 })
