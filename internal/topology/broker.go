@@ -13,7 +13,7 @@ const BrokerDelayedSince = "4.3"
 
 // CheckVersion refuses a topic that a broker of this version cannot carry.
 func (s Spec) CheckVersion(have string) error {
-	if s.Retry.strategy() != BrokerDelayed || AtLeast(have, BrokerDelayedSince) {
+	if s.Retry.StrategyOrDefault() != BrokerDelayed || AtLeast(have, BrokerDelayedSince) {
 		return nil
 	}
 	return fmt.Errorf("retry strategy %q of topic %q needs RabbitMQ %s or later and this broker is %s: it would take the queue's arguments and give a retried message back at once; "+

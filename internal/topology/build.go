@@ -45,7 +45,7 @@ type Binding struct {
 
 // LeadsHome reports whether it is the way back from hold queues under some convention, and so none for publishers.
 func (b Binding) LeadsHome() bool {
-	return b.Source != "" && slices.ContainsFunc(Conventions(), func(c Convention) bool { return c.scheme().homeExchange == b.Source })
+	return b.Source != "" && slices.ContainsFunc(Conventions(), func(c Convention) bool { return schemeOf(c).homeExchange == b.Source })
 }
 
 // Objects are what must exist on the broker, each kind in creation order.
@@ -121,7 +121,7 @@ func (s Spec) BuildParkedQueue() (Objects, error) {
 		return Objects{}, err
 	}
 	if !s.Convention.HasParkedQueue() {
-		return Objects{}, fmt.Errorf("a parked queue under the %s convention is refused: its libraries have none; unreadable messages go to the dead-letter queue", s.convention())
+		return Objects{}, fmt.Errorf("a parked queue under the %s convention is refused: its libraries have none; unreadable messages go to the dead-letter queue", s.Convention.OrDefault())
 	}
 	name := s.ParkedQueue
 	if name == "" {
@@ -145,7 +145,7 @@ func (s Spec) buildDeadEnd(role Role, name string) (Objects, error) {
 
 // work is the work queue with its dead-letter route and where its messages come from.
 func (s Spec) work() Objects {
-	scheme := s.Convention.scheme()
+	scheme := schemeOf(s.Convention)
 	args := Arguments{ArgQueueType: string(s.queueType())}
 	var out Objects
 	if scheme.deadExchange != nil && s.DeadLetterQueue != "" {
@@ -161,7 +161,7 @@ func (s Spec) work() Objects {
 	if limit := s.deliveryLimit(); limit > 0 {
 		args[ArgDeliveryLimit] = int64(limit)
 	}
-	if s.Retry.strategy() == BrokerDelayed {
+	if s.Retry.StrategyOrDefault() == BrokerDelayed {
 		args[ArgDelayedRetryType] = "all"
 		args[ArgDelayedRetryMin] = s.Retry.DelayMin.Milliseconds()
 		args[ArgDelayedRetryMax] = s.Retry.DelayMax.Milliseconds()
@@ -214,7 +214,7 @@ func (s Spec) bindings() []Binding {
 // deliveryLimit is the work queue's x-delivery-limit; 0 is none.
 func (s Spec) deliveryLimit() int {
 	switch {
-	case s.DeliveryLimit > 0 || s.queueType() != Quorum || !s.Convention.scheme().strict:
+	case s.DeliveryLimit > 0 || s.queueType() != Quorum || !schemeOf(s.Convention).strict:
 		return s.DeliveryLimit
 	default:
 		return DefaultDeliveryLimit(s.Retry.MaxRetries)
@@ -222,7 +222,7 @@ func (s Spec) deliveryLimit() int {
 }
 
 func (s Spec) ladder() Objects {
-	scheme := s.Convention.scheme()
+	scheme := schemeOf(s.Convention)
 	var out Objects
 	for tier, delay := range s.HoldDelays {
 		for shard := range s.holdShards() {
@@ -259,7 +259,7 @@ func (s Spec) ladder() Objects {
 }
 
 func (s Spec) deadEnd(role Role, name string) Objects {
-	scheme := s.Convention.scheme()
+	scheme := schemeOf(s.Convention)
 	kind := scheme.deadType
 	if kind == "" {
 		kind = s.queueType()

@@ -33,7 +33,7 @@ func ParseConvention(s string) (Convention, error) {
 		return Redeliver, nil
 	}
 	c := Convention(s)
-	if _, ok := schemes[c]; !ok {
+	if _, ok := namings[c]; !ok {
 		return "", fmt.Errorf("convention %q is not known: use one of %s", s, quotedList(Conventions()))
 	}
 	return c, nil
@@ -41,12 +41,6 @@ func ParseConvention(s string) (Convention, error) {
 
 // QueueType is a broker's type of queue.
 type QueueType string
-
-// The queue types of RabbitMQ.
-const (
-	Classic QueueType = "classic"
-	Quorum  QueueType = "quorum"
-)
 
 // Headers are the message headers in which a convention's libraries keep what
 // they know about a message. An empty name means that the convention has no
@@ -77,108 +71,57 @@ type Headers struct {
 	Attempts string `json:"attempts,omitempty"`
 }
 
-// scheme is everything that tells one convention from another. A function that
-// is nil means that the convention has no such thing.
-type scheme struct {
-	deadLetter, parked, retryExchange func(base string) string
+// naming is what a convention calls a topic's queues and headers, on every broker. A function that is nil means that the
+// convention has no such queue.
+type naming struct {
+	deadLetter, parked func(base string) string
 	// hold names the hold queue of tier (from 0).
 	hold func(base string, tier int, delay time.Duration) string
 	// wholeSeconds: a hold queue's name can only say whole seconds.
 	wholeSeconds bool
-	// onePerAttempt: hold queue n belongs to attempt n.
-	onePerAttempt bool
-	// noLadder says why a ladder is refused; empty where it is not.
-	noLadder string
-	// groups: derived names may carry a consumer group.
-	groups bool
-	// sharded: a tier may be split into sub-queues with staggered delays.
-	sharded bool
 	// doubledDelay: the application gives its hold queues twice their delay to live.
 	doubledDelay bool
-	// shardExchange names the exchange that spreads a sequenced topic over its shards, and shard the shards; nil where a
-	// sequenced topic has one work queue.
-	shardExchange func(base string) string
-	shard         func(base string, i int) string
-	// noSequence says why a sequenced topic is refused; empty where it is not.
-	noSequence string
-
-	workTypes []QueueType // allowed, the default first
-	// deadExchange is where the work queue dead-letters to; nil where it does not.
-	deadExchange func(base string) string
-	// homeExchange is where an expired message leaves its hold queue; "" is the default exchange.
-	homeExchange string
-	// sharedExchanges belong to every topic of the vhost and are never deleted.
-	sharedExchanges []string
-	// holdRoutedBy and deadRoutedBy name the exchange that hold queues, and dead-letter and parked queues, are bound
-	// to by their own names; nil where they are reached through the default exchange only.
-	holdRoutedBy, deadRoutedBy func(base string) string
-	// strict: arguments that keep messages safe where the broker allows them (at-least-once, reject-publish, limits).
-	strict bool
-	// holdType and deadType are the types of hold queues and of dead-letter and parked queues. An empty deadType follows the work queue.
-	holdType, deadType QueueType
-	// maxPriority is the default of x-max-priority on the work queue.
-	maxPriority int
+	// groups: derived names may carry a consumer group.
+	groups bool
 
 	headers Headers
 	// reserved matches names that another topic's derived names could take; its first group is the ending.
 	reserved *regexp.Regexp
 }
 
-func suffix(s string) func(string) string { return func(base string) string { return base + s } }
-
-func constant(s string) func(string) string { return func(string) string { return s } }
+// Suffix names something after what it is derived from.
+func Suffix(s string) func(string) string { return func(base string) string { return base + s } }
 
 // migratingSuffix marks the queue that holds a work queue's messages while its
 // arguments change; reserved under every convention.
 const migratingSuffix = "-migrating"
 
-// Names of the exchanges that all topics of the acemq convention share.
-const (
-	acemqRetryExchange      = "acemq.retry"
-	acemqDeadLetterExchange = "acemq.dlx"
-)
-
-var schemes = map[Convention]scheme{
+var namings = map[Convention]naming{
 	Redeliver: {
-		deadLetter:    suffix("-dlq"),
-		parked:        suffix("-parked"),
-		retryExchange: suffix("-retry"),
+		deadLetter: Suffix("-dlq"),
+		parked:     Suffix("-parked"),
 		hold: func(base string, _ int, d time.Duration) string {
 			if d%time.Second == 0 {
 				return fmt.Sprintf("%s-hold-%ds", base, d/time.Second)
 			}
 			return fmt.Sprintf("%s-hold-%dms", base, d/time.Millisecond)
 		},
-		sharded:      true,
-		workTypes:    []QueueType{Quorum},
-		deadExchange: suffix("-retry"),
-		holdRoutedBy: suffix("-retry"),
-		deadRoutedBy: suffix("-retry"),
-		strict:       true,
-		holdType:     Quorum,
-		deadType:     Quorum,
-		headers:      Headers{RetryCount: "x-redeliver-retry-count", FirstSeen: "x-redeliver-first-seen", Error: "x-redeliver-error"},
-		reserved:     regexp.MustCompile(`(?s).(-dlq|-parked|-retry|-hold-[0-9]+m?s(\.s[0-9]+)?|-migrating)$`),
+		headers:  Headers{RetryCount: "x-redeliver-retry-count", FirstSeen: "x-redeliver-first-seen", Error: "x-redeliver-error"},
+		reserved: regexp.MustCompile(`(?s).(-dlq|-parked|-retry|-hold-[0-9]+m?s(\.s[0-9]+)?|-migrating)$`),
 	},
 	Shove: {
-		deadLetter: suffix("-dlq"),
+		deadLetter: Suffix("-dlq"),
 		hold: func(base string, _ int, d time.Duration) string {
 			return fmt.Sprintf("%s-hold-%ds", base, d/time.Second)
 		},
-		wholeSeconds:  true,
-		groups:        true,
-		shardExchange: suffix("-seq-hash"),
-		shard:         func(base string, i int) string { return fmt.Sprintf("%s-seq-%d", base, i) },
-		workTypes:     []QueueType{Classic},
-		deadExchange:  constant(""),
-		holdType:      Classic,
-		deadType:      Classic,
-		headers:       Headers{RetryCount: "x-retry-count", RetryCountAlso: []string{"x-shove-retry-count"}},
-		reserved:      regexp.MustCompile(`(?s).(-dlq|-hold-[0-9]+s|-seq-hash|-seq-[0-9]+(-hold-[0-9]+s)?|-migrating)$`),
+		wholeSeconds: true,
+		groups:       true,
+		headers:      Headers{RetryCount: "x-retry-count", RetryCountAlso: []string{"x-shove-retry-count"}},
+		reserved:     regexp.MustCompile(`(?s).(-dlq|-hold-[0-9]+s|-seq-hash|-seq-[0-9]+(-hold-[0-9]+s)?|-migrating)$`),
 	},
 	AceMQ: {
-		deadLetter: suffix(".dlq"),
-		parked:     suffix(".parked"),
+		deadLetter: Suffix(".dlq"),
+		parked:     Suffix(".parked"),
 		hold: func(base string, _ int, d time.Duration) string {
 			for _, u := range durationUnits[1:] { // days are not written
 				if d%u.size == 0 {
@@ -187,26 +130,14 @@ var schemes = map[Convention]scheme{
 			}
 			return fmt.Sprintf("%s.retry.%dms", base, d/time.Millisecond)
 		},
-		workTypes:       []QueueType{Quorum},
-		deadExchange:    constant(acemqDeadLetterExchange),
-		homeExchange:    acemqRetryExchange,
-		sharedExchanges: []string{acemqRetryExchange, acemqDeadLetterExchange},
-		deadRoutedBy:    constant(acemqDeadLetterExchange),
-		holdType:        Classic,
-		deadType:        Classic,
-		headers:         Headers{RetryCount: "x-acemq-attempt", RetryCountFrom: 1, FirstSeen: "x-acemq-first-seen", Error: "x-acemq-error"},
-		reserved:        regexp.MustCompile(`(?s).(\.dlq|\.parked|\.retry\.[0-9]+(ms|s|m|h)|-migrating)$`),
+		headers:  Headers{RetryCount: "x-acemq-attempt", RetryCountFrom: 1, FirstSeen: "x-acemq-first-seen", Error: "x-acemq-error"},
+		reserved: regexp.MustCompile(`(?s).(\.dlq|\.parked|\.retry\.[0-9]+(ms|s|m|h)|-migrating)$`),
 	},
 	RabbitKit: {
-		deadLetter: suffix(".dlq"),
+		deadLetter: Suffix(".dlq"),
 		hold: func(base string, tier int, _ time.Duration) string {
 			return fmt.Sprintf("%s.retry.%d", base, tier+1)
 		},
-		onePerAttempt: true,
-		sharded:       true,
-		workTypes:     []QueueType{Quorum, Classic},
-		deadExchange:  constant(""),
-		holdType:      Classic,
 		headers: Headers{
 			RetryCount: "x-rabbitkit-retry-count",
 			Error:      "x-rabbitkit-error-message", ErrorType: "x-rabbitkit-error-type", ErrorMax: 512,
@@ -217,50 +148,41 @@ var schemes = map[Convention]scheme{
 		reserved: regexp.MustCompile(`(?s).(\.dlq|\.retry\.[0-9]+(\.s[0-9]+)?|-migrating)$`),
 	},
 	Queuey: {
-		deadLetter: suffix(".dead"),
+		deadLetter: Suffix(".dead"),
 		hold: func(base string, _ int, d time.Duration) string {
 			return fmt.Sprintf("%s.deferred.%d", base, d/time.Millisecond)
 		},
-		noLadder: "its applications declare hold queues that expire by themselves, on demand, " +
-			"and a queue that Terraform owns must not expire; leave the ladder out and set the topic's retry.delays",
 		doubledDelay: true,
-		noSequence: "its applications declare their work queues without " + ArgSingleActiveConsumer + " and cannot be told to, " +
-			"so that RabbitMQ would refuse their declaration (406) of a queue that has it",
-		workTypes:   []QueueType{Classic},
-		holdType:    Classic,
-		deadType:    Classic,
-		maxPriority: 10,
-		headers:     Headers{Error: "x-death-reason", OriginalQueue: "x-original-queue", Attempts: "x-attempts"},
-		reserved:    regexp.MustCompile(`(?s).(\.dead|\.deferred\.[0-9]+|-migrating)$`),
+		headers:      Headers{Error: "x-death-reason", OriginalQueue: "x-original-queue", Attempts: "x-attempts"},
+		reserved:     regexp.MustCompile(`(?s).(\.dead|\.deferred\.[0-9]+|-migrating)$`),
 	},
 }
 
-// scheme returns the convention's scheme. That of an unknown convention, which
-// [Identity.Validate] refuses, has nothing.
-func (c Convention) scheme() scheme {
+// naming returns the convention's names. An unknown convention, which [ParseConvention] refuses, has none.
+func (c Convention) naming() naming { return namings[c.OrDefault()] }
+
+// OrDefault is the convention with the zero value spelled out.
+func (c Convention) OrDefault() Convention {
 	if c == "" {
-		c = Redeliver
+		return Redeliver
 	}
-	return schemes[c]
+	return c
 }
 
 // Headers returns the headers in which the convention keeps a message's history.
-func (c Convention) Headers() Headers { return c.scheme().headers }
+func (c Convention) Headers() Headers { return c.naming().headers }
 
 // HasParkedQueue reports whether the convention has a parked queue.
-func (c Convention) HasParkedQueue() bool { return c.scheme().parked != nil }
+func (c Convention) HasParkedQueue() bool { return c.naming().parked != nil }
 
 // HasConsumerGroups reports whether derived names may carry a consumer group.
-func (c Convention) HasConsumerGroups() bool { return c.scheme().groups }
+func (c Convention) HasConsumerGroups() bool { return c.naming().groups }
 
-// QueueTypes returns the work queue's possible types, the default first.
-func (c Convention) QueueTypes() []QueueType { return c.scheme().workTypes }
-
-// derivedFrom splits a name that looks like one the convention derives from a
+// DerivedFrom splits a name that looks like one the convention derives from a
 // topic into that topic (with its consumer group) and the ending; both are
 // empty where it does not.
-func (c Convention) derivedFrom(name string) (base, ending string) {
-	reserved := c.scheme().reserved
+func (c Convention) DerivedFrom(name string) (base, ending string) {
+	reserved := c.naming().reserved
 	if reserved == nil {
 		return "", ""
 	}

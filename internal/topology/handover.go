@@ -54,7 +54,7 @@ func (s Spec) WithHoldQueues(refs []HoldRef) (Spec, error) {
 		tier := len(s.HoldDelays) - 1
 		if want := s.holdQueueName(tier, s.HoldDelays[tier], ref.Shard); want != ref.Name {
 			return Spec{}, fmt.Errorf("hold queue %d is %q and under the %s convention topic %q has %q there; hand over the queues of this topic's own ladder%s",
-				i+1, ref.Name, s.convention(), s.Topic, want, s.shardHint())
+				i+1, ref.Name, s.Convention.OrDefault(), s.Topic, want, s.shardHint())
 		}
 	}
 	for tier, shards := range tiers {
@@ -73,7 +73,7 @@ func (s Spec) WithHoldQueues(refs []HoldRef) (Spec, error) {
 
 // shardHint says what else may be wrong with a ladder under a convention whose sequenced topics have shards.
 func (s Spec) shardHint() string {
-	if s.Convention.scheme().shard == nil {
+	if schemeOf(s.Convention).shard == nil {
 		return ""
 	}
 	return ", whose sequence_shards have to be the topic's"

@@ -159,20 +159,20 @@ func (s Spec) Manifest() (Manifest, error) {
 	if err != nil {
 		return Manifest{}, err
 	}
-	scheme := s.Convention.scheme()
+	scheme := schemeOf(s.Convention)
 	m := Manifest{
 		Version: ManifestVersion, Broker: BrokerRabbitMQ, VHost: s.vhost(), Topic: s.Topic,
-		Convention: s.convention(), ConsumerGroup: s.ConsumerGroup,
+		Convention: s.Convention.OrDefault(), ConsumerGroup: s.ConsumerGroup,
 		HoldQueues: []ManifestHoldQueue{}, Bindings: []ManifestBinding{},
 		Retry: ManifestRetry{
-			Strategy: s.Retry.strategy(), MaxRetries: s.Retry.MaxRetries, Delays: []Duration{},
+			Strategy: s.Retry.StrategyOrDefault(), MaxRetries: s.Retry.MaxRetries, Delays: []Duration{},
 			DelayMin: Duration(s.Retry.DelayMin), DelayMax: Duration(s.Retry.DelayMax),
 			GiveUpAfter: Duration(s.Retry.GiveUpAfter), Jitter: s.Retry.Jitter, ConsumerTimeout: Duration(s.ConsumerTimeout()),
 		},
-		Final: FinalBroker, Park: s.parkMode(), Headers: scheme.headers,
+		Final: FinalBroker, Park: s.parkMode(), Headers: s.Convention.Headers(),
 	}
 	if m.Retry.Strategy == Hybrid {
-		m.Retry.HoldFrom = Duration(s.Retry.holdFrom())
+		m.Retry.HoldFrom = Duration(s.Retry.HoldFromOrDefault())
 	}
 	for _, delay := range s.delays() {
 		m.Retry.Delays = append(m.Retry.Delays, Duration(delay))
@@ -231,7 +231,7 @@ func (m Manifest) WorkQueues() []ManifestQueue {
 // parkMode says how Park is carried out. Republishing consumers write to the
 // topic's queues anyway, so they park wherever there is a parked queue.
 func (s Spec) parkMode() ParkMode {
-	if s.Retry.strategy() == Republish && s.ParkedQueue != "" {
+	if s.Retry.StrategyOrDefault() == Republish && s.ParkedQueue != "" {
 		return ParkPublish
 	}
 	if s.Park == "" {

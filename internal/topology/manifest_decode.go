@@ -221,7 +221,7 @@ func (r ManifestRetry) validate(m Manifest) error {
 	for i, d := range r.Delays {
 		delays[i] = time.Duration(d)
 	}
-	if err := (Spec{Identity: Identity{Convention: m.Convention}}).ValidateDelays(delays); err != nil {
+	if err := m.Convention.ValidateDelays(delays); err != nil {
 		return fmt.Errorf("retry.delays: %w", err)
 	}
 	switch {

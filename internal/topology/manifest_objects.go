@@ -10,7 +10,7 @@ func (m Manifest) Objects() Objects {
 		return Objects{}
 	}
 	s := m.spec()
-	scheme := s.Convention.scheme()
+	scheme := schemeOf(s.Convention)
 	var out Objects
 	for _, end := range []struct {
 		role   Role

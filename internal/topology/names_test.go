@@ -52,7 +52,7 @@ func TestNames(t *testing.T) {
 			"t.deferred.500 t.deferred.1000 t.deferred.1500 t.deferred.30000 t.deferred.90000 t.deferred.300000 t.deferred.7200000 t.deferred.86400000",
 		},
 	} {
-		t.Run(string(tc.id.convention())+tc.id.ConsumerGroup, func(t *testing.T) {
+		t.Run(string(tc.id.Convention.OrDefault())+tc.id.ConsumerGroup, func(t *testing.T) {
 			t.Parallel()
 			if err := tc.id.Validate(); err != nil {
 				t.Fatal(err)

@@ -33,7 +33,7 @@ func RecogniseTopics(like Identity, queues []Queue) []Recognised {
 		if home, ok := q.Arguments[ArgDeadLetterKey].(string); ok && q.Arguments[ArgMessageTTL] != nil {
 			homebound[home] = append(homebound[home], q)
 		}
-		base, _ := like.Convention.derivedFrom(q.Name)
+		base, _ := like.Convention.DerivedFrom(q.Name)
 		if base == "" {
 			base = q.Name
 		}
@@ -100,7 +100,7 @@ func (id Identity) routesFrom(work Queue) bool {
 	if !routed {
 		return true
 	}
-	route := id.Convention.scheme().deadExchange
+	route := schemeOf(id.Convention).deadExchange
 	return route != nil && exchange == route(id.base()) && work.Arguments[ArgMessageTTL] == nil
 }
 
@@ -110,7 +110,7 @@ func (id Identity) routesFrom(work Queue) bool {
 func (id Identity) Unrecognised(queues []Queue, refs []HoldRef) []string {
 	var out []string
 	for _, q := range queues {
-		base, _ := id.Convention.derivedFrom(q.Name)
+		base, _ := id.Convention.DerivedFrom(q.Name)
 		if base == id.base() && q.Arguments[ArgDeadLetterKey] == id.WorkQueueName() && q.Arguments[ArgMessageTTL] != nil &&
 			!slices.ContainsFunc(refs, func(ref HoldRef) bool { return ref.Name == q.Name }) {
 			out = append(out, q.Name)
@@ -128,7 +128,7 @@ func GuessIdentity(role Role, vhost, name string, arguments Arguments) (id Ident
 	for _, convention := range Conventions() {
 		candidate := Identity{Topic: name, VHost: vhost, Convention: convention}
 		if role != RoleWork {
-			candidate.Topic, _ = convention.derivedFrom(name)
+			candidate.Topic, _ = convention.DerivedFrom(name)
 		}
 		want, err := candidate.guessed(role, arguments)
 		if err != nil || want.Name != name {

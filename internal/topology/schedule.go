@@ -133,3 +133,32 @@ func RoundUp(delay, granularity time.Duration) time.Duration {
 	}
 	return rounded + granularity
 }
+
+// ValidateDelays refuses delays that are not positive, not strictly ascending,
+// longer than a hold queue can hold, or that the convention cannot name.
+func (c Convention) ValidateDelays(delays []time.Duration) error {
+	names := c.naming()
+	longest, why := MaxDelay, "they are kept in 32 bits of milliseconds"
+	if names.doubledDelay {
+		longest, why = MaxDelay/2, fmt.Sprintf("they are kept in 32 bits of milliseconds, of which the %s convention needs twice the delay", c.OrDefault())
+	}
+	for i, delay := range delays {
+		text := FormatDuration(delay)
+		switch {
+		case delay <= 0:
+			return fmt.Errorf("delay %d is %s: a delay must be positive; leave it out, or use 1ms or more", i+1, text)
+		case delay%time.Millisecond != 0:
+			return fmt.Errorf("delay %d is %s: RabbitMQ counts in whole milliseconds; use %s", i+1, delay, FormatDuration(RoundUp(delay, time.Millisecond)))
+		case delay > longest:
+			return fmt.Errorf("delay %d is %s: delays are at most %s, because %s; shorten it", i+1, text, FormatDuration(longest.Truncate(time.Second)), why)
+		case names.wholeSeconds && delay%time.Second != 0:
+			return fmt.Errorf("delay %d is %s: the %s convention names hold queues by whole seconds; use %s",
+				i+1, text, c.OrDefault(), FormatDuration(RoundUp(delay, time.Second)))
+		case i > 0 && delay == delays[i-1]:
+			return fmt.Errorf("delay %d repeats %s: one hold queue has one delay; leave the duplicate out, the last tier repeats by itself", i+1, text)
+		case i > 0 && delay < delays[i-1]:
+			return fmt.Errorf("delay %d (%s) is shorter than the one before it (%s): list delays shortest first", i+1, text, FormatDuration(delays[i-1]))
+		}
+	}
+	return nil
+}

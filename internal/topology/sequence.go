@@ -23,7 +23,7 @@ const shardWeight = "1"
 
 // SequenceExchangeName is the exchange that spreads a sequenced topic over its shards; "" where the convention has none.
 func (id Identity) SequenceExchangeName() string {
-	if exchange := id.Convention.scheme().shardExchange; exchange != nil {
+	if exchange := schemeOf(id.Convention).shardExchange; exchange != nil {
 		return exchange(id.base())
 	}
 	return ""
@@ -32,7 +32,7 @@ func (id Identity) SequenceExchangeName() string {
 // ShardQueueName is the name of a sequenced topic's shard, from 0; "" where the convention has none. Shards are the
 // topic's work queues, and no more than the one work queue of other topics do they carry the consumer group.
 func (id Identity) ShardQueueName(shard int) string {
-	if name := id.Convention.scheme().shard; name != nil {
+	if name := schemeOf(id.Convention).shard; name != nil {
 		return name(id.Topic, shard)
 	}
 	return ""
@@ -40,24 +40,23 @@ func (id Identity) ShardQueueName(shard int) string {
 
 // shardHoldQueueName is the name of the hold queue of a tier from which messages go home to a shard.
 func (id Identity) shardHoldQueueName(tier int, delay time.Duration, shard int) string {
-	scheme := id.Convention.scheme()
-	return scheme.hold(scheme.shard(id.base(), shard), tier, delay)
+	return id.names().HoldQueueOf(schemeOf(id.Convention).shard(id.base(), shard), tier, delay)
 }
 
 // validateSequence refuses what would break the order of a key's messages. The number of shards is checked with the
 // ladder, which has one too.
 func (s Spec) validateSequence() error {
-	scheme := s.Convention.scheme()
-	switch strategy := s.Retry.strategy(); {
+	scheme := schemeOf(s.Convention)
+	switch strategy := s.Retry.StrategyOrDefault(); {
 	case !s.Sequenced && s.SequenceShards > 0:
 		return fmt.Errorf("sequence_shards %d has no effect: topic %q is not sequenced; set sequenced = true, or leave it out", s.SequenceShards, s.Topic)
 	case !s.Sequenced:
 		return nil
 	case scheme.noSequence != "":
-		return fmt.Errorf("a sequenced topic under the %s convention is refused: %s", s.convention(), scheme.noSequence)
+		return fmt.Errorf("a sequenced topic under the %s convention is refused: %s", s.Convention.OrDefault(), scheme.noSequence)
 	case scheme.shard != nil && s.SequenceShards == 0:
 		return fmt.Errorf("topic %q is sequenced and has no sequence_shards: the %s convention spreads a sequenced topic over several queues; "+
-			"set it to what its applications have (routing_shards, 8 unless they say otherwise)", s.Topic, s.convention())
+			"set it to what its applications have (routing_shards, 8 unless they say otherwise)", s.Topic, s.Convention.OrDefault())
 	case outOfSequence[strategy] != "":
 		return fmt.Errorf("retry strategy %q: topic %q is sequenced, and %s; use %q, or leave sequenced out",
 			strategy, s.Topic, outOfSequence[strategy], InPlace)
@@ -76,12 +75,12 @@ var outOfSequence = map[Strategy]string{
 
 // validateShards refuses a number of shards that the convention does not have.
 func (s Spec) validateShards() error {
-	scheme := s.Convention.scheme()
+	scheme := schemeOf(s.Convention)
 	switch {
 	case s.SequenceShards < 0 || s.SequenceShards > MaxSequenceShards:
 		return fmt.Errorf("sequence_shards %d: use 1 to %d", s.SequenceShards, MaxSequenceShards)
 	case s.SequenceShards > 0 && scheme.shard == nil:
-		return fmt.Errorf("sequence_shards %d: under the %s convention a sequenced topic has one work queue, only %s has shards; leave it out", s.SequenceShards, s.convention(), Shove)
+		return fmt.Errorf("sequence_shards %d: under the %s convention a sequenced topic has one work queue, only %s has shards; leave it out", s.SequenceShards, s.Convention.OrDefault(), Shove)
 	case s.SequenceShards == 0:
 		return nil
 	}

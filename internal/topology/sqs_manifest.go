@@ -18,7 +18,7 @@ func (s SQSSpec) Manifest() (Manifest, error) {
 		return Manifest{}, fmt.Errorf("topic %q: its region or its account id is not known, and a manifest has URLs and ARNs; configure both", s.Topic)
 	}
 	m := Manifest{
-		Version: ManifestVersion, Broker: BrokerSQS, Topic: s.Topic, Convention: s.identity().convention(), ConsumerGroup: s.ConsumerGroup,
+		Version: ManifestVersion, Broker: BrokerSQS, Topic: s.Topic, Convention: s.Convention.OrDefault(), ConsumerGroup: s.ConsumerGroup,
 		WorkQueue: s.manifestQueue(s.WorkQueueName()), HoldQueues: []ManifestHoldQueue{}, Bindings: []ManifestBinding{},
 		Retry: ManifestRetry{
 			Strategy: InPlace, MaxRetries: s.Retry.MaxRetries, Delays: []Duration{}, GiveUpAfter: Duration(s.Retry.GiveUpAfter),

@@ -28,9 +28,9 @@ type SQSIdentity struct {
 	Partition string
 }
 
-// identity is what derives the names but for the suffix.
-func (id SQSIdentity) identity() Identity {
-	return Identity{Topic: id.Topic, Convention: id.Convention, ConsumerGroup: id.ConsumerGroup}
+// names are the topic's on every broker, without the suffix of FIFO queues.
+func (id SQSIdentity) names() Names {
+	return Names{Topic: id.Topic, Convention: id.Convention, ConsumerGroup: id.ConsumerGroup}
 }
 
 func (id SQSIdentity) queueType() QueueType {
@@ -49,27 +49,27 @@ func (id SQSIdentity) suffixed(name string) string {
 }
 
 // WorkQueueName is the name of the topic's work queue.
-func (id SQSIdentity) WorkQueueName() string { return id.suffixed(id.identity().WorkQueueName()) }
+func (id SQSIdentity) WorkQueueName() string { return id.suffixed(id.Topic) }
 
 // DeadLetterQueueName is the name the convention gives the topic's dead-letter queue.
 func (id SQSIdentity) DeadLetterQueueName() string {
-	return id.suffixed(id.identity().DeadLetterQueueName())
+	return id.suffixed(id.names().DeadLetterQueue())
 }
 
 // ParkedQueueName is the name the convention gives the topic's parked queue; "" where the convention has none.
-func (id SQSIdentity) ParkedQueueName() string { return id.suffixed(id.identity().ParkedQueueName()) }
+func (id SQSIdentity) ParkedQueueName() string { return id.suffixed(id.names().ParkedQueue()) }
 
 // ForeignDeadEnd reports the topic that name, used as the topic's dead-letter or parked queue, looks derived from where
 // that is another topic; "" where it is the topic's own or nobody's.
 func (id SQSIdentity) ForeignDeadEnd(name string) string {
-	return id.identity().ForeignDeadEnd(strings.TrimSuffix(name, fifoSuffix))
+	return id.names().Foreign(strings.TrimSuffix(name, fifoSuffix))
 }
 
 // SQSConventions are the conventions whose names SQS can hold, the default first.
 func SQSConventions() []Convention {
 	var out []Convention
 	for _, c := range Conventions() {
-		if !strings.Contains(c.scheme().deadLetter("x"), ".") {
+		if !strings.Contains(Names{Topic: "x", Convention: c}.DeadLetterQueue(), ".") {
 			out = append(out, c)
 		}
 	}
@@ -81,7 +81,7 @@ func SQSConventions() []Convention {
 func SQSTopicOf(c Convention, group, queue string) (topic string, role Role, fifo, ok bool) {
 	name, fifo := strings.CutSuffix(queue, fifoSuffix)
 	topic, role = name, RoleWork
-	if base, _ := c.derivedFrom(name); base != "" {
+	if base, _ := c.DerivedFrom(name); base != "" {
 		topic = base
 		if group != "" {
 			topic, _ = strings.CutSuffix(base, "-"+group)
@@ -116,10 +116,10 @@ func (id SQSIdentity) Validate(role Role) error {
 	if err := validateSQSText("topic", id.Topic); err != nil {
 		return err
 	}
-	if derived := convention.scheme().deadLetter(id.Topic); strings.Contains(derived, ".") {
+	if derived := (Names{Topic: id.Topic, Convention: convention}).DeadLetterQueue(); strings.Contains(derived, ".") {
 		return fmt.Errorf("convention %q: it calls the dead-letter queue %q, and names on SQS have no dots; use one of %s", convention, derived, quotedList(SQSConventions()))
 	}
-	if base, ending := convention.derivedFrom(id.Topic); base != "" {
+	if base, ending := convention.DerivedFrom(id.Topic); base != "" {
 		return fmt.Errorf("topic %q: under the %s convention a name that ends in %q belongs to what is derived from another topic, %q; "+
 			"give the topic another name", id.Topic, convention, ending, base)
 	}
@@ -129,7 +129,7 @@ func (id SQSIdentity) Validate(role Role) error {
 				return err
 			}
 		}
-		if err := id.identity().validateGroup(convention); err != nil {
+		if err := id.names().ValidateGroup(); err != nil {
 			return err
 		}
 	}
@@ -187,12 +187,8 @@ func (id SQSIdentity) validateSQSQueue(kind, name string) error {
 
 // validateDeadEnd refuses a dead-letter or parked queue's name that SQS cannot have or the topic has another use for.
 func (id SQSIdentity) validateDeadEnd(role Role, name string) error {
-	kind := "dead-letter queue"
-	if role == RoleParked {
-		kind = "parked queue"
-	}
-	if err := id.validateSQSQueue(kind, name); err != nil {
+	if err := id.validateSQSQueue(role.Text(), name); err != nil {
 		return err
 	}
-	return Spec{Identity: id.identity()}.ValidateDeadEnd(role, strings.TrimSuffix(name, fifoSuffix))
+	return id.names().ValidateSetAside(role, strings.TrimSuffix(name, fifoSuffix))
 }

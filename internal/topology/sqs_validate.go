@@ -62,7 +62,7 @@ func (s SQSSpec) validateDeadEnds() error {
 		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue "+
 			"(%q is its name under this convention), or accept the loss with allow_message_loss = true", s.Topic, s.DeadLetterQueueName())
 	case s.ParkedQueue != "" && !s.Convention.HasParkedQueue():
-		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, and unreadable messages go to the dead-letter queue", s.ParkedQueue, s.identity().convention())
+		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, and unreadable messages go to the dead-letter queue", s.ParkedQueue, s.Convention.OrDefault())
 	case s.DeadLetterQueue != "" && s.DeadLetterQueue == s.ParkedQueue:
 		return fmt.Errorf("topic %q: %q is both the dead-letter queue and the parked queue; leave parked_queue out to have unreadable messages dead-lettered", s.Topic, s.ParkedQueue)
 	}
@@ -106,7 +106,7 @@ func (s SQSSpec) validateHandlerTimeout() error {
 func (s SQSSpec) validateRetry() error {
 	r := s.Retry
 	switch {
-	case r.strategy() != InPlace:
+	case r.StrategyOrDefault() != InPlace:
 		return fmt.Errorf("retry.strategy %q: on SQS a message waits for its retry in the queue itself, invisible; use %q, or leave it out", r.Strategy, InPlace)
 	case r.DelayMin != 0 || r.DelayMax != 0 || r.HoldFrom != 0 || r.LastDelayRepeats:
 		return fmt.Errorf("retry.delay_min, delay_max, hold_from and last_delay_repeats of topic %q: SQS has no strategy and no convention that they are for; leave them out", s.Topic)
@@ -122,7 +122,7 @@ func (s SQSSpec) validateRetry() error {
 		return fmt.Errorf("retry.give_up_after %s of topic %q is not below the retention of %s: SQS deletes the message first, silently, and nothing is dead-lettered; "+
 			"raise retention (up to %s), or lower give_up_after", FormatDuration(r.GiveUpAfter), s.Topic, FormatDuration(s.retention()), FormatDuration(MaxRetention))
 	}
-	if err := (Spec{Identity: s.identity()}).ValidateDelays(r.Delays); err != nil {
+	if err := s.Convention.ValidateDelays(r.Delays); err != nil {
 		return fmt.Errorf("retry.delays: %w", err)
 	}
 	if err := validateInvisibleWaits(r.Delays, r.Jitter); err != nil {

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"time"
 	"unicode/utf8"
 )
 
@@ -22,9 +21,9 @@ func (s Spec) Validate() error {
 }
 
 func (s Spec) validateQueueType() error {
-	types := s.Convention.scheme().workTypes
+	types := schemeOf(s.Convention).workTypes
 	if !slices.Contains(types, s.queueType()) {
-		return fmt.Errorf("queue_type %q: under the %s convention a work queue is %s; use that or leave queue_type out", s.QueueType, s.convention(), quotedList(types))
+		return fmt.Errorf("queue_type %q: under the %s convention a work queue is %s; use that or leave queue_type out", s.QueueType, s.Convention.OrDefault(), quotedList(types))
 	}
 	return nil
 }
@@ -39,7 +38,7 @@ func (s Spec) validateDeadEnds() error {
 	}
 	if s.ParkedQueue != "" && !s.Convention.HasParkedQueue() {
 		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, and unreadable messages go to the dead-letter queue",
-			s.ParkedQueue, s.convention())
+			s.ParkedQueue, s.Convention.OrDefault())
 	}
 	if err := s.ValidateDeadEnd(RoleParked, s.ParkedQueue); err != nil {
 		return err
@@ -53,7 +52,7 @@ func (s Spec) validateDeadEnds() error {
 	case ParkReject:
 		if s.parkMode() != ParkReject {
 			return fmt.Errorf("park = %q with a parked queue under the strategy %q: its consumers write to the topic's queues anyway and publish there what they park; leave park out, or parked_queue",
-				s.Park, s.Retry.strategy())
+				s.Park, s.Retry.StrategyOrDefault())
 		}
 	case ParkPublish:
 		if s.ParkedQueue == "" {
@@ -71,36 +70,20 @@ func (s Spec) ValidateDeadEnd(role Role, name string) error {
 	if name == "" {
 		return nil
 	}
-	kind := "dead-letter queue"
-	if role == RoleParked {
-		kind = "parked queue"
-	}
-	if err := ValidateName(kind, name); err != nil {
+	if err := ValidateName(role.Text(), name); err != nil {
 		return err
 	}
-	base, _ := s.Convention.derivedFrom(name)
-	own := base != "" && (base == s.base() || base == s.Topic) && name != s.DeadLetterQueueName() && name != s.ParkedQueueName() &&
-		name != s.groupless().DeadLetterQueueName()
-	if own || name == s.WorkQueueName() || name == s.MigratingQueueName() {
-		return fmt.Errorf("%s %q: topic %q itself uses this name for another of its queues; choose another", kind, name, s.Topic)
-	}
-	return nil
+	return s.names().ValidateSetAside(role, name)
 }
 
-// groupless is the identity of the topic itself, whose names any of its groups may share.
-func (id Identity) groupless() Identity {
-	id.ConsumerGroup = ""
-	return id
-}
-
-// ValidateLadder refuses a ladder that cannot be: see [ValidateDelays] for the
+// ValidateLadder refuses a ladder that cannot be: see [Convention.ValidateDelays] for the
 // delays; a convention without ladders; shards it does not have.
 func (s Spec) ValidateLadder() error {
-	scheme := s.Convention.scheme()
+	scheme := schemeOf(s.Convention)
 	if len(s.HoldDelays) > 0 && scheme.noLadder != "" {
-		return fmt.Errorf("a hold ladder under the %s convention is refused: %s", s.convention(), scheme.noLadder)
+		return fmt.Errorf("a hold ladder under the %s convention is refused: %s", s.Convention.OrDefault(), scheme.noLadder)
 	}
-	if err := s.ValidateDelays(s.HoldDelays); err != nil {
+	if err := s.Convention.ValidateDelays(s.HoldDelays); err != nil {
 		return err
 	}
 	if s.JitterShards < 0 || s.JitterShards > 100 {
@@ -108,7 +91,7 @@ func (s Spec) ValidateLadder() error {
 	}
 	if s.JitterShards > 1 {
 		if !scheme.sharded {
-			return fmt.Errorf("jitter_shards %d: the %s convention has one hold queue a tier; leave it out", s.JitterShards, s.convention())
+			return fmt.Errorf("jitter_shards %d: the %s convention has one hold queue a tier; leave it out", s.JitterShards, s.Convention.OrDefault())
 		}
 		if s.shardDelays == nil && !(s.JitterFactor > 0 && s.JitterFactor < 1) {
 			return fmt.Errorf("jitter_factor %v: with jitter_shards it is above 0 and below 1", s.JitterFactor)
@@ -128,35 +111,6 @@ func (s Spec) ValidateLadder() error {
 				return fmt.Errorf("delay %s: its shard %d would wait %d ms, and a hold queue holds for 1 to %d; change the delay or jitter_factor",
 					FormatDuration(delay), shard, ttl, MaxDelay.Milliseconds())
 			}
-		}
-	}
-	return nil
-}
-
-// ValidateDelays refuses delays that are not positive, not strictly ascending,
-// longer than a hold queue can hold, or that the convention cannot name.
-func (s Spec) ValidateDelays(delays []time.Duration) error {
-	scheme := s.Convention.scheme()
-	longest, why := MaxDelay, "they are kept in 32 bits of milliseconds"
-	if scheme.doubledDelay {
-		longest, why = MaxDelay/2, fmt.Sprintf("they are kept in 32 bits of milliseconds, of which the %s convention needs twice the delay", s.convention())
-	}
-	for i, delay := range delays {
-		text := FormatDuration(delay)
-		switch {
-		case delay <= 0:
-			return fmt.Errorf("delay %d is %s: a delay must be positive; leave it out, or use 1ms or more", i+1, text)
-		case delay%time.Millisecond != 0:
-			return fmt.Errorf("delay %d is %s: RabbitMQ counts in whole milliseconds; use %s", i+1, delay, FormatDuration(RoundUp(delay, time.Millisecond)))
-		case delay > longest:
-			return fmt.Errorf("delay %d is %s: delays are at most %s, because %s; shorten it", i+1, text, FormatDuration(longest.Truncate(time.Second)), why)
-		case scheme.wholeSeconds && delay%time.Second != 0:
-			return fmt.Errorf("delay %d is %s: the %s convention names hold queues by whole seconds; use %s",
-				i+1, text, s.convention(), FormatDuration(RoundUp(delay, time.Second)))
-		case i > 0 && delay == delays[i-1]:
-			return fmt.Errorf("delay %d repeats %s: one hold queue has one delay; leave the duplicate out, the last tier repeats by itself", i+1, text)
-		case i > 0 && delay < delays[i-1]:
-			return fmt.Errorf("delay %d (%s) is shorter than the one before it (%s): list delays shortest first", i+1, text, FormatDuration(delays[i-1]))
 		}
 	}
 	return nil
@@ -298,7 +252,7 @@ func (c Convention) Dropping(extra Arguments) []string {
 		return nil
 	}
 	keys := []string{ArgMaxLength, ArgMaxLengthBytes, ArgMessageTTL}
-	if c.scheme().strict && extra[ArgOverflow] == "reject-publish" {
+	if schemeOf(c).strict && extra[ArgOverflow] == "reject-publish" {
 		keys = []string{ArgMessageTTL}
 	}
 	return slices.DeleteFunc(keys, func(key string) bool { _, set := extra[key]; return !set })

@@ -10,7 +10,7 @@ import (
 
 func (s Spec) validateRetry() error {
 	r := s.Retry
-	strategy := r.strategy()
+	strategy := r.StrategyOrDefault()
 	if !slices.Contains(Strategies(), strategy) {
 		return fmt.Errorf("retry strategy %q: use one of %s", strategy, quotedList(Strategies()))
 	}
@@ -54,22 +54,22 @@ func ValidateHoldFrom(holdFrom time.Duration) error {
 
 func (s Spec) validateRetryDelays() error {
 	r, delays := s.Retry, s.delays()
-	if err := s.ValidateDelays(r.Delays); err != nil {
+	if err := s.Convention.ValidateDelays(r.Delays); err != nil {
 		return fmt.Errorf("retry.delays: %w", err)
 	}
 	switch {
 	case r.DelayMin != 0 || r.DelayMax != 0:
-		return fmt.Errorf("retry.delay_min and retry.delay_max are for the %s strategy, not %s; leave them out", BrokerDelayed, r.strategy())
+		return fmt.Errorf("retry.delay_min and retry.delay_max are for the %s strategy, not %s; leave them out", BrokerDelayed, r.StrategyOrDefault())
 	case len(s.HoldDelays) > 0 && len(r.Delays) > 0 && !slices.Equal(r.Delays, s.HoldDelays):
 		return fmt.Errorf("retry.delays (%s) are not those of the hold queues (%s): tier k would wait one thing and be named another; leave retry.delays out, the ladder's are taken",
 			joinDelays(r.Delays), joinDelays(s.HoldDelays))
 	case r.MaxRetries > 0 && len(delays) == 0:
 		return fmt.Errorf("topic %q retries %d times but has no delays; hand it a ladder's queues (hold_queues), set retry.delays, or set retry.max_retries = 0",
 			s.Topic, r.MaxRetries)
-	case s.Convention.scheme().onePerAttempt && len(s.HoldDelays) > 0 && len(delays) < r.MaxRetries && !r.LastDelayRepeats:
+	case schemeOf(s.Convention).onePerAttempt && len(s.HoldDelays) > 0 && len(delays) < r.MaxRetries && !r.LastDelayRepeats:
 		return fmt.Errorf("the %s convention has one hold queue per attempt: %d retries need %d delays and there are %d; "+
 			"add delays, lower retry.max_retries, or set retry.last_delay_repeats = true",
-			s.convention(), r.MaxRetries, r.MaxRetries, len(delays))
+			s.Convention.OrDefault(), r.MaxRetries, r.MaxRetries, len(delays))
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func (s Spec) validateInPlaceWaits() error {
 
 // waitsInPlace reports whether a consumer holds a message for this delay.
 func (s Spec) waitsInPlace(delay time.Duration) bool {
-	return s.Retry.strategy() == InPlace || s.Retry.strategy() == Hybrid && delay < s.Retry.holdFrom()
+	return s.Retry.StrategyOrDefault() == InPlace || s.Retry.StrategyOrDefault() == Hybrid && delay < s.Retry.HoldFromOrDefault()
 }
 
 // inPlaceTotal is how long all retries of a message together wait in place at
@@ -182,7 +182,7 @@ func (s Spec) validateLimits() error {
 	quorum := s.queueType() == Quorum
 	// Where a retry is a requeue the broker counts it; a republished copy starts again at zero, and one of a sequenced
 	// topic stays with the consumer.
-	counts := s.Retry.strategy() != Republish && !s.Sequenced
+	counts := s.Retry.StrategyOrDefault() != Republish && !s.Sequenced
 	switch {
 	case s.DeliveryLimit < 0:
 		return fmt.Errorf("delivery_limit %d: a negative limit drops a message after one delivery on RabbitMQ 3.10; use a large one, such as 1000000", s.DeliveryLimit)
@@ -191,12 +191,12 @@ func (s Spec) validateLimits() error {
 	case s.DeliveryLimit > 0 && counts && s.DeliveryLimit < s.Retry.MaxRetries:
 		return fmt.Errorf("delivery_limit %d is below retry.max_retries %d: the broker would dead-letter messages that still have retries; set it to %d or more",
 			s.DeliveryLimit, s.Retry.MaxRetries, s.Retry.MaxRetries+deliveryHeadroom)
-	case quorum && s.DeliveryLimit == 0 && s.Convention.scheme().strict && DefaultDeliveryLimit(s.Retry.MaxRetries) == 0:
+	case quorum && s.DeliveryLimit == 0 && schemeOf(s.Convention).strict && DefaultDeliveryLimit(s.Retry.MaxRetries) == 0:
 		return fmt.Errorf("retry.max_retries %d is beyond the default delivery limits; set delivery_limit to at least %d",
 			s.Retry.MaxRetries, s.Retry.MaxRetries+deliveryHeadroom)
-	case quorum && s.DeliveryLimit == 0 && !s.Convention.scheme().strict && counts && s.Retry.MaxRetries > implicitDeliveryLimit:
+	case quorum && s.DeliveryLimit == 0 && !schemeOf(s.Convention).strict && counts && s.Retry.MaxRetries > implicitDeliveryLimit:
 		return fmt.Errorf("retry.max_retries %d: the %s convention states no delivery limit and RabbitMQ 4 then dead-letters after %d redeliveries; "+
-			"set delivery_limit to %d or more, or lower retry.max_retries", s.Retry.MaxRetries, s.convention(), implicitDeliveryLimit, s.Retry.MaxRetries+deliveryHeadroom)
+			"set delivery_limit to %d or more, or lower retry.max_retries", s.Retry.MaxRetries, s.Convention.OrDefault(), implicitDeliveryLimit, s.Retry.MaxRetries+deliveryHeadroom)
 	case s.MaxPriority != nil && (*s.MaxPriority < 0 || *s.MaxPriority > 255):
 		return fmt.Errorf("max_priority %d: use 1 to 255, or 0 for none", *s.MaxPriority)
 	case s.MaxPriority != nil && *s.MaxPriority > 0 && quorum:
