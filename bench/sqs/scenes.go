@@ -144,7 +144,7 @@ func (s scene) play(ctx context.Context, service *sqstest.Service) (map[string]i
 	if err := s.provision(ctx, awssqs.NewFromConfig(settings), doc); err != nil {
 		return nil, err
 	}
-	count := newCounter(doc.WorkQueue.Attributes.VisibilityTimeout())
+	count := newCounter(topology.SQSAttributes(doc.WorkQueue.Attributes).VisibilityTimeout())
 	settings.HTTPClient = count
 	done := make(chan struct{})
 	var acked atomic.Int64

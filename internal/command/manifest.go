@@ -78,7 +78,7 @@ func (a *app) printManifest(m topology.Manifest) {
 	line("fingerprint", m.Fingerprint)
 	a.printf("%s\n", about.render(a))
 	t := table{indent: "  ", head: []string{"KIND", "NAME", "WHAT"}}
-	objects := m.Objects()
+	objects := topology.ObjectsOf(m)
 	if len(objects.Queues) == 0 { // they have attributes, and no arguments
 		for _, q := range ops.QueuesOf(m) {
 			t.add(cells(ops.RoleName(q.Role), shown(q.Name), shown(attributesText(q.Manifest)))...)
@@ -140,7 +140,7 @@ with the name of the field. The exit code is 1 where any is, and 2 where a file 
 				if err != nil {
 					return err
 				}
-				m, err := topology.DecodeManifest(text)
+				m, err := topology.Decode(text)
 				verdicts[i] = verdict{File: fileName(name), Topic: m.Topic, Valid: err == nil}
 				if err != nil {
 					verdicts[i].Error = err.Error()
@@ -212,7 +212,7 @@ type change struct {
 
 func changesBetween(before, after topology.Manifest) []change {
 	out := []change{}
-	if old, changed := before.Objects(), after.Objects(); len(old.Queues) > 0 && len(changed.Queues) > 0 {
+	if old, changed := topology.ObjectsOf(before), topology.ObjectsOf(after); len(old.Queues) > 0 && len(changed.Queues) > 0 {
 		out = append(out, objectChanges(old, changed)...)
 	}
 	old, changed := fields(before), fields(after)

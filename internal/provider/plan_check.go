@@ -258,7 +258,7 @@ func (p planned) checkCycle(ctx context.Context, rt *runtime, view *rabbitmqadmi
 // checkDefaultType says where a vhost makes another queue of what applications declare than what is planned.
 func (p planned) checkDefaultType(ctx context.Context, _ *runtime, view *rabbitmqadmin.View, diags *diag.Diagnostics) error {
 	at := slices.IndexFunc(p.objects.Queues, func(q topology.Queue) bool { return q.Type == topology.Classic })
-	if at < 0 || !p.convention.DeclaresWithoutType() || slices.Contains(p.acknowledged, warningDefaultType) {
+	if at < 0 || !topology.DeclaresWithoutType(p.convention) || slices.Contains(p.acknowledged, warningDefaultType) {
 		return nil
 	}
 	about, err := view.VHost(ctx, p.vhost)

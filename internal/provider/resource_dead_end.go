@@ -221,7 +221,7 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 
 // warn adds the queue's standing warning unless it is acknowledged. Among its settings are those of a merged policy.
 func (r *deadEndResource) warn(ctx context.Context, m *deadEndModel, settings topology.Arguments, diags *diag.Diagnostics) {
-	dropping := topology.Convention(m.Convention.ValueString()).Dropping(settings)
+	dropping := topology.Dropping(topology.Convention(m.Convention.ValueString()), settings)
 	if len(dropping) == 0 || slices.Contains(stringsOf(ctx, m.AcknowledgeWarnings), warningBounded) {
 		return
 	}
@@ -349,7 +349,7 @@ func (r *deadEndResource) recognise(ctx context.Context, admin broker, state *de
 		return err
 	}
 	// Where the convention leaves the type open, that of the queue is what was asked for.
-	if kinds := topology.Convention(state.Convention.ValueString()).QueueTypes(); live.Type != kinds[0] && slices.Contains(kinds, live.Type) {
+	if kinds := topology.QueueTypes(topology.Convention(state.Convention.ValueString())); live.Type != kinds[0] && slices.Contains(kinds, live.Type) {
 		state.WorkQueueType = types.StringValue(string(live.Type))
 	}
 	if objects, err := r.objects(state, nil); err == nil {

@@ -41,7 +41,7 @@ func (r *topicResource) recognise(ctx context.Context, admin broker, state *topi
 	}
 	first := slices.Sorted(maps.Keys(shown))[0]
 	live := mirrored(first, shown[first])
-	if slices.Contains(id.Convention.QueueTypes(), live.Type) {
+	if slices.Contains(topology.QueueTypes(id.Convention), live.Type) {
 		state.QueueType = types.StringValue(string(live.Type)) // a type that the convention cannot have shows as drift
 	}
 	if key, ok := live.Arguments[topology.ArgDeadLetterKey].(string); ok && key != "" {

@@ -282,7 +282,7 @@ func (m *topicModel) queueSpec(ctx context.Context, diags *diag.Diagnostics) (sp
 		return topology.Spec{}, false
 	}
 	kind := topology.QueueType(m.QueueType.ValueString())
-	if kinds := topology.Convention(m.Convention.ValueString()).QueueTypes(); kind == "" && len(kinds) > 0 {
+	if kinds := topology.QueueTypes(topology.Convention(m.Convention.ValueString())); kind == "" && len(kinds) > 0 {
 		kind = kinds[0]
 	}
 	switch {

@@ -10,11 +10,11 @@ import (
 func (v *View) Deliveries(ctx context.Context, vhost string, q topology.ManifestQueue) (topology.Deliveries, error) {
 	live, err := v.Queue(ctx, vhost, q.Name)
 	if err != nil {
-		return q.Deliveries(), err
+		return topology.DeliveriesOf(q), err
 	}
 	policies, err := v.Policies(ctx, vhost)
 	if err != nil {
-		return q.Deliveries(), err
+		return topology.DeliveriesOf(q), err
 	}
 	return topology.Deliveries{Queue: topology.Queue{Name: q.Name, Type: live.Type, Arguments: live.Arguments}, Policies: policies, Policy: live.Policy}, nil
 }

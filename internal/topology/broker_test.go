@@ -48,7 +48,7 @@ func TestDropping(t *testing.T) {
 		"refused and lost":      {Shove, Arguments{ArgMaxLength: int64(5), ArgOverflow: "reject-publish"}, `["x-max-length"]`},
 		"the oldest are driven": {Redeliver, Arguments{ArgMaxLength: int64(5), ArgOverflow: "drop-head"}, `["x-max-length"]`},
 	} {
-		if got := CanonicalJSON(append([]string{}, tc.convention.Dropping(tc.args)...)); got != tc.want {
+		if got := CanonicalJSON(append([]string{}, Dropping(tc.convention, tc.args)...)); got != tc.want {
 			t.Errorf("%s: %s, want %s", name, got, tc.want)
 		}
 	}

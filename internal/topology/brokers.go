@@ -2,51 +2,70 @@ package topology
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 )
 
-// broker is what one kind of broker has of its own.
-type broker struct {
-	// title is what people call it.
-	title        string
-	capabilities func(Manifest, Role) Capabilities
+// brokers are the kinds of broker that a manifest can be of. A new one adds its entry here.
+var brokers = []Broker{rabbitMQ, amazonSQS}
+
+// Brokers lists the names of the kinds of broker, as manifests have them.
+func Brokers() []string {
+	names := make([]string, len(brokers))
+	for i, b := range brokers {
+		names[i] = b.Name
+	}
+	return names
 }
 
-// brokers are the kinds of broker, by the names that manifests give them.
-var brokers = map[string]broker{
-	BrokerRabbitMQ: {"RabbitMQ", rabbitMQCapabilities},
-	BrokerSQS:      {"Amazon SQS", sqsCapabilities},
+// Find returns the kind of broker of this name.
+func Find(name string) (Broker, error) {
+	for _, b := range brokers {
+		if b.Name == name {
+			return b, nil
+		}
+	}
+	return Broker{}, fmt.Errorf("broker %q is not known: use one of %s", name, quotedList(Brokers()))
 }
 
-// Brokers lists the kinds of broker.
-func Brokers() []string { return slices.Sorted(maps.Keys(brokers)) }
+// Decode reads a manifest: see [DecodeManifest].
+func Decode(text []byte) (Manifest, error) { return DecodeManifest(text, Find) }
 
 // CapabilitiesOf is what a topic's broker does for a consumer of the queue that has a role: the work queue, or the
 // dead-letter or parked queue. The manifest was decoded, or made by a spec.
 func CapabilitiesOf(m Manifest, role Role) Capabilities {
-	return brokers[m.Broker].capabilities(m, role)
-}
-
-func (m Manifest) knownBroker() error {
-	if _, ok := brokers[m.Broker]; !ok {
-		return fmt.Errorf("broker %q is not known: use one of %s", m.Broker, quotedList(Brokers()))
+	b, err := Find(m.Broker)
+	if err != nil {
+		panic(err) // no manifest of another broker is made or decoded
 	}
-	return nil
+	return b.Capabilities(m, role)
 }
 
-// RequireBroker refuses a manifest of another kind of broker than the one that it is to be used on.
-func (m Manifest) RequireBroker(kind string) error {
-	if m.Broker == kind {
+// Require refuses a manifest of another kind of broker than the one that it is to be used on.
+func Require(m Manifest, name string) error {
+	if m.Broker == name {
 		return nil
 	}
-	return fmt.Errorf("topic %q is on %s by its manifest, and not on %s; take the manifest of a topic there", m.Topic, brokerTitle(m.Broker), brokerTitle(kind))
+	return fmt.Errorf("topic %q is on %s by its manifest, and not on %s; take the manifest of a topic there", m.Topic, title(m.Broker), title(name))
 }
 
-func brokerTitle(kind string) string {
-	if b, ok := brokers[kind]; ok {
-		return b.title
+func title(name string) string {
+	if b, err := Find(name); err == nil {
+		return b.Title
 	}
-	return strconv.Quote(kind)
+	return strconv.Quote(name)
+}
+
+// Draw draws topologies into one picture. An exchange that several have is there once.
+func Draw(manifests ...Manifest) *Graph {
+	g := NewGraph()
+	for _, m := range manifests {
+		var of []string
+		if len(manifests) > 1 {
+			of = []string{"of " + m.Topic}
+		}
+		if b, err := Find(m.Broker); err == nil {
+			b.Draw(g, m, of)
+		}
+	}
+	return g
 }

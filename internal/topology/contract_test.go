@@ -143,7 +143,7 @@ func compute(t *testing.T, c Convention, tc *contractCase) {
 		t.Fatalf("%s: %v", tc.Name, err)
 	}
 	m := manifestOf(t, s)
-	if back, err := DecodeManifest(m.Encode()); err != nil || !bytes.Equal(back.Encode(), m.Encode()) {
+	if back, err := Decode(m.Encode()); err != nil || !bytes.Equal(back.Encode(), m.Encode()) {
 		t.Errorf("%s: the manifest does not read back as it was written: %v", tc.Name, err)
 	}
 	tc.Exchanges, tc.Queues, tc.Bindings = []contractExchange{}, []contractQueue{}, []contractBinding{}

@@ -26,8 +26,8 @@ type Deliveries struct {
 	Policy   string
 }
 
-// Deliveries is what the manifest alone knows.
-func (q ManifestQueue) Deliveries() Deliveries {
+// DeliveriesOf is what the manifest alone knows.
+func DeliveriesOf(q ManifestQueue) Deliveries {
 	return Deliveries{Queue: Queue{Name: q.Name, Type: q.Type, Arguments: q.Arguments}}
 }
 

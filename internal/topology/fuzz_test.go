@@ -53,7 +53,7 @@ func FuzzDecodeManifest(f *testing.F) {
 		// Few mutations keep the fingerprint right; make it right, to get behind it.
 		var loose Manifest
 		if json.Unmarshal(text, &loose) == nil {
-			loose.Fingerprint = loose.fingerprint()
+			loose.Fingerprint = loose.Digest()
 			manifestFixedPoint(t, loose.Encode())
 		}
 	})
@@ -61,19 +61,19 @@ func FuzzDecodeManifest(f *testing.F) {
 
 func manifestFixedPoint(t *testing.T, text []byte) {
 	t.Helper()
-	m, err := DecodeManifest(text)
+	m, err := Decode(text)
 	if err != nil {
 		return
 	}
 	encoded := m.Encode()
-	again, err := DecodeManifest(encoded)
+	again, err := Decode(encoded)
 	if err != nil {
 		t.Fatalf("the encoding of %q does not decode: %v", text, err)
 	}
 	if !reflect.DeepEqual(again, m) || !bytes.Equal(again.Encode(), encoded) {
 		t.Fatalf("%q has no fixed point:\n%s\n%s", text, encoded, again.Encode())
 	}
-	plainMermaid(t, m.Mermaid())
+	plainMermaid(t, Draw(m).Mermaid())
 	for _, role := range AccessRoles() {
 		if m.Broker == BrokerSQS {
 			if _, _, err := IAMPolicy(m, role); err != nil {

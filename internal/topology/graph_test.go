@@ -42,8 +42,8 @@ func TestMermaid(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			text := m.Mermaid()
-			if again := m.Mermaid(); again != text {
+			text := Draw(m).Mermaid()
+			if again := Draw(m).Mermaid(); again != text {
 				t.Error("two pictures of one manifest differ")
 			}
 			golden(t, filepath.Join("testdata", "graph", name+".mmd"), []byte(text))

@@ -14,9 +14,6 @@ import (
 // the newest it reads.
 const ManifestVersion = 1
 
-// BrokerRabbitMQ is the manifest's broker kind for RabbitMQ.
-const BrokerRabbitMQ = "rabbitmq"
-
 // Manifest is the document a topic resource computes and a consumer binds to.
 // It is computed from configuration, never from live values, and holds no
 // secrets. Fields are in the order in which they are written.
@@ -87,7 +84,7 @@ type ManifestQueue struct {
 	Arguments Arguments `json:"arguments,omitzero"`
 	// Attributes are the queue's attributes on SQS but for its access policy, and without those that are not set; absent on
 	// RabbitMQ. Those of a dead-letter or parked queue are not known to its topic and absent too.
-	Attributes SQSAttributes `json:"attributes,omitempty"`
+	Attributes map[string]string `json:"attributes,omitempty"`
 }
 
 // ManifestSequence is how a sequenced topic keeps messages of one key in order:
@@ -153,72 +150,6 @@ type ManifestBinding struct {
 	Arguments Arguments `json:"arguments,omitempty"`
 }
 
-// Manifest computes the topic's manifest. It refuses what [Spec.Validate] refuses.
-func (s Spec) Manifest() (Manifest, error) {
-	objects, err := s.Build()
-	if err != nil {
-		return Manifest{}, err
-	}
-	scheme := schemeOf(s.Convention)
-	m := Manifest{
-		Version: ManifestVersion, Broker: BrokerRabbitMQ, VHost: s.vhost(), Topic: s.Topic,
-		Convention: s.Convention.OrDefault(), ConsumerGroup: s.ConsumerGroup,
-		HoldQueues: []ManifestHoldQueue{}, Bindings: []ManifestBinding{},
-		Retry: ManifestRetry{
-			Strategy: s.Retry.StrategyOrDefault(), MaxRetries: s.Retry.MaxRetries, Delays: []Duration{},
-			DelayMin: Duration(s.Retry.DelayMin), DelayMax: Duration(s.Retry.DelayMax),
-			GiveUpAfter: Duration(s.Retry.GiveUpAfter), Jitter: s.Retry.Jitter, ConsumerTimeout: Duration(s.ConsumerTimeout()),
-		},
-		Final: FinalBroker, Park: s.parkMode(), Headers: s.Convention.Headers(),
-	}
-	if m.Retry.Strategy == Hybrid {
-		m.Retry.HoldFrom = Duration(s.Retry.HoldFromOrDefault())
-	}
-	for _, delay := range s.delays() {
-		m.Retry.Delays = append(m.Retry.Delays, Duration(delay))
-	}
-	if scheme.holdRoutedBy != nil && len(s.HoldDelays) > 0 {
-		m.RetryExchange = scheme.holdRoutedBy(s.base())
-	}
-	if s.DeadLetterQueue != "" && (scheme.deadExchange == nil || m.Retry.Strategy == Republish) {
-		m.Final = FinalPublish
-	}
-	if s.Sequenced {
-		m.Sequence = &ManifestSequence{Shards: []ManifestQueue{}}
-		if s.SequenceShards > 0 {
-			m.Sequence.Exchange = s.SequenceExchangeName()
-		}
-	}
-	deadExchange := ""
-	if scheme.deadRoutedBy != nil {
-		deadExchange = scheme.deadRoutedBy(s.base())
-	}
-	for _, q := range objects.Queues {
-		queue := ManifestQueue{Name: q.Name, Type: q.Type, Arguments: q.Arguments}
-		target := &ManifestTarget{ManifestQueue: queue, Exchange: deadExchange, RoutingKey: q.Name}
-		switch q.Role {
-		case RoleWork:
-			if q.Shard == 0 {
-				m.WorkQueue = queue
-			}
-			if s.SequenceShards > 0 {
-				m.Sequence.Shards = append(m.Sequence.Shards, queue)
-			}
-		case RoleHold:
-			m.HoldQueues = append(m.HoldQueues, ManifestHoldQueue{ManifestQueue: queue, Delay: Duration(q.Delay), Tier: q.Tier, Shard: q.Shard})
-		case RoleDeadLetter:
-			m.DeadLetter = target
-		case RoleParked:
-			m.Parked = target
-		}
-	}
-	for _, b := range s.bindings() {
-		m.Bindings = append(m.Bindings, ManifestBinding{Exchange: b.Source, RoutingKey: b.RoutingKey, Arguments: b.Arguments})
-	}
-	m.Fingerprint = m.fingerprint()
-	return m, nil
-}
-
 // WorkQueues are the queues that are consumed, all of them and each on its own:
 // the shards of a sequenced topic, else the work queue alone.
 func (m Manifest) WorkQueues() []ManifestQueue {
@@ -226,18 +157,6 @@ func (m Manifest) WorkQueues() []ManifestQueue {
 		return m.Sequence.Shards
 	}
 	return []ManifestQueue{m.WorkQueue}
-}
-
-// parkMode says how Park is carried out. Republishing consumers write to the
-// topic's queues anyway, so they park wherever there is a parked queue.
-func (s Spec) parkMode() ParkMode {
-	if s.Retry.StrategyOrDefault() == Republish && s.ParkedQueue != "" {
-		return ParkPublish
-	}
-	if s.Park == "" {
-		return ParkReject
-	}
-	return s.Park
 }
 
 // Encode writes the manifest as indented JSON that is the same, byte for byte,
@@ -253,46 +172,21 @@ func (m Manifest) Encode() []byte {
 	return b.Bytes()
 }
 
-// withoutNil writes lists that are nil as empty ones, as the manifest's schema has them, and arguments where the broker has
-// them.
+// withoutNil writes lists that are nil as empty ones, as the manifest's schema has them.
 func (m Manifest) withoutNil() Manifest {
 	m.HoldQueues = append([]ManifestHoldQueue{}, m.HoldQueues...)
 	m.Bindings = append([]ManifestBinding{}, m.Bindings...)
 	m.Retry.Delays = append([]Duration{}, m.Retry.Delays...)
-	m.WorkQueue.argue(m.Broker)
-	for i := range m.HoldQueues {
-		m.HoldQueues[i].argue(m.Broker)
-	}
 	if m.Sequence != nil {
 		m.Sequence = &ManifestSequence{Exchange: m.Sequence.Exchange, Shards: append([]ManifestQueue{}, m.Sequence.Shards...)}
-		for i := range m.Sequence.Shards {
-			m.Sequence.Shards[i].argue(m.Broker)
-		}
-	}
-	for _, target := range []**ManifestTarget{&m.DeadLetter, &m.Parked} {
-		if *target != nil {
-			written := **target
-			written.argue(m.Broker)
-			*target = &written
-		}
 	}
 	return m
 }
 
-// argue gives the queue an object of arguments, which may be empty, where the broker knows arguments, and none where not.
-func (q *ManifestQueue) argue(broker string) {
-	switch {
-	case broker != BrokerSQS && q.Arguments == nil:
-		q.Arguments = Arguments{}
-	case broker == BrokerSQS && len(q.Arguments) == 0:
-		q.Arguments = nil
-	}
-}
-
-// fingerprint digests every name, type and argument: the topology and not the
+// Digest is the fingerprint: it covers every name, type and argument: the topology and not the
 // policy. Its fields are listed here, so that a field that is added to the
 // manifest does not change the fingerprints of those already written.
-func (m Manifest) fingerprint() string {
+func (m Manifest) Digest() string {
 	m = m.withoutNil()
 	sum := sha256.Sum256([]byte(CanonicalJSON(struct {
 		Broker        string              `json:"broker"`

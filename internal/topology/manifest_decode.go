@@ -13,12 +13,12 @@ import (
 	"unicode/utf8"
 )
 
-// DecodeManifest reads a manifest. A manifest of a newer version, a field that
+// DecodeManifest reads a manifest of one of the brokers that find knows. A manifest of a newer version, a field that
 // is unknown, missing or there twice, and anything else that no topic resource
 // would have written are refused with the name of the field. White space, the
 // order of fields and how characters are escaped do not matter, so that a
 // manifest may pass through other JSON tools.
-func DecodeManifest(text []byte) (Manifest, error) {
+func DecodeManifest(text []byte, find func(broker string) (Broker, error)) (Manifest, error) {
 	tree, err := manifestTree(text)
 	if err != nil {
 		return Manifest{}, fmt.Errorf("manifest: %w", err)
@@ -31,21 +31,23 @@ func DecodeManifest(text []byte) (Manifest, error) {
 		}
 		return Manifest{}, fmt.Errorf("manifest: %w", err)
 	}
-	if m.Broker != "" { // what else must be there depends on it
-		if err := m.knownBroker(); err != nil {
-			return Manifest{}, fmt.Errorf("manifest of topic %q: %w", m.Topic, err)
-		}
+	broker, wrong := find(m.Broker)
+	if wrong != nil && m.Broker != "" { // what else must be there depends on it
+		return Manifest{}, fmt.Errorf("manifest of topic %q: %w", m.Topic, wrong)
 	}
 	// What was read is written again: a field that the reader passed over or filled in by itself shows as a difference.
 	written, err := decodeStrict(m.Encode())
+	if err == nil {
+		err = diffTrees("", tree, written)
+	}
 	if err != nil {
 		return Manifest{}, fmt.Errorf("manifest: %w", err)
 	}
-	if err := diffTrees("", tree, written); err != nil {
-		return Manifest{}, fmt.Errorf("manifest: %w", err)
+	if wrong == nil {
+		wrong = m.validate(broker)
 	}
-	if err := m.validate(); err != nil {
-		return Manifest{}, fmt.Errorf("manifest of topic %q: %w", m.Topic, err)
+	if wrong != nil {
+		return Manifest{}, fmt.Errorf("manifest of topic %q: %w", m.Topic, wrong)
 	}
 	return m, nil
 }
@@ -149,71 +151,17 @@ func kindOf(value any) string {
 }
 
 // validate refuses a manifest that a consumer could not act on.
-func (m Manifest) validate() error {
-	if err := m.knownBroker(); err != nil {
-		return err
-	}
+func (m Manifest) validate(broker Broker) error {
 	if _, err := ParseConvention(string(m.Convention)); err != nil {
 		return err
 	}
-	if m.Convention == "" || m.Topic == "" || m.VHost == "" && m.Broker == BrokerRabbitMQ {
-		return fmt.Errorf("vhost %q, topic %q and convention %q: one of them is empty", m.VHost, m.Topic, m.Convention)
+	if m.Convention == "" || m.Topic == "" {
+		return fmt.Errorf("topic %q and convention %q: one of them is empty", m.Topic, m.Convention)
 	}
-	if m.Fingerprint != m.fingerprint() {
+	if m.Fingerprint != m.Digest() {
 		return errors.New("its fingerprint does not match its content: it was edited after the provider wrote it; take the topic resource's manifest attribute as it is")
 	}
-	if m.Broker == BrokerSQS {
-		return errors.Join(m.validateSQS(), m.Retry.validate(m), m.validateModes())
-	}
-	return errors.Join(m.validateQueues(), m.validateSequence(), m.Retry.validate(m), m.validateModes())
-}
-
-func (m Manifest) validateQueues() error {
-	queues := append([]ManifestQueue{m.WorkQueue}, m.WorkQueues()...)
-	for _, q := range m.HoldQueues {
-		queues = append(queues, q.ManifestQueue)
-		if q.Delay <= 0 || q.Tier < 0 || q.Tier >= len(m.Retry.Delays) || q.Shard < 0 {
-			return fmt.Errorf("hold queue %q: tier %d, shard %d, delay %s has no place in a ladder of %d delays", q.Name, q.Tier, q.Shard, q.Delay, len(m.Retry.Delays))
-		}
-	}
-	for _, target := range []*ManifestTarget{m.DeadLetter, m.Parked} {
-		if target != nil {
-			queues = append(queues, target.ManifestQueue)
-		}
-	}
-	for _, q := range queues {
-		if q.Name == "" {
-			return errors.New("one of its queues has no name")
-		}
-		if q.Type != Classic && q.Type != Quorum {
-			return fmt.Errorf("queue %q: type %q is not known: use %q or %q", q.Name, q.Type, Classic, Quorum)
-		}
-		if q.URL != "" || q.ARN != "" || q.Attributes != nil {
-			return fmt.Errorf("queue %q: on RabbitMQ it has no url, arn or attributes", q.Name)
-		}
-	}
-	return nil
-}
-
-func (m Manifest) validateSequence() error {
-	if m.Sequence == nil {
-		return nil
-	}
-	shards := m.Sequence.Shards
-	switch {
-	case m.Retry.Strategy != InPlace:
-		return fmt.Errorf("sequence: the retries of a sequenced topic wait in place and not by the strategy %q", m.Retry.Strategy)
-	case (m.Sequence.Exchange == "") != (len(shards) == 0):
-		return fmt.Errorf("sequence: exchange %q spreads messages over %d shards", m.Sequence.Exchange, len(shards))
-	case len(shards) > 0 && shards[0].Name != m.WorkQueue.Name:
-		return fmt.Errorf("sequence: the work queue is %q and not the first shard, %q", m.WorkQueue.Name, shards[0].Name)
-	}
-	for _, q := range m.WorkQueues() {
-		if q.Arguments[ArgSingleActiveConsumer] != true {
-			return fmt.Errorf("queue %q: a sequenced topic's messages are received by one consumer at a time, and it lacks %s", q.Name, ArgSingleActiveConsumer)
-		}
-	}
-	return nil
+	return errors.Join(broker.Validate(m), m.Retry.validate(m), m.validateModes())
 }
 
 func (r ManifestRetry) validate(m Manifest) error {

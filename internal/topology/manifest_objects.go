@@ -2,14 +2,13 @@ package topology
 
 import "time"
 
-// Objects are what must exist on the broker for the manifest to hold, in creation order: the queues with the arguments
-// that it states, and the exchanges and bindings that its convention has for them. There are none on Amazon SQS, whose queues
-// have attributes instead.
-func (m Manifest) Objects() Objects {
-	if m.Broker == BrokerSQS {
+// ObjectsOf are what must exist on the broker for the manifest to hold, in creation order: the queues with the arguments
+// that it states, and the exchanges and bindings that its convention has for them. A manifest of another broker has none.
+func ObjectsOf(m Manifest) Objects {
+	if m.Broker != BrokerRabbitMQ {
 		return Objects{}
 	}
-	s := m.spec()
+	s := specOf(m)
 	scheme := schemeOf(s.Convention)
 	var out Objects
 	for _, end := range []struct {
@@ -45,8 +44,8 @@ func (o *Objects) state(stated ManifestQueue) {
 	}
 }
 
-// spec is what the manifest was computed from, as far as exchanges and bindings depend on it.
-func (m Manifest) spec() Spec {
+// specOf is what the manifest was computed from, as far as exchanges and bindings depend on it.
+func specOf(m Manifest) Spec {
 	s := Spec{
 		Identity:  Identity{Topic: m.Topic, VHost: m.VHost, Convention: m.Convention, ConsumerGroup: m.ConsumerGroup},
 		QueueType: m.WorkQueue.Type, Sequenced: m.Sequence != nil,

@@ -16,7 +16,7 @@ func TestManifestObjects(t *testing.T) {
 				t.Fatal(err)
 			}
 			m := manifestOf(t, s)
-			got := m.Objects()
+			got := ObjectsOf(m)
 			if a, b := sortedTexts(got.Exchanges), sortedTexts(want.Exchanges); !slices.Equal(a, b) {
 				t.Errorf("%s, %s: exchanges\n%v, want\n%v", c, tc.Name, a, b)
 			}

@@ -23,8 +23,8 @@ func TestManifestIsStable(t *testing.T) {
 		t.Error("one spec has two encodings")
 	}
 	bare := Manifest{}
-	if text := bare.Encode(); bytes.Contains(text, []byte(`_queues": null`)) || !bytes.Contains(text, []byte(`"arguments": {}`)) || !bytes.Contains(text, []byte(`"delays": []`)) {
-		t.Errorf("nil lists and maps are not written as empty ones:\n%s", text)
+	if text := bare.Encode(); bytes.Contains(text, []byte(`_queues": null`)) || !bytes.Contains(text, []byte(`"delays": []`)) {
+		t.Errorf("nil lists are not written as empty ones:\n%s", text)
 	}
 	if !bytes.Contains(manifestOf(t, Spec{Identity: Identity{Topic: "<a&b>"}, AllowMessageLoss: true}).Encode(), []byte(`"topic": "<a&b>"`)) {
 		t.Error("the encoding escapes what JSON need not escape")
@@ -89,7 +89,7 @@ func TestDecodeManifestMindsContentOnly(t *testing.T) {
 		"as written": m.Encode(), "sorted": compact, "white space": append([]byte(" \r\n\t"), append(m.Encode(), "\n\n "...)...),
 		"numbers": bytes.Replace(m.Encode(), []byte(`"jitter": 0.2`), []byte(`"jitter": 2.0e-1`), 1),
 	} {
-		back, err := DecodeManifest(text)
+		back, err := Decode(text)
 		if err != nil || !reflect.DeepEqual(back, m) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -186,11 +186,11 @@ func TestDecodeManifestRefuses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, err := DecodeManifest([]byte(tc.text))
+			_, err := Decode([]byte(tc.text))
 			refused(t, err, append(tc.essentials, "manifest")...)
 		})
 	}
-	if _, err := DecodeManifest([]byte(good)); err != nil {
+	if _, err := Decode([]byte(good)); err != nil {
 		t.Errorf("the manifest that all of these come from: %v", err)
 	}
 }
@@ -233,8 +233,8 @@ func TestDecodeManifestRefusesImpossible(t *testing.T) {
 			t.Parallel()
 			m := manifestOf(t, plain(t, Redeliver))
 			tc.change(&m)
-			m.Fingerprint = m.fingerprint()
-			_, err := DecodeManifest(m.Encode())
+			m.Fingerprint = m.Digest()
+			_, err := Decode(m.Encode())
 			refused(t, err, tc.essentials...)
 		})
 	}
@@ -257,7 +257,7 @@ func TestGoldenManifestsDecode(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, tc := range file.Cases {
-			m, err := DecodeManifest(tc.Manifest)
+			m, err := Decode(tc.Manifest)
 			if err != nil {
 				t.Errorf("%s, %s: %v", path, tc.Name, err)
 				continue

@@ -84,7 +84,7 @@ func TestOddNamesAreTopics(t *testing.T) {
 				t.Errorf("%s: topic %q: %v", c, name, err)
 				continue
 			}
-			back, err := DecodeManifest(m.Encode())
+			back, err := Decode(m.Encode())
 			if err != nil || string(back.Encode()) != string(m.Encode()) || back.Topic != name {
 				t.Errorf("%s: topic %q: read back as %q, %v", c, name, back.Topic, err)
 			}

@@ -45,24 +45,24 @@ func Permissions(m Manifest, role AccessRole) (PermissionSet, error) {
 	var notes []string
 	switch role {
 	case AccessConsumer:
-		read, write = m.workQueueNames(), m.consumerWrites()
+		read, write = workQueueNames(m), consumerWrites(m)
 	case AccessPublisher:
 		for _, b := range m.Bindings {
 			write = append(write, b.Exchange)
 		}
 		if len(m.Bindings) == 0 {
-			write = []string{m.entry()}
-			notes = append(notes, fmt.Sprintf("Topic %q has no bindings: publishers reach its %s.", m.Topic, m.way()))
+			write = []string{entryOf(m)}
+			notes = append(notes, fmt.Sprintf("Topic %q has no bindings: publishers reach its %s.", m.Topic, wayTo(m)))
 		}
 	case AccessOperator:
-		read, write = m.queueNames(), []string{m.entry()}
+		read, write = queueNames(m), []string{entryOf(m)}
 		for _, target := range []*ManifestTarget{m.DeadLetter, m.Parked} {
 			if target != nil {
 				write = append(write, target.Exchange)
 			}
 		}
 		notes = append(notes,
-			fmt.Sprintf("Replay publishes to the %s.", m.way()),
+			fmt.Sprintf("Replay publishes to the %s.", wayTo(m)),
 			"Reading a queue takes messages out of it as consuming does; depths and arguments also need the user tag \"management\" for the management API.")
 	default:
 		return PermissionSet{}, fmt.Errorf("access role %q is not known: use one of %s", role, quotedList(AccessRoles()))
@@ -74,23 +74,23 @@ func Permissions(m Manifest, role AccessRole) (PermissionSet, error) {
 	return PermissionSet{Configure: exactly(nil), Write: exactly(exchangeNames(write)), Read: exactly(read), Notes: notes}, nil
 }
 
-// entry is the exchange through which messages come to the work queue without a binding of the topic's own.
-func (m Manifest) entry() string {
+// entryOf is the exchange through which messages come to the work queue without a binding of the topic's own.
+func entryOf(m Manifest) string {
 	if m.Sequence != nil {
 		return m.Sequence.Exchange
 	}
 	return ""
 }
 
-// way says in words which queue that is and how it is reached.
-func (m Manifest) way() string {
-	if exchange := m.entry(); exchange != "" {
+// wayTo says in words which queue that is and how it is reached.
+func wayTo(m Manifest) string {
+	if exchange := entryOf(m); exchange != "" {
 		return fmt.Sprintf("%d shards through the exchange %q, with the key of a message's sequence as its routing key", len(m.Sequence.Shards), exchange)
 	}
 	return fmt.Sprintf("work queue %q through the default exchange", m.WorkQueue.Name)
 }
 
-func (m Manifest) workQueueNames() []string {
+func workQueueNames(m Manifest) []string {
 	var names []string
 	for _, q := range m.WorkQueues() {
 		names = append(names, q.Name)
@@ -101,7 +101,7 @@ func (m Manifest) workQueueNames() []string {
 // consumerWrites are the exchanges a consumer publishes to, "" for the default
 // one: nothing unless copies wait in hold queues, or final outcomes or
 // unreadable messages are published.
-func (m Manifest) consumerWrites() []string {
+func consumerWrites(m Manifest) []string {
 	var exchanges []string
 	if (m.Retry.Strategy == Republish || m.Retry.Strategy == Hybrid) && len(m.HoldQueues) > 0 {
 		exchanges = append(exchanges, m.RetryExchange)
@@ -116,8 +116,8 @@ func (m Manifest) consumerWrites() []string {
 }
 
 // queueNames are all queues of the manifest.
-func (m Manifest) queueNames() []string {
-	names := m.workQueueNames()
+func queueNames(m Manifest) []string {
+	names := workQueueNames(m)
 	for _, q := range m.HoldQueues {
 		names = append(names, q.Name)
 	}

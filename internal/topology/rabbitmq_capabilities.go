@@ -5,6 +5,11 @@ import (
 	"time"
 )
 
+// rabbitMQ is the broker's entry in the table of brokers.
+var rabbitMQ = Broker{
+	Name: BrokerRabbitMQ, Title: "RabbitMQ", Validate: validateRabbitMQManifest, Capabilities: rabbitMQCapabilities, Draw: drawRabbitMQ,
+}
+
 // rabbitMQCapabilities are those of RabbitMQ. A topic's manifest does not know the arguments of its dead-letter and parked
 // queues, and their messages are not requeued to be counted.
 func rabbitMQCapabilities(m Manifest, role Role) Capabilities {

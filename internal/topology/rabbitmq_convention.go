@@ -103,4 +103,4 @@ var schemes = map[Convention]scheme{
 func schemeOf(c Convention) scheme { return schemes[c.OrDefault()] }
 
 // QueueTypes returns the work queue's possible types, the default first.
-func (c Convention) QueueTypes() []QueueType { return schemeOf(c).workTypes }
+func QueueTypes(c Convention) []QueueType { return schemeOf(c).workTypes }

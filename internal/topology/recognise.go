@@ -93,7 +93,7 @@ func (id Identity) recognise(named map[string]Queue, homebound map[string][]Queu
 // routesFrom reports whether a work queue is of a type that the convention has, and dead-letters as it has it, or nowhere. A
 // hold queue, which has a time to live, is no work queue.
 func (id Identity) routesFrom(work Queue) bool {
-	if kind, typed := work.Arguments[ArgQueueType].(string); typed && !slices.Contains(id.Convention.QueueTypes(), QueueType(kind)) {
+	if kind, typed := work.Arguments[ArgQueueType].(string); typed && !slices.Contains(QueueTypes(id.Convention), QueueType(kind)) {
 		return false
 	}
 	exchange, routed := work.Arguments[ArgDeadLetterExchange]
@@ -158,7 +158,7 @@ func GuessIdentity(role Role, vhost, name string, arguments Arguments) (id Ident
 func (id Identity) guessed(role Role, arguments Arguments) (Queue, error) {
 	kind, _ := arguments[ArgQueueType].(string)
 	s := Spec{Identity: id}
-	if slices.Contains(id.Convention.QueueTypes(), QueueType(kind)) {
+	if slices.Contains(QueueTypes(id.Convention), QueueType(kind)) {
 		s.QueueType = QueueType(kind)
 	}
 	var objects Objects

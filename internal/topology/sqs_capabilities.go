@@ -2,6 +2,11 @@ package topology
 
 import "time"
 
+// amazonSQS is the broker's entry in the table of brokers.
+var amazonSQS = Broker{
+	Name: BrokerSQS, Title: "Amazon SQS", Validate: validateSQSManifest, Capabilities: sqsCapabilities, Draw: drawSQS,
+}
+
 // sqsCapabilities are those of Amazon SQS. A message that waits for its retry is invisible, and a message group waits for
 // each of its messages that is in flight.
 func sqsCapabilities(m Manifest, role Role) Capabilities {
@@ -10,7 +15,7 @@ func sqsCapabilities(m Manifest, role Role) Capabilities {
 		ReceiveBatch: MaxReceiveBatch, MaxUnacked: SQSHoldBound,
 	}
 	if role == RoleWork {
-		c.NativeDeadLetter, c.Retention = m.DeadLetter != nil, m.WorkQueue.Attributes.Retention()
+		c.NativeDeadLetter, c.Retention = m.DeadLetter != nil, SQSAttributes(m.WorkQueue.Attributes).Retention()
 	}
 	return c
 }

@@ -21,7 +21,7 @@ func TestSQSContract(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			m := sqsManifestOf(t, tc.spec)
-			if back, err := DecodeManifest(m.Encode()); err != nil || !bytes.Equal(back.Encode(), m.Encode()) {
+			if back, err := Decode(m.Encode()); err != nil || !bytes.Equal(back.Encode(), m.Encode()) {
 				t.Errorf("the manifest does not read back as it was written: %v", err)
 			}
 			work, err := tc.spec.Attributes()
@@ -54,7 +54,7 @@ func TestSQSContract(t *testing.T) {
 				t.Fatal(err)
 			}
 			golden(t, filepath.Join("testdata", "contract", "sqs", tc.name+".json"), text.Bytes())
-			picture := m.Mermaid()
+			picture := Draw(m).Mermaid()
 			golden(t, filepath.Join("testdata", "graph", "sqs_"+tc.name+".mmd"), []byte(picture))
 			plainMermaid(t, picture)
 		})

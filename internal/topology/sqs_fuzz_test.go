@@ -96,8 +96,8 @@ func FuzzSQSSpec(f *testing.F) {
 			return
 		}
 		manifestFixedPoint(t, m.Encode())
-		if back, err := DecodeManifest(m.Encode()); err != nil || back.MaxReceiveCount() <= retries || back.MaxReceiveCount() > MaxReceives {
-			t.Fatalf("%d retries and %d receives; %v", retries, back.MaxReceiveCount(), err)
+		if back, err := Decode(m.Encode()); err != nil || MaxReceiveCount(back) <= retries || MaxReceiveCount(back) > MaxReceives {
+			t.Fatalf("%d retries and %d receives; %v", retries, MaxReceiveCount(back), err)
 		}
 		if settings := SQSSettingsOf(m.WorkQueue.Attributes, RoleWork); settings.Retention != 0 && settings.Retention != s.Retention {
 			t.Fatalf("retention %s is read as %s", s.Retention, settings.Retention)

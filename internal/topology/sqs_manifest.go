@@ -43,7 +43,7 @@ func (s SQSSpec) Manifest() (Manifest, error) {
 	if s.ParkedQueue != "" {
 		m.Parked = s.manifestTarget(s.ParkedQueue)
 	}
-	m.Fingerprint = m.fingerprint()
+	m.Fingerprint = m.Digest()
 	return m, nil
 }
 
@@ -56,13 +56,13 @@ func (s SQSSpec) manifestTarget(name string) *ManifestTarget {
 }
 
 // MaxReceiveCount is how often SQS gives out a message before it moves it to the dead-letter queue; 0 where it never does.
-func (m Manifest) MaxReceiveCount() int {
-	_, count, _ := m.WorkQueue.Attributes.RedriveTarget()
+func MaxReceiveCount(m Manifest) int {
+	_, count, _ := SQSAttributes(m.WorkQueue.Attributes).RedriveTarget()
 	return count
 }
 
-// validateSQS refuses a manifest of Amazon SQS that a consumer could not act on.
-func (m Manifest) validateSQS() error {
+// validateSQSManifest refuses a manifest of Amazon SQS that a consumer could not act on.
+func validateSQSManifest(m Manifest) error {
 	switch {
 	case m.VHost != "" || m.RetryExchange != "" || len(m.HoldQueues) > 0 || len(m.Bindings) > 0:
 		return errors.New("a topic on SQS has no vhost, hold queues, exchanges or bindings")
@@ -86,14 +86,14 @@ func (m Manifest) validateSQS() error {
 		queues = append(queues, target.ManifestQueue)
 	}
 	for _, q := range queues {
-		if err := q.validateSQS(m.WorkQueue.Type); err != nil {
+		if err := validateQueue(q, m.WorkQueue.Type); err != nil {
 			return err
 		}
 	}
-	return errors.Join(m.validateRedrive(), m.Retry.validateSQS())
+	return errors.Join(validateRedrive(m), validateWaits(m.Retry))
 }
 
-func (q ManifestQueue) validateSQS(kind QueueType) error {
+func validateQueue(q ManifestQueue, kind QueueType) error {
 	if q.Type != Standard && q.Type != FIFO {
 		return fmt.Errorf("queue %q: type %q is not known: use %q or %q", q.Name, q.Type, Standard, FIFO)
 	}
@@ -107,15 +107,15 @@ func (q ManifestQueue) validateSQS(kind QueueType) error {
 		return fmt.Errorf("queue %q: its arn is that of %q", q.Name, name)
 	case q.URL == "":
 		return fmt.Errorf("queue %q: it has no url", q.Name)
-	case len(q.Arguments) > 0:
+	case q.Arguments != nil:
 		return fmt.Errorf("queue %q: a queue on SQS has attributes and no arguments", q.Name)
 	}
 	return nil
 }
 
 // validateRedrive refuses a topic whose messages SQS would take away before their retries are spent, or never.
-func (m Manifest) validateRedrive() error {
-	attributes := m.WorkQueue.Attributes
+func validateRedrive(m Manifest) error {
+	attributes := SQSAttributes(m.WorkQueue.Attributes)
 	if attributes.VisibilityTimeout() == 0 {
 		return fmt.Errorf("work queue %q: attribute %s is %q and must be a number of seconds", m.WorkQueue.Name, AttrVisibilityTimeout, attributes[AttrVisibilityTimeout])
 	}
@@ -133,7 +133,7 @@ func (m Manifest) validateRedrive() error {
 	return nil
 }
 
-func (r ManifestRetry) validateSQS() error {
+func validateWaits(r ManifestRetry) error {
 	delays := make([]time.Duration, len(r.Delays))
 	for i, d := range r.Delays {
 		delays[i] = time.Duration(d)
@@ -144,8 +144,8 @@ func (r ManifestRetry) validateSQS() error {
 	return nil
 }
 
-// sqs draws a topic on Amazon SQS.
-func (g *Graph) sqs(m Manifest) {
+// drawSQS draws a topic on Amazon SQS.
+func drawSQS(g *Graph, m Manifest, _ []string) {
 	work := g.node(m.WorkQueue.Name, "work queue", shapeQueue, "work", attributeDetails(m.WorkQueue)...)
 	publishers := g.node("publishers", "", shapeRound, "client")
 	consumer := g.node("consumer", "", shapeRound, "client")
@@ -162,7 +162,7 @@ func (g *Graph) sqs(m Manifest) {
 		g.edge(consumer, g.node("discarded", "", shapeRound, "gone"), "rejected or retries spent, deleted")
 	} else {
 		dlq := g.node(m.DeadLetter.Name, "dead-letter queue", shapeQueue, "dead", attributeDetails(m.DeadLetter.ManifestQueue)...)
-		redrive := fmt.Sprintf("moved after %d receives", m.MaxReceiveCount())
+		redrive := fmt.Sprintf("moved after %d receives", MaxReceiveCount(m))
 		if m.Final == FinalPublish {
 			g.edge(consumer, dlq, "rejected or retries spent, sent")
 		} else {

@@ -20,7 +20,7 @@ func TestSQSManifest(t *testing.T) {
 	if text := m.Encode(); bytes.Contains(text, []byte("vhost")) || bytes.Contains(text, []byte("arguments")) {
 		t.Errorf("what RabbitMQ has is in the manifest:\n%s", text)
 	}
-	if m.MaxReceiveCount() != 11 || m.Retry.ConsumerTimeout.String() != "12h" || m.Final != FinalBroker || m.Park != ParkReject || m.Sequence != nil {
+	if MaxReceiveCount(m) != 11 || m.Retry.ConsumerTimeout.String() != "12h" || m.Final != FinalBroker || m.Park != ParkReject || m.Sequence != nil {
 		t.Errorf("manifest %+v", m)
 	}
 	if got := m.WorkQueues(); len(got) != 1 || got[0].Name != "orders" {
@@ -32,12 +32,12 @@ func TestSQSManifest(t *testing.T) {
 		says   func(Manifest) bool
 	}{
 		"send": {func(s *SQSSpec) { s.DeadLetterVia = ViaSend }, false, func(m Manifest) bool {
-			return m.Final == FinalPublish && m.Park == ParkReject && m.MaxReceiveCount() == 50
+			return m.Final == FinalPublish && m.Park == ParkReject && MaxReceiveCount(m) == 50
 		}},
 		"send, park": {func(s *SQSSpec) { s.DeadLetterVia, s.ParkedQueue = ViaSend, "bad" }, false, func(m Manifest) bool { return m.Park == ParkPublish && m.Parked.RoutingKey == "bad" }},
 		"park":       {func(s *SQSSpec) { s.ParkedQueue, s.Park = "bad", ParkPublish }, false, func(m Manifest) bool { return m.Park == ParkPublish && m.Final == FinalBroker }},
 		"loss": {func(s *SQSSpec) { s.DeadLetterQueue, s.AllowMessageLoss = "", true }, false, func(m Manifest) bool {
-			return m.DeadLetter == nil && m.Final == FinalBroker && m.MaxReceiveCount() == 0
+			return m.DeadLetter == nil && m.Final == FinalBroker && MaxReceiveCount(m) == 0
 		}},
 		"fifo": {func(s *SQSSpec) { s.FIFO, s.DeadLetterQueue = true, "orders-dlq.fifo" }, false, func(m Manifest) bool {
 			return m.Sequence != nil && m.WorkQueue.Type == FIFO && m.WorkQueue.Name == "orders.fifo" && m.Topic == "orders"
@@ -45,8 +45,8 @@ func TestSQSManifest(t *testing.T) {
 		"policy":     {func(s *SQSSpec) { s.Policy = statement(anyone) }, true, func(m Manifest) bool { return m.WorkQueue.Attributes[AttrPolicy] == "" }},
 		"tags":       {func(s *SQSSpec) { s.Tags = map[string]string{"a": "b"} }, true, nil},
 		"jitter":     {func(s *SQSSpec) { s.Retry.Jitter, s.Retry.GiveUpAfter = 0.5, Day }, true, func(m Manifest) bool { return m.Retry.GiveUpAfter == Duration(Day) }},
-		"retries":    {func(s *SQSSpec) { s.Retry.MaxRetries = 11 }, false, func(m Manifest) bool { return m.MaxReceiveCount() == 12 }},
-		"visibility": {func(s *SQSSpec) { s.VisibilityTimeout = time.Minute }, false, func(m Manifest) bool { return m.WorkQueue.Attributes.VisibilityTimeout() == time.Minute }},
+		"retries":    {func(s *SQSSpec) { s.Retry.MaxRetries = 11 }, false, func(m Manifest) bool { return MaxReceiveCount(m) == 12 }},
+		"visibility": {func(s *SQSSpec) { s.VisibilityTimeout = time.Minute }, false, func(m Manifest) bool { return SQSAttributes(m.WorkQueue.Attributes).VisibilityTimeout() == time.Minute }},
 		"account":    {func(s *SQSSpec) { s.Account = "000000000000" }, false, func(m Manifest) bool { return strings.Contains(m.DeadLetter.URL, "/000000000000/orders-dlq") }},
 		"endpoint":   {func(s *SQSSpec) { s.Endpoint = "http://localhost:1" }, false, func(m Manifest) bool { return m.WorkQueue.URL == "http://localhost:1/123456789012/orders" }},
 	} {
@@ -73,7 +73,7 @@ func TestDecodeSQSManifestRefuses(t *testing.T) {
 		"unknown":      {`"topic"`, `"shop": 1, "topic"`, []string{`field "shop" is unknown`}},
 		"vhost":        {`"topic"`, `"vhost": "/", "topic"`, []string{"fingerprint"}},
 		"empty vhost":  {`"topic"`, `"vhost": "", "topic"`, []string{`field "vhost" is unknown`}},
-		"arguments":    {`"type": "standard"`, `"arguments": {}, "type": "standard"`, []string{`field "work_queue.arguments" is unknown`}},
+		"arguments":    {`"type": "standard"`, `"arguments": {}, "type": "standard"`, []string{"fingerprint does not match"}},
 		"region":       {"eu-central-1:123456789012:orders\"", "eu-central-2:123456789012:orders\"", []string{"fingerprint does not match"}},
 		"a number":     {`"VisibilityTimeout": "30"`, `"VisibilityTimeout": 30`, []string{"work_queue.attributes", "number"}},
 		"other broker": {`"broker": "sqs"`, `"broker": "kafka"`, []string{`"kafka"`, `"rabbitmq", "sqs"`}},
@@ -89,7 +89,7 @@ func TestDecodeSQSManifestRefuses(t *testing.T) {
 			if text == good {
 				t.Fatalf("the manifest has no %q:\n%s", tc.old, good)
 			}
-			_, err := DecodeManifest([]byte(text))
+			_, err := Decode([]byte(text))
 			refused(t, err, append(tc.essentials, "manifest")...)
 		})
 	}
@@ -131,27 +131,27 @@ func TestDecodeSQSManifestRefusesImpossible(t *testing.T) {
 			m := sqsManifestOf(t, sqsSending(t))
 			m.WorkQueue.Attributes = maps.Clone(m.WorkQueue.Attributes)
 			tc.change(&m)
-			m.Fingerprint = m.fingerprint()
-			_, err := DecodeManifest(m.Encode())
+			m.Fingerprint = m.Digest()
+			_, err := Decode(m.Encode())
 			refused(t, err, tc.essentials...)
 		})
 	}
 	rabbit := manifestOf(t, plain(t, Redeliver))
 	rabbit.WorkQueue.URL = "https://sqs"
-	rabbit.Fingerprint = rabbit.fingerprint()
-	_, err := DecodeManifest(rabbit.Encode())
+	rabbit.Fingerprint = rabbit.Digest()
+	_, err := Decode(rabbit.Encode())
 	refused(t, err, `"orders"`, "no url, arn or attributes")
 }
 
 func TestRequireBroker(t *testing.T) {
 	t.Parallel()
 	m := sqsManifestOf(t, sqsPlain(t))
-	if err := m.RequireBroker(BrokerSQS); err != nil {
+	if err := Require(m, BrokerSQS); err != nil {
 		t.Error(err)
 	}
-	refused(t, m.RequireBroker(BrokerRabbitMQ), `"orders" is on Amazon SQS`, "not on RabbitMQ")
+	refused(t, Require(m, BrokerRabbitMQ), `"orders" is on Amazon SQS`, "not on RabbitMQ")
 	m.Broker = "kafka"
-	refused(t, m.RequireBroker(BrokerSQS), `on "kafka"`)
+	refused(t, Require(m, BrokerSQS), `on "kafka"`)
 }
 
 func TestOnSQS(t *testing.T) {

@@ -150,4 +150,4 @@ func hasNodes(nodes int) string {
 
 // DeclaresWithoutType reports whether applications of the convention declare classic queues without saying so, which a
 // vhost's default queue type then decides.
-func (c Convention) DeclaresWithoutType() bool { return c == Shove || c == AceMQ || c == Queuey }
+func DeclaresWithoutType(c Convention) bool { return c == Shove || c == AceMQ || c == Queuey }

@@ -247,7 +247,7 @@ func holdsNull(value any) bool {
 // drops messages, sorted. None do where the queue dead-letters in its turn; and
 // a full queue that refuses new messages drops none where what dead-letters to
 // it keeps what is refused.
-func (c Convention) Dropping(extra Arguments) []string {
+func Dropping(c Convention, extra Arguments) []string {
 	if _, onwards := extra[ArgDeadLetterExchange]; onwards {
 		return nil
 	}

@@ -193,7 +193,7 @@ func TestValidateAccepts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := DecodeManifest(m.Encode()); err != nil {
+			if _, err := Decode(m.Encode()); err != nil {
 				t.Errorf("the manifest cannot be read: %v", err)
 			}
 		})

@@ -17,7 +17,7 @@ import (
 // is that nobody answered.
 func Manifest(ctx context.Context, view *rabbitmqadmin.View, m topology.Manifest) (Report, error) {
 	v := verification{ctx: ctx, view: view, vhost: m.VHost, report: Report{VHost: m.VHost, Topic: m.Topic}}
-	objects := m.Objects()
+	objects := topology.ObjectsOf(m)
 	for _, e := range objects.Exchanges {
 		if err := v.exchange(e); err != nil {
 			return Report{}, err

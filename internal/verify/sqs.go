@@ -103,7 +103,7 @@ func (q sqsQueue) deadEndDifferences(have topology.SQSAttributes, m topology.Man
 		differ(topology.AttrRedriveAllowPolicy, want, have[topology.AttrRedriveAllowPolicy],
 			"it does not let the work queue in: messages that fail stay in the work queue, and are received again until their retention ends")
 	}
-	if work := m.WorkQueue.Attributes.Retention(); have.Retention() < work {
+	if work := topology.SQSAttributes(m.WorkQueue.Attributes).Retention(); have.Retention() < work {
 		meaning := fmt.Sprintf("a message is kept for %s only, which is shorter than in the work queue", topology.FormatDuration(have.Retention()))
 		if q.role == topology.RoleDeadLetter && q.Type == topology.Standard {
 			meaning = "SQS counts a dead letter's age from when it was sent first: one that failed late is deleted as it arrives, silently"
@@ -141,6 +141,6 @@ func (r *Report) redriveTarget(m topology.Manifest) {
 	work.Differences = append(work.Differences, topology.Difference{
 		Key: KeyRedriveTarget, Want: m.DeadLetter.ARN, Meaning: topology.ChangesBehaviour,
 		Explanation: fmt.Sprintf("the dead-letter queue is not there: messages that fail stay in the work queue, and are received again until their retention of %s ends",
-			topology.FormatDuration(m.WorkQueue.Attributes.Retention())),
+			topology.FormatDuration(topology.SQSAttributes(m.WorkQueue.Attributes).Retention())),
 	})
 }

@@ -52,7 +52,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	t := replayOf(doc, o, queue.Name, broker)
 	report.Exchange, report.RoutingKey = t.Exchange, t.RoutingKey
 	if !o.AcceptLoss {
-		t = transfer.Guarded(doc, queue, t, topology.ManifestQueue.Deliveries)
+		t = transfer.Guarded(doc, queue, t, topology.DeliveriesOf)
 	}
 	moved, err := transfer.Move(ctx, t)
 	if errors.Is(err, topology.ErrMayLose) {

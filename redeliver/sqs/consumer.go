@@ -134,7 +134,7 @@ func (cfg Config) contract() (topology.Manifest, error) {
 	if doc.Topic == "" {
 		return doc, redeliver.ErrNoManifest
 	}
-	return doc, doc.RequireBroker(topology.BrokerSQS)
+	return doc, topology.Require(doc, topology.BrokerSQS)
 }
 
 func (cfg Config) open(ctx context.Context, doc topology.Manifest, o consumer.Options, queue topology.ManifestQueue) (*Consumer, error) {
@@ -145,7 +145,7 @@ func (cfg Config) open(ctx context.Context, doc topology.Manifest, o consumer.Op
 	o.Manifest, o.Config = doc, cfg.Consumer
 	o.Connect = func(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget) (consumer.Transport, consumer.Publisher, error) {
 		broker := transport.NewBroker(transport.Config{
-			Client: client, Topic: m.Topic, Queue: queue, Headers: m.Headers, AckEach: cfg.Consumer.AckEach, MaxReceives: m.MaxReceiveCount(),
+			Client: client, Topic: m.Topic, Queue: queue, Headers: m.Headers, AckEach: cfg.Consumer.AckEach, MaxReceives: topology.MaxReceiveCount(m),
 			Log: cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic, "queue", queue.Name),
 		})
 		if len(targets) == 0 {

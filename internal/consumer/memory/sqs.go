@@ -24,14 +24,15 @@ func newService(from topology.ManifestQueue) *service {
 	if from.Type != topology.Standard && from.Type != topology.FIFO {
 		return nil
 	}
+	attributes := topology.SQSAttributes(from.Attributes)
 	s := &service{
 		arn: from.ARN, fifo: from.Type == topology.FIFO,
-		visibility: from.Attributes.VisibilityTimeout(), retention: topology.MaxRetention, delay: from.Attributes.Delay(),
+		visibility: attributes.VisibilityTimeout(), retention: topology.MaxRetention, delay: attributes.Delay(),
 	}
-	if len(from.Attributes) > 0 {
-		s.retention = from.Attributes.Retention()
+	if len(attributes) > 0 {
+		s.retention = attributes.Retention()
 	}
-	if arn, most, ok := from.Attributes.RedriveTarget(); ok {
+	if arn, most, ok := attributes.RedriveTarget(); ok {
 		if _, name, err := topology.ParseSQSARN(arn); err == nil {
 			s.dead, s.most = name, int64(most)
 		}

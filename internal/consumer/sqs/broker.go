@@ -59,7 +59,7 @@ const minVisibility = 5 * time.Second
 
 // NewBroker makes no request.
 func NewBroker(cfg Config) *Broker {
-	visibility := cfg.Queue.Attributes.VisibilityTimeout()
+	visibility := topology.SQSAttributes(cfg.Queue.Attributes).VisibilityTimeout()
 	if visibility == 0 {
 		visibility = topology.DefaultVisibilityTimeout
 	}

@@ -327,7 +327,7 @@ func (v *vhostState) recogniseWork(ctx context.Context, t *importedTopic) error 
 		s.Sequenced, s.SequenceShards = true, t.Shards
 	}
 	live, _ := v.live(name)
-	if slices.Contains(t.Convention.QueueTypes(), live.Type) {
+	if slices.Contains(topology.QueueTypes(t.Convention), live.Type) {
 		s.QueueType = live.Type
 	}
 	s.DeadLetterQueue, _ = live.Arguments[topology.ArgDeadLetterKey].(string)

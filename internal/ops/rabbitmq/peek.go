@@ -52,7 +52,7 @@ func (t *topic) peek(ctx context.Context, dial transfer.Dial, queue topology.Man
 func (t *topic) deliveries(ctx context.Context, queue topology.ManifestQueue) (topology.Deliveries, error) {
 	client, err := t.Admin(ctx)
 	if err != nil {
-		return queue.Deliveries(), err
+		return topology.DeliveriesOf(queue), err
 	}
 	return client.View().Deliveries(ctx, t.m.VHost, queue)
 }
