@@ -23,7 +23,7 @@ type Manifest struct {
 // this library, a field it does not know, and one whose names or arguments were
 // edited by hand are refused. (The retry policy is no part of the fingerprint.)
 func ParseManifest(text []byte) (Manifest, error) {
-	doc, err := topology.Decode(text)
+	doc, err := topology.All.Decode(text)
 	if err != nil {
 		return Manifest{}, err
 	}

@@ -38,7 +38,7 @@ Mermaid is what Markdown pages show, DOT is the language of Graphviz, and SVG is
 			if err != nil {
 				return err
 			}
-			picture, err := Draw(cmd.Context(), topology.Draw(manifests...), format)
+			picture, err := Draw(cmd.Context(), topology.All.Draw(manifests...), format)
 			if err != nil {
 				return err
 			}

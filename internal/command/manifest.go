@@ -140,7 +140,7 @@ with the name of the field. The exit code is 1 where any is, and 2 where a file 
 				if err != nil {
 					return err
 				}
-				m, err := topology.Decode(text)
+				m, err := topology.All.Decode(text)
 				verdicts[i] = verdict{File: fileName(name), Topic: m.Topic, Valid: err == nil}
 				if err != nil {
 					verdicts[i].Error = err.Error()

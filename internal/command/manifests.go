@@ -45,7 +45,7 @@ func (a *app) manifest(ctx context.Context, name string) (topology.Manifest, err
 	if err != nil {
 		return topology.Manifest{}, err
 	}
-	m, err := topology.Decode(text)
+	m, err := topology.All.Decode(text)
 	if err != nil {
 		return topology.Manifest{}, fmt.Errorf("%s: %w", fileName(name), err)
 	}

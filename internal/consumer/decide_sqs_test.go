@@ -14,7 +14,7 @@ func sqsPolicy() Policy {
 	p := testPolicy()
 	m := topology.Manifest{Broker: topology.BrokerSQS, DeadLetter: deadLetter}
 	m.WorkQueue.Attributes = topology.SQSAttributes{topology.AttrRetention: "345600"}
-	p.Capabilities, p.GiveUpAfter = topology.CapabilitiesOf(m, topology.RoleWork), 0
+	p.Capabilities, p.GiveUpAfter = topology.All.Capabilities(m, topology.RoleWork), 0
 	return p
 }
 

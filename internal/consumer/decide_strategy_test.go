@@ -261,7 +261,7 @@ func TestDecideSequenced(t *testing.T) {
 func TestDecideDead(t *testing.T) {
 	t.Parallel()
 	m := testManifest(t, nil)
-	p := DeadPolicy(m, topology.CapabilitiesOf(m, topology.RoleDeadLetter))
+	p := DeadPolicy(m, topology.All.Capabilities(m, topology.RoleDeadLetter))
 	outcomes := []redeliver.Outcome{
 		{},
 		redeliver.Retry(errBoom), redeliver.Retry(errPermanent), redeliver.Reject(errBoom), redeliver.Defer(), redeliver.Park(errBoom),

@@ -108,9 +108,9 @@ func New(o Options) (*Consumer, error) {
 	if err := o.Config.Validate(); err != nil {
 		return nil, err
 	}
-	policy := NewPolicy(manifest, topology.CapabilitiesOf(manifest, topology.RoleWork), o.Config)
+	policy := NewPolicy(manifest, topology.All.Capabilities(manifest, topology.RoleWork), o.Config)
 	if o.Dead {
-		policy = DeadPolicy(manifest, topology.CapabilitiesOf(manifest, topology.RoleDeadLetter))
+		policy = DeadPolicy(manifest, topology.All.Capabilities(manifest, topology.RoleDeadLetter))
 	}
 	if err := checkSequence(manifest.Topic, policy, o.Config.Sequence); err != nil {
 		return nil, err

@@ -32,7 +32,7 @@ type torrent struct {
 
 func startTorrent(t *testing.T, cfg redeliver.Config, handle func(c *Consumer, m *redeliver.Message) redeliver.Outcome) *torrent {
 	t.Helper()
-	manifest, err := topology.Decode([]byte(benchManifest(t)))
+	manifest, err := topology.All.Decode([]byte(benchManifest(t)))
 	if err != nil {
 		t.Fatal(err)
 	}

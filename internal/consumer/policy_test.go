@@ -28,7 +28,7 @@ func testManifest(t *testing.T, change func(*topology.Spec)) topology.Manifest {
 func newPolicy(t *testing.T, change func(*topology.Spec), cfg redeliver.Config) Policy {
 	t.Helper()
 	m := testManifest(t, change)
-	return NewPolicy(m, topology.CapabilitiesOf(m, topology.RoleWork), cfg)
+	return NewPolicy(m, topology.All.Capabilities(m, topology.RoleWork), cfg)
 }
 
 func TestNewPolicy(t *testing.T) {

@@ -128,9 +128,9 @@ func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, res
 
 // options are what is moved where.
 func (a *replayAction) options(ctx context.Context, m *replayModel, diags *diag.Diagnostics) (transfer.Options, bool) {
-	manifest, err := topology.Decode([]byte(m.Manifest.ValueString()))
+	manifest, err := topology.All.Decode([]byte(m.Manifest.ValueString()))
 	if err == nil {
-		err = topology.Require(manifest, topology.BrokerRabbitMQ)
+		err = topology.All.Require(manifest, topology.BrokerRabbitMQ)
 	}
 	if err != nil {
 		diags.AddAttributeError(path.Root("manifest"), "Invalid manifest", sentence(err))

@@ -40,7 +40,7 @@ func TestBrokerDelayed(t *testing.T) {
 			t.Errorf("%s is %v, want %v", key, got, value)
 		}
 	}
-	manifest, err := topology.Decode([]byte(fmt.Sprint(c.state()["redeliver_rabbitmq_topic.orders"].Values["manifest"])))
+	manifest, err := topology.All.Decode([]byte(fmt.Sprint(c.state()["redeliver_rabbitmq_topic.orders"].Values["manifest"])))
 	if err != nil || manifest.Retry.Strategy != topology.BrokerDelayed || manifest.Retry.DelayMin.String() != "1s" || manifest.Retry.DelayMax.String() != "1m" {
 		t.Errorf("the manifest's retry policy is %+v, %v", manifest.Retry, err)
 	}

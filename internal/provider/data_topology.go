@@ -101,9 +101,9 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 	if resp.Diagnostics.Append(req.Config.Get(ctx, &m)...); resp.Diagnostics.HasError() {
 		return
 	}
-	manifest, err := topology.Decode([]byte(m.Manifest.ValueString()))
+	manifest, err := topology.All.Decode([]byte(m.Manifest.ValueString()))
 	if err == nil {
-		err = topology.Require(manifest, topology.BrokerRabbitMQ)
+		err = topology.All.Require(manifest, topology.BrokerRabbitMQ)
 	}
 	if err != nil {
 		resp.Diagnostics.AddAttributeError(path.Root("manifest"), "Invalid manifest", sentence(err))

@@ -359,9 +359,9 @@ func manifestAndRole(ctx context.Context, req function.RunRequest, resp *functio
 	if resp.Error = req.Arguments.Get(ctx, &text, &named); resp.Error != nil {
 		return m, "", false
 	}
-	m, err := topology.Decode([]byte(text))
+	m, err := topology.All.Decode([]byte(text))
 	if err == nil {
-		if err = topology.Require(m, broker); err != nil {
+		if err = topology.All.Require(m, broker); err != nil {
 			err = fmt.Errorf("%w, or use %s", err, other)
 		}
 	}
@@ -405,10 +405,10 @@ func (renderGraphFunction) Run(ctx context.Context, req function.RunRequest, res
 	if resp.Error = req.Arguments.Get(ctx, &text); resp.Error != nil {
 		return
 	}
-	manifest, err := topology.Decode([]byte(text))
+	manifest, err := topology.All.Decode([]byte(text))
 	if err != nil {
 		resp.Error = argumentError(0, err)
 		return
 	}
-	resp.Error = resp.Result.Set(ctx, topology.Draw(manifest).Mermaid())
+	resp.Error = resp.Result.Set(ctx, topology.All.Draw(manifest).Mermaid())
 }

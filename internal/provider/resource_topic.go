@@ -181,7 +181,7 @@ func (r *topicResource) createRequest(ctx context.Context, plan *topicModel, obj
 // checkDeadEnds refuses a topic whose dead-letter or parked queue cannot be reached by the topic's own route: what is
 // sent there would wait unseen in the work queue. A queue's own resource binds it to the exchange of its topic.
 func (r *topicResource) checkDeadEnds(ctx context.Context, manifest string) error {
-	m, err := topology.Decode([]byte(manifest))
+	m, err := topology.All.Decode([]byte(manifest))
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ func TestTopicIsProvisionedWithItsLadderAndDeadEnds(t *testing.T) {
 			Config: config,
 			ConfigPlanChecks: resource.ConfigPlanChecks{PreApply: []plancheck.PlanCheck{
 				plancheck.ExpectKnownValue(topic, tfjsonpath.New("manifest"), knownvalue.StringFunc(func(text string) error {
-					_, err := topology.Decode([]byte(text))
+					_, err := topology.All.Decode([]byte(text))
 					return err
 				})),
 				plancheck.ExpectKnownValue(topic, tfjsonpath.New("arguments").AtMapKey("x-delivery-limit"), knownvalue.StringExact("50")),

@@ -75,7 +75,7 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 	b.sets("orders", `{"dead-letter-exchange":"orders-retry","dead-letter-routing-key":"orders-dlq","dead-letter-strategy":"at-least-once","delivery-limit":50,"overflow":"reject-publish"}`)
 	b.sets("orders-hold-5s", `{"dead-letter-exchange":"","dead-letter-routing-key":"orders","dead-letter-strategy":"at-least-once","message-ttl":5000,"overflow":"reject-publish"}`)
 	b.sets("orders-dlq", `{"delivery-limit":1000000}`)
-	manifest, err := topology.Decode([]byte(fmt.Sprint(c.state()["redeliver_rabbitmq_topic.orders"].Values["manifest"])))
+	manifest, err := topology.All.Decode([]byte(fmt.Sprint(c.state()["redeliver_rabbitmq_topic.orders"].Values["manifest"])))
 	if err != nil || manifest.WorkQueue.Arguments["x-dead-letter-exchange"] != "orders-retry" {
 		t.Errorf("the manifest's arguments are %v, %v", manifest.WorkQueue.Arguments, err)
 	}

@@ -134,7 +134,7 @@ func (b *sqsBundle) shows(queues map[string]topology.SQSAttributes) resource.Tes
 func (b *sqsBundle) manifest(final topology.FinalMode) resource.TestCheckFunc {
 	return func(state *terraform.State) error {
 		topic := state.RootModule().Resources["redeliver_sqs_topic.orders"].Primary.Attributes
-		m, err := topology.Decode([]byte(topic["manifest"]))
+		m, err := topology.All.Decode([]byte(topic["manifest"]))
 		if err != nil {
 			return err
 		}

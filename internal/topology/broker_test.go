@@ -1,6 +1,10 @@
 package topology
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
+)
 
 func TestCheckVersion(t *testing.T) {
 	t.Parallel()
@@ -12,7 +16,7 @@ func TestCheckVersion(t *testing.T) {
 		}
 	}
 	for _, version := range []string{"3.10.8", "3.13.7", "4.2.6", "4.0.5", "4", "", "next", "4.x.1"} {
-		refused(t, delayed.CheckVersion(version), `"broker_delayed"`, `topic "orders"`, "4.3 or later", "is "+version, `"in_place"`, `"republish" or "hybrid"`)
+		topologytest.Refused(t, delayed.CheckVersion(version), `"broker_delayed"`, `topic "orders"`, "4.3 or later", "is "+version, `"in_place"`, `"republish" or "hybrid"`)
 	}
 	if err := plain(t, Redeliver).CheckVersion("3.10.8"); err != nil {
 		t.Errorf("another strategy: %v", err)
@@ -29,7 +33,7 @@ func TestCheckExchangeTypes(t *testing.T) {
 	if err := s.CheckExchangeTypes([]string{"direct", "x-consistent-hash"}); err != nil {
 		t.Errorf("the plugin is there: %v", err)
 	}
-	refused(t, s.CheckExchangeTypes([]string{"direct"}), `topic "orders"`, "2 shards", `"x-consistent-hash"`, "rabbitmq-plugins enable rabbitmq_consistent_hash_exchange")
+	topologytest.Refused(t, s.CheckExchangeTypes([]string{"direct"}), `topic "orders"`, "2 shards", `"x-consistent-hash"`, "rabbitmq-plugins enable rabbitmq_consistent_hash_exchange")
 }
 
 // A queue of dead letters that is bounded drops some, unless it has somewhere to send them, or refuses them to a queue

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 // The parts that resources build are together what Build builds.
@@ -139,22 +141,22 @@ func TestPartsRefuse(t *testing.T) {
 	orders := func(c Convention) Spec { return Spec{Identity: Identity{Topic: "orders", Convention: c}} }
 	build := func(s Spec, f func(Spec) (Objects, error)) error { _, err := f(s); return err }
 
-	refused(t, build(orders(Redeliver), Spec.BuildLadder), `"orders"`, "no delays", "list at least one")
-	refused(t, build(orders(Shove), Spec.BuildParkedQueue), "shove", "dead-letter queue")
+	topologytest.Refused(t, build(orders(Redeliver), Spec.BuildLadder), `"orders"`, "no delays", "list at least one")
+	topologytest.Refused(t, build(orders(Shove), Spec.BuildParkedQueue), "shove", "dead-letter queue")
 	ladder := orders(Queuey)
-	ladder.HoldDelays = durations(t, "5s")
-	refused(t, build(ladder, Spec.BuildLadder), "queuey", "on demand")
+	ladder.HoldDelays = topologytest.Durations(t, "5s")
+	topologytest.Refused(t, build(ladder, Spec.BuildLadder), "queuey", "on demand")
 	extra := orders(RabbitKit)
-	extra.HoldDelays, extra.Extra = durations(t, "5s"), map[Role]Arguments{RoleHold: {ArgMessageTTL: 1}}
-	refused(t, build(extra, Spec.BuildLadder), `"x-message-ttl"`, `"orders.retry.1"`, "5000")
+	extra.HoldDelays, extra.Extra = topologytest.Durations(t, "5s"), map[Role]Arguments{RoleHold: {ArgMessageTTL: 1}}
+	topologytest.Refused(t, build(extra, Spec.BuildLadder), `"x-message-ttl"`, `"orders.retry.1"`, "5000")
 	typed := orders(Redeliver)
 	typed.QueueType = Classic
-	refused(t, build(typed, Spec.BuildDeadLetterQueue), `"classic"`)
+	topologytest.Refused(t, build(typed, Spec.BuildDeadLetterQueue), `"classic"`)
 	named := orders(Redeliver)
 	named.DeadLetterQueue = "orders"
-	refused(t, build(named, Spec.BuildDeadLetterQueue), `"orders"`, "itself uses this name")
+	topologytest.Refused(t, build(named, Spec.BuildDeadLetterQueue), `"orders"`, "itself uses this name")
 	for _, f := range []func(Spec) (Objects, error){Spec.Build, Spec.BuildLadder, Spec.BuildWorkQueue, Spec.BuildDeadLetterQueue, Spec.BuildParkedQueue} {
-		refused(t, build(Spec{}, f), "topic", "empty")
+		topologytest.Refused(t, build(Spec{}, f), "topic", "empty")
 	}
 }
 

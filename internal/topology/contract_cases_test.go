@@ -19,7 +19,7 @@ func contractCases(c Convention) []contractCase {
 	case Queuey:
 		return queueyCases()
 	default:
-		panic(fmt.Sprintf("convention %q has no golden cases", c))
+		panic(fmt.Sprintf("convention %q has no topologytest.Golden cases", c))
 	}
 }
 

@@ -3,14 +3,12 @@ package topology
 import (
 	"bytes"
 	"encoding/json"
-	"flag"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
-)
 
-var update = flag.Bool("update", false, "write the golden files anew")
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
+)
 
 // contractFile is a golden file of testdata/contract: what one convention
 // computes for some specs, complete.
@@ -130,7 +128,7 @@ func TestContract(t *testing.T) {
 			if err := enc.Encode(file); err != nil {
 				t.Fatal(err)
 			}
-			golden(t, filepath.Join("testdata", "contract", string(c)+".json"), text.Bytes())
+			topologytest.Golden(t, filepath.Join("testdata", "contract", string(c)+".json"), text.Bytes())
 		})
 	}
 }
@@ -143,7 +141,7 @@ func compute(t *testing.T, c Convention, tc *contractCase) {
 		t.Fatalf("%s: %v", tc.Name, err)
 	}
 	m := manifestOf(t, s)
-	if back, err := Decode(m.Encode()); err != nil || !bytes.Equal(back.Encode(), m.Encode()) {
+	if back, err := own.Decode(m.Encode()); err != nil || !bytes.Equal(back.Encode(), m.Encode()) {
 		t.Errorf("%s: the manifest does not read back as it was written: %v", tc.Name, err)
 	}
 	tc.Exchanges, tc.Queues, tc.Bindings = []contractExchange{}, []contractQueue{}, []contractBinding{}
@@ -161,38 +159,4 @@ func compute(t *testing.T, c Convention, tc *contractCase) {
 		tc.Bindings = append(tc.Bindings, binding)
 	}
 	tc.Manifest = m.Encode()
-}
-
-// golden compares text with a file, or writes the file.
-func golden(t *testing.T, path string, text []byte) {
-	t.Helper()
-	if *update {
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, text, 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatalf("%v; write it with -update", err)
-	}
-	if !bytes.Equal(text, want) {
-		got := filepath.Join(t.ArtifactDir(), filepath.Base(path))
-		_ = os.WriteFile(got, text, 0o644)
-		t.Errorf("%s differs from what is computed now (first at line %d): the contract changed; if it should, write it anew with -update", path, firstDifference(text, want))
-	}
-}
-
-// firstDifference is the number of the first line in which two texts differ.
-func firstDifference(a, b []byte) int {
-	al, bl := bytes.Split(a, []byte("\n")), bytes.Split(b, []byte("\n"))
-	for i := range min(len(al), len(bl)) {
-		if !bytes.Equal(al[i], bl[i]) {
-			return i + 1
-		}
-	}
-	return min(len(al), len(bl)) + 1
 }

@@ -117,3 +117,19 @@ func (d *Duration) UnmarshalText(text []byte) error {
 
 // String implements fmt.Stringer.
 func (d Duration) String() string { return FormatDuration(time.Duration(d)) }
+
+func joinDurations(delays []Duration) string {
+	texts := make([]string, len(delays))
+	for i, d := range delays {
+		texts[i] = d.String()
+	}
+	return strings.Join(texts, ", ")
+}
+
+// formatWait writes a wait in nanoseconds, rounded up to milliseconds, or the longest duration that can be written.
+func formatWait(ns float64) string {
+	if ns >= math.MaxInt64 {
+		return FormatDuration(time.Duration(math.MaxInt64).Truncate(time.Millisecond))
+	}
+	return FormatDuration(RoundUp(time.Duration(math.Ceil(ns)), time.Millisecond))
+}

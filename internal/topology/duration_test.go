@@ -5,6 +5,8 @@ import (
 	"math"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 func TestParseDuration(t *testing.T) {
@@ -71,7 +73,7 @@ func TestParseDurationRefuses(t *testing.T) {
 		t.Run(in, func(t *testing.T) {
 			t.Parallel()
 			_, err := ParseDuration(in)
-			refused(t, err, why, "write it as 500ms, 5s, 2m, 1h30m or 1d")
+			topologytest.Refused(t, err, why, "write it as 500ms, 5s, 2m, 1h30m or 1d")
 		})
 	}
 }
@@ -105,7 +107,7 @@ func TestDurationJSON(t *testing.T) {
 	if err := json.Unmarshal(text, &back); err != nil || back["wait"] != Duration(90*time.Minute) {
 		t.Errorf("unmarshal = %v, %v", back, err)
 	}
-	refused(t, json.Unmarshal([]byte(`{"wait":"soon"}`), &back), `"soon"`)
+	topologytest.Refused(t, json.Unmarshal([]byte(`{"wait":"soon"}`), &back), `"soon"`)
 	if err := json.Unmarshal([]byte(`{"wait":90}`), &back); err == nil {
 		t.Error("a number was read as a duration")
 	}

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 // Whatever is read as a duration is written in one form, which reads as the same.
@@ -42,9 +44,6 @@ func FuzzDecodeManifest(f *testing.F) {
 			f.Add(m.Encode())
 		}
 	}
-	for _, tc := range sqsCases(f) {
-		f.Add(sqsManifestOf(f, tc.spec).Encode())
-	}
 	for _, seed := range []string{"", "{}", "null", `{"version":1}`, `{"version":2}`, `"{}"`, `{"version":1,"parked":null}`, `[1]`, `{"version":1e0}`} {
 		f.Add([]byte(seed))
 	}
@@ -61,26 +60,12 @@ func FuzzDecodeManifest(f *testing.F) {
 
 func manifestFixedPoint(t *testing.T, text []byte) {
 	t.Helper()
-	m, err := Decode(text)
+	m, err := topologytest.FixedPoint(t, text, own.Decode)
 	if err != nil {
 		return
 	}
-	encoded := m.Encode()
-	again, err := Decode(encoded)
-	if err != nil {
-		t.Fatalf("the encoding of %q does not decode: %v", text, err)
-	}
-	if !reflect.DeepEqual(again, m) || !bytes.Equal(again.Encode(), encoded) {
-		t.Fatalf("%q has no fixed point:\n%s\n%s", text, encoded, again.Encode())
-	}
-	plainMermaid(t, Draw(m).Mermaid())
+	topologytest.PlainMermaid(t, own.Draw(m).Mermaid())
 	for _, role := range AccessRoles() {
-		if m.Broker == BrokerSQS {
-			if _, _, err := IAMPolicy(m, role); err != nil {
-				t.Fatal(err)
-			}
-			continue
-		}
 		permissions, err := Permissions(m, role)
 		if err != nil {
 			t.Fatal(err)
@@ -101,8 +86,8 @@ func manifestFixedPoint(t *testing.T, text []byte) {
 // and a group's derived names start with "{t}-{group}", which may be another
 // topic's name, or another topic's with another group.
 func FuzzNames(f *testing.F) {
-	for i, a := range oddNames {
-		f.Add(uint8(i), a, "", oddNames[(i+1)%len(oddNames)], "", uint32(5000))
+	for i, a := range topologytest.OddNames {
+		f.Add(uint8(i), a, "", topologytest.OddNames[(i+1)%len(topologytest.OddNames)], "", uint32(5000))
 	}
 	f.Add(uint8(1), "a-b", "", "a", "b", uint32(5000))
 	f.Add(uint8(1), "a-b", "c", "a", "b-c", uint32(1000))

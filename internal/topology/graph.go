@@ -17,8 +17,20 @@ type Graph struct {
 	vhost     string            // of what is being drawn
 }
 
-// NewGraph returns an empty picture.
-func NewGraph() *Graph { return &Graph{exchanges: map[string]string{}} }
+// Draw draws topologies into one picture. An exchange that several have is there once.
+func (b Brokers) Draw(manifests ...Manifest) *Graph {
+	g := &Graph{exchanges: map[string]string{}}
+	for _, m := range manifests {
+		var of []string
+		if len(manifests) > 1 {
+			of = []string{"of " + m.Topic}
+		}
+		if broker, err := b.Find(m.Broker); err == nil {
+			broker.Draw(g, m, of)
+		}
+	}
+	return g
+}
 
 // nodeShape is what a node looks like.
 type nodeShape int

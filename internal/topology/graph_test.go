@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 func TestMermaid(t *testing.T) {
@@ -42,52 +44,13 @@ func TestMermaid(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			text := Draw(m).Mermaid()
-			if again := Draw(m).Mermaid(); again != text {
+			text := own.Draw(m).Mermaid()
+			if again := own.Draw(m).Mermaid(); again != text {
 				t.Error("two pictures of one manifest differ")
 			}
-			golden(t, filepath.Join("testdata", "graph", name+".mmd"), []byte(text))
-			plainMermaid(t, text)
+			topologytest.Golden(t, filepath.Join("testdata", "graph", name+".mmd"), []byte(text))
+			topologytest.PlainMermaid(t, text)
 		})
-	}
-}
-
-// plainMermaid fails where a line of a picture is none that a picture may have.
-func plainMermaid(t *testing.T, picture string) {
-	t.Helper()
-	for line := range strings.Lines(picture) {
-		if !mermaidLine.MatchString(strings.TrimSuffix(line, "\n")) {
-			t.Errorf("line %q is not plain Mermaid", line)
-		}
-	}
-}
-
-// mermaidLine is every line that a picture may have. Labels hold no character that ends them or means something.
-var mermaidLine = regexp.MustCompile(`^(flowchart LR|` +
-	`  n\d+(\["` + label + `"\]|\{\{"` + label + `"\}\}|\(\["` + label + `"\]\))|` +
-	`  n\d+ -->(\|"` + label + `"\|)? n\d+|` +
-	`  classDef [a-z]+ [a-z0-9:,#-]+|` +
-	`  class n\d+(,n\d+)* [a-z]+)$`)
-
-const label = `([^"\[\]{}()<>#;&|\x60\\:%\x00-\x1f]|#\d+;|<br/>)*`
-
-func TestEscapeMermaid(t *testing.T) {
-	t.Parallel()
-	for in, want := range map[string]string{
-		"orders-dlq":    "orders-dlq",
-		"a.b_c d,e=f":   "a.b_c d,e=f",
-		`"`:             "#34;",
-		"#35;":          "#35;35#59;",
-		"<br/>":         "#60;br#47;#62;",
-		"a\nb\x7f":      "a\u240ab\u2421",
-		"ü 注文 🛒":        "ü 注文 🛒",
-		"\u2028\u200b":  "#8232;#8203;",
-		"`x` {y} (z);&": "#96;x#96; #123;y#125; #40;z#41;#59;#38;",
-		"*":             "#42;",
-	} {
-		if got := escapeMermaid(in); got != want {
-			t.Errorf("escapeMermaid(%q) = %q, want %q", in, got, want)
-		}
 	}
 }
 
@@ -104,8 +67,8 @@ func TestDOT(t *testing.T) {
 	for name, manifests := range map[string][]Manifest{
 		"odd_names": {manifestOf(t, odd)}, "two_topics": {manifestOf(t, acemq), manifestOf(t, second)},
 	} {
-		text := Draw(manifests...).DOT()
-		golden(t, filepath.Join("testdata", "graph", name+".dot"), []byte(text))
+		text := own.Draw(manifests...).DOT()
+		topologytest.Golden(t, filepath.Join("testdata", "graph", name+".dot"), []byte(text))
 		for line := range strings.Lines(text) {
 			if !dotLine.MatchString(strings.TrimSuffix(line, "\n")) {
 				t.Errorf("%s: line %q may be read as something else", name, line)

@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 // What a ladder hands over gives its topic the same ladder, and what a broker has of it is recognised.
@@ -41,7 +43,7 @@ func TestHandOver(t *testing.T) {
 func TestWithHoldQueuesRefuses(t *testing.T) {
 	t.Parallel()
 	hold := func(name string, delay string, shard int) HoldRef {
-		return HoldRef{name, durations(t, delay)[0], shard}
+		return HoldRef{name, topologytest.Durations(t, delay)[0], shard}
 	}
 	for name, tc := range map[string]struct {
 		refs       []HoldRef
@@ -57,7 +59,7 @@ func TestWithHoldQueuesRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			_, err := Spec{Identity: Identity{Topic: "orders"}}.WithHoldQueues(tc.refs)
-			refused(t, err, tc.essentials...)
+			topologytest.Refused(t, err, tc.essentials...)
 		})
 	}
 }
@@ -70,7 +72,7 @@ func TestHandedOverShardsAreChecked(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		refused(t, s.ValidateLadder(), "delay 5s", "shard 1", "1 to 4294967295")
+		topologytest.Refused(t, s.ValidateLadder(), "delay 5s", "shard 1", "1 to 4294967295")
 	}
 }
 

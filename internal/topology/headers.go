@@ -32,6 +32,10 @@ const (
 	HeaderOriginalUserID     = "x-redeliver-user-id"
 )
 
+// HeaderMovedDeath is the x-death of a message that an operator moved. Under its own
+// name the broker would take it for a cycle, and could drop the message.
+const HeaderMovedDeath = "x-redeliver-death"
+
 // HeaderOriginalPriority is, under every convention, the priority that a deferred
 // copy had before it got the queue's top one. The next copy that is no deferral
 // has it again.

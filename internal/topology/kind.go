@@ -1,5 +1,10 @@
 package topology
 
+import (
+	"fmt"
+	"strconv"
+)
+
 // Broker is what one kind of broker adds to the contract. Everything in it is pure.
 type Broker struct {
 	// Name is what manifests call it, and Title what people do.
@@ -10,4 +15,51 @@ type Broker struct {
 	Capabilities func(Manifest, Role) Capabilities
 	// Draw adds a topic to a picture. details are lines for its clients.
 	Draw func(g *Graph, m Manifest, details []string)
+}
+
+// Brokers are kinds of broker, by which manifests are read and drawn.
+type Brokers []Broker
+
+// Names lists them as manifests do.
+func (b Brokers) Names() []string {
+	names := make([]string, len(b))
+	for i, broker := range b {
+		names[i] = broker.Name
+	}
+	return names
+}
+
+// Find returns the one of this name.
+func (b Brokers) Find(name string) (Broker, error) {
+	for _, broker := range b {
+		if broker.Name == name {
+			return broker, nil
+		}
+	}
+	return Broker{}, fmt.Errorf("broker %q is not known: use one of %s", name, quotedList(b.Names()))
+}
+
+// Capabilities are what a topic's broker does for a consumer of the queue that has a role: the work queue, or the
+// dead-letter or parked queue. The manifest was decoded, or made by a spec.
+func (b Brokers) Capabilities(m Manifest, role Role) Capabilities {
+	broker, err := b.Find(m.Broker)
+	if err != nil {
+		panic(err) // no manifest of another broker is made or decoded
+	}
+	return broker.Capabilities(m, role)
+}
+
+// Require refuses a manifest of another kind of broker than the one that it is to be used on.
+func (b Brokers) Require(m Manifest, name string) error {
+	if m.Broker == name {
+		return nil
+	}
+	return fmt.Errorf("topic %q is on %s by its manifest, and not on %s; take the manifest of a topic there", m.Topic, b.title(m.Broker), b.title(name))
+}
+
+func (b Brokers) title(name string) string {
+	if broker, err := b.Find(name); err == nil {
+		return broker.Title
+	}
+	return strconv.Quote(name)
 }

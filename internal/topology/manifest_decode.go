@@ -13,12 +13,12 @@ import (
 	"unicode/utf8"
 )
 
-// DecodeManifest reads a manifest of one of the brokers that find knows. A manifest of a newer version, a field that
+// Decode reads a manifest. A manifest of a newer version, a field that
 // is unknown, missing or there twice, and anything else that no topic resource
 // would have written are refused with the name of the field. White space, the
 // order of fields and how characters are escaped do not matter, so that a
 // manifest may pass through other JSON tools.
-func DecodeManifest(text []byte, find func(broker string) (Broker, error)) (Manifest, error) {
+func (b Brokers) Decode(text []byte) (Manifest, error) {
 	tree, err := manifestTree(text)
 	if err != nil {
 		return Manifest{}, fmt.Errorf("manifest: %w", err)
@@ -31,7 +31,7 @@ func DecodeManifest(text []byte, find func(broker string) (Broker, error)) (Mani
 		}
 		return Manifest{}, fmt.Errorf("manifest: %w", err)
 	}
-	broker, wrong := find(m.Broker)
+	broker, wrong := b.Find(m.Broker)
 	if wrong != nil && m.Broker != "" { // what else must be there depends on it
 		return Manifest{}, fmt.Errorf("manifest of topic %q: %w", m.Topic, wrong)
 	}

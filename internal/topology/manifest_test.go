@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 // The fingerprint of one plain topic, spelled out: if this changes, so does that of every manifest that applications hold.
@@ -64,7 +66,7 @@ func TestManifestOfHybridSaysWhereToHold(t *testing.T) {
 	if got := manifestOf(t, s).Retry.HoldFrom; got != Duration(DefaultHoldFrom) {
 		t.Errorf("hold_from %s", got)
 	}
-	s.Retry.HoldFrom = durations(t, "1m")[0]
+	s.Retry.HoldFrom = topologytest.Durations(t, "1m")[0]
 	if got := manifestOf(t, s).Retry.HoldFrom; got.String() != "1m" {
 		t.Errorf("hold_from %s", got)
 	}
@@ -89,7 +91,7 @@ func TestDecodeManifestMindsContentOnly(t *testing.T) {
 		"as written": m.Encode(), "sorted": compact, "white space": append([]byte(" \r\n\t"), append(m.Encode(), "\n\n "...)...),
 		"numbers": bytes.Replace(m.Encode(), []byte(`"jitter": 0.2`), []byte(`"jitter": 2.0e-1`), 1),
 	} {
-		back, err := Decode(text)
+		back, err := own.Decode(text)
 		if err != nil || !reflect.DeepEqual(back, m) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -186,11 +188,11 @@ func TestDecodeManifestRefuses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, err := Decode([]byte(tc.text))
-			refused(t, err, append(tc.essentials, "manifest")...)
+			_, err := own.Decode([]byte(tc.text))
+			topologytest.Refused(t, err, append(tc.essentials, "manifest")...)
 		})
 	}
-	if _, err := Decode([]byte(good)); err != nil {
+	if _, err := own.Decode([]byte(good)); err != nil {
 		t.Errorf("the manifest that all of these come from: %v", err)
 	}
 }
@@ -210,6 +212,7 @@ func TestDecodeManifestRefusesImpossible(t *testing.T) {
 		"no delay":        {func(m *Manifest) { m.HoldQueues[0].Delay = 0 }, []string{"delay 0s"}},
 		"no delays":       {func(m *Manifest) { m.HoldQueues, m.Retry.Delays = nil, nil }, []string{"3 retries with no delays"}},
 		"no topic":        {func(m *Manifest) { m.Topic = "" }, []string{`topic ""`, "empty"}},
+		"a url":           {func(m *Manifest) { m.WorkQueue.URL = "https://sqs" }, []string{`"orders"`, "no url, arn or attributes"}},
 		"no vhost":        {func(m *Manifest) { m.VHost = "" }, []string{`vhost ""`}},
 		"nowhere to park": {func(m *Manifest) { m.Park, m.Parked = ParkPublish, nil }, []string{`park = "publish" without a parked queue`}},
 		"nowhere to die":  {func(m *Manifest) { m.Final, m.DeadLetter = FinalPublish, nil }, []string{`final = "publish" without a dead-letter queue`}},
@@ -234,8 +237,8 @@ func TestDecodeManifestRefusesImpossible(t *testing.T) {
 			m := manifestOf(t, plain(t, Redeliver))
 			tc.change(&m)
 			m.Fingerprint = m.Digest()
-			_, err := Decode(m.Encode())
-			refused(t, err, tc.essentials...)
+			_, err := own.Decode(m.Encode())
+			topologytest.Refused(t, err, tc.essentials...)
 		})
 	}
 }
@@ -257,14 +260,14 @@ func TestGoldenManifestsDecode(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, tc := range file.Cases {
-			m, err := Decode(tc.Manifest)
+			m, err := own.Decode(tc.Manifest)
 			if err != nil {
 				t.Errorf("%s, %s: %v", path, tc.Name, err)
 				continue
 			}
 			want := manifestOf(t, tc.Spec.spec(file.Convention))
 			if !bytes.Equal(m.Encode(), want.Encode()) {
-				t.Errorf("%s, %s: the golden spec computes another manifest", path, tc.Name)
+				t.Errorf("%s, %s: the topologytest.Golden spec computes another manifest", path, tc.Name)
 			}
 		}
 	}

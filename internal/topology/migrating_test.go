@@ -3,6 +3,8 @@ package topology
 import (
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 func TestMigrating(t *testing.T) {
@@ -53,5 +55,5 @@ func TestMigrating(t *testing.T) {
 	if _, ok := Replacing(Arguments{ArgAlternateExchange: "x"}); ok {
 		t.Error("any exchange is a switch")
 	}
-	refused(t, Queue{Name: strings.Repeat("q", 240)}.Migrating().Validate("q"), "260 bytes", "allows 255")
+	topologytest.Refused(t, Queue{Name: strings.Repeat("q", 240)}.Migrating().Validate("q"), "260 bytes", "allows 255")
 }

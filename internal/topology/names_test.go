@@ -5,14 +5,9 @@ import (
 	"strings"
 	"testing"
 	"time"
-)
 
-// oddNames may be topics under every convention.
-var oddNames = []string{
-	"orders", "orders@eu", "orders/eu", "50%", "orders#1", "what?", "a;b", "with space", " ", "tab\there", `"quoted"`, "it's",
-	"bestellungen-größer", "注文", "🛒", "a`b", "[x](y)", "{{x}}", "a|b", "^a$", `back\slash`, "Amq.x", "...", "-dlq", ".dlq",
-	"x-dlq-x", "x-hold-5s-x", "x-hold-s", "x-hold-5", "\u2028", "\ufffd", "a\x7fb", strings.Repeat("x", 200),
-}
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
+)
 
 func TestNames(t *testing.T) {
 	t.Parallel()
@@ -63,7 +58,7 @@ func TestNames(t *testing.T) {
 				t.Errorf("names %q, want %q", got, want)
 			}
 			holds := strings.Fields(tc.holds)
-			for tier, delay := range durations(t, "500ms 1s 1500ms 30s 90s 5m 2h 1d") {
+			for tier, delay := range topologytest.Durations(t, "500ms 1s 1500ms 30s 90s 5m 2h 24h") {
 				if name := tc.id.HoldQueueName(tier, delay, 0); holds[tier] != "-" && name != holds[tier] {
 					t.Errorf("hold queue of %s = %q, want %q", delay, name, holds[tier])
 				}
@@ -75,7 +70,7 @@ func TestNames(t *testing.T) {
 func TestOddNamesAreTopics(t *testing.T) {
 	t.Parallel()
 	for _, c := range Conventions() {
-		for _, name := range oddNames {
+		for _, name := range topologytest.OddNames {
 			s := plain(t, c)
 			s.Topic = name
 			s.DeadLetterQueue, s.ParkedQueue = s.DeadLetterQueueName(), s.ParkedQueueName()
@@ -84,7 +79,7 @@ func TestOddNamesAreTopics(t *testing.T) {
 				t.Errorf("%s: topic %q: %v", c, name, err)
 				continue
 			}
-			back, err := Decode(m.Encode())
+			back, err := own.Decode(m.Encode())
 			if err != nil || string(back.Encode()) != string(m.Encode()) || back.Topic != name {
 				t.Errorf("%s: topic %q: read back as %q, %v", c, name, back.Topic, err)
 			}
@@ -123,11 +118,11 @@ func TestNamesRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			refused(t, tc.id.Validate(), tc.essentials...)
+			topologytest.Refused(t, tc.id.Validate(), tc.essentials...)
 		})
 	}
-	refused(t, ValidateVHost(""), "vhost", "empty", `"/"`)
-	refused(t, ValidateName("dead-letter queue", ""), "dead-letter queue", "empty")
+	topologytest.Refused(t, ValidateVHost(""), "vhost", "empty", `"/"`)
+	topologytest.Refused(t, ValidateName("dead-letter queue", ""), "dead-letter queue", "empty")
 }
 
 // A name that another topic's derived names could take is no topic.
@@ -149,7 +144,7 @@ func TestReservedNames(t *testing.T) {
 			}
 		}
 	}
-	refused(t, Identity{Topic: "orders-hold-5s"}.Validate(), `"orders-hold-5s"`, "redeliver convention", `"-hold-5s"`, `another topic, "orders"`, "another name")
+	topologytest.Refused(t, Identity{Topic: "orders-hold-5s"}.Validate(), `"orders-hold-5s"`, "redeliver convention", `"-hold-5s"`, `another topic, "orders"`, "another name")
 	for _, id := range []Identity{ // what one convention derives is a topic under another
 		{Topic: "x-dlq", Convention: AceMQ}, {Topic: "x.dlq"}, {Topic: "x-parked", Convention: Shove}, {Topic: "x.retry.1"}, {Topic: "x.dlq", Convention: Queuey}, {Topic: "amq"},
 	} {
@@ -215,5 +210,5 @@ func TestParseConvention(t *testing.T) {
 		t.Errorf("ParseConvention(\"\") = %q, %v", got, err)
 	}
 	_, err := ParseConvention("Redeliver")
-	refused(t, err, `"Redeliver"`, `"redeliver"`)
+	topologytest.Refused(t, err, `"Redeliver"`, `"redeliver"`)
 }

@@ -7,22 +7,6 @@ import (
 	"strings"
 )
 
-// AccessRole is who asks for permissions on a topic.
-type AccessRole string
-
-// The access roles.
-const (
-	// AccessConsumer handles the topic's messages.
-	AccessConsumer AccessRole = "consumer"
-	// AccessPublisher sends messages to the topic.
-	AccessPublisher AccessRole = "publisher"
-	// AccessOperator looks into the topic's queues and replays what was set aside.
-	AccessOperator AccessRole = "operator"
-)
-
-// AccessRoles lists every access role.
-func AccessRoles() []AccessRole { return []AccessRole{AccessConsumer, AccessPublisher, AccessOperator} }
-
 // PermissionSet is what RabbitMQ's permissions of one user in one vhost are
 // made of: three regular expressions over names of queues and exchanges. They
 // are anchored and escaped, and "^$" allows nothing.
@@ -38,8 +22,8 @@ const defaultExchange = "amq.default"
 // Permissions are the least permissions that role needs on the manifest's
 // vhost. Nobody needs configure: infrastructure declares everything.
 func Permissions(m Manifest, role AccessRole) (PermissionSet, error) {
-	if m.Broker == BrokerSQS {
-		return PermissionSet{}, fmt.Errorf("topic %q is on Amazon SQS, where access is granted by IAM policies and not by RabbitMQ's patterns; use build_iam_policy", m.Topic)
+	if m.Broker != BrokerRabbitMQ {
+		return PermissionSet{}, fmt.Errorf("topic %q is not on RabbitMQ: build_permissions computes RabbitMQ's patterns; for Amazon SQS use build_iam_policy", m.Topic)
 	}
 	var read, write []string
 	var notes []string

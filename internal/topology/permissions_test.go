@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 func TestPermissions(t *testing.T) {
@@ -90,7 +92,7 @@ func TestPermissions(t *testing.T) {
 		})
 	}
 	_, err := Permissions(manifestOf(t, plain(t, Redeliver)), "admin")
-	refused(t, err, `"admin"`, `"consumer", "publisher", "operator"`)
+	topologytest.Refused(t, err, `"admin"`, `"consumer", "publisher", "operator"`)
 }
 
 // The patterns match the names they are for and no other, whatever the names hold.
@@ -101,14 +103,14 @@ func TestPermissionPatternsAreExact(t *testing.T) {
 			t.Errorf("the pattern for nothing matches %q", pattern)
 		}
 	}
-	all := regexp.MustCompile(exactly(oddNames))
-	for i, name := range oddNames {
+	all := regexp.MustCompile(exactly(topologytest.OddNames))
+	for i, name := range topologytest.OddNames {
 		one := exactly([]string{name})
 		if strings.ContainsAny(one, "\n\t\x7f") {
 			t.Errorf("pattern %q is not on one line", one)
 		}
 		single := regexp.MustCompile(one)
-		for j, other := range oddNames {
+		for j, other := range topologytest.OddNames {
 			if single.MatchString(other) != (i == j) {
 				t.Errorf("pattern %s and name %q", one, other)
 			}

@@ -17,10 +17,6 @@ const (
 // how every message leaves a hold queue.
 const DeathExpired = "expired"
 
-// HeaderMovedDeath is the x-death of a message that an operator moved. Under its own
-// name the broker would take it for a cycle, and could drop the message.
-const HeaderMovedDeath = "x-redeliver-death"
-
 // History is a message's x-death as it is written, or what a move kept of it.
 func History(headers map[string]any) []any {
 	entries, ok := headers[HeaderDeath].([]any)

@@ -153,14 +153,6 @@ func argumentDetails(q ManifestQueue, drawn ...string) []string {
 	return details
 }
 
-func joinDurations(delays []Duration) string {
-	texts := make([]string, len(delays))
-	for i, d := range delays {
-		texts[i] = d.String()
-	}
-	return strings.Join(texts, ", ")
-}
-
 // permissionDetails are the patterns of what a role may do, but for those that allow nothing.
 func permissionDetails(m Manifest, role AccessRole) []string {
 	set, err := Permissions(m, role)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 func TestExponential(t *testing.T) {
@@ -21,8 +23,8 @@ func TestExponential(t *testing.T) {
 		{2, "10s", "10s", "10s"},
 		{4, "3ms", "7ms", "3ms 6ms 7ms"},
 	} {
-		got, err := Exponential(tc.attempts, durations(t, tc.initial)[0], durations(t, tc.longest)[0])
-		if err != nil || !slices.Equal(got, durations(t, tc.want)) {
+		got, err := Exponential(tc.attempts, topologytest.Durations(t, tc.initial)[0], topologytest.Durations(t, tc.longest)[0])
+		if err != nil || !slices.Equal(got, topologytest.Durations(t, tc.want)) {
 			t.Errorf("Exponential(%d, %s, %s) = %v, %v; want %s", tc.attempts, tc.initial, tc.longest, got, err, tc.want)
 		}
 	}
@@ -35,7 +37,7 @@ func TestExponential(t *testing.T) {
 func TestFixed(t *testing.T) {
 	t.Parallel()
 	got, err := Fixed(4, 5*time.Second)
-	if err != nil || !slices.Equal(got, durations(t, "5s 5s 5s")) {
+	if err != nil || !slices.Equal(got, topologytest.Durations(t, "5s 5s 5s")) {
 		t.Errorf("Fixed(4, 5s) = %v, %v", got, err)
 	}
 	if got, err := Fixed(1, 5*time.Second); err != nil || len(got) != 0 {
@@ -61,7 +63,7 @@ func TestSchedulesRefuse(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			refused(t, tc.err(), tc.essentials...)
+			topologytest.Refused(t, tc.err(), tc.essentials...)
 		})
 	}
 }
@@ -72,8 +74,8 @@ func schedule(attempts int, initial, longest time.Duration) func() error {
 
 func TestTiers(t *testing.T) {
 	t.Parallel()
-	got := Tiers(durations(t, "10s 20s 40s 60s 60s"))
-	if !slices.Equal(got, durations(t, "10s 20s 40s 60s")) {
+	got := Tiers(topologytest.Durations(t, "10s 20s 40s 60s 60s"))
+	if !slices.Equal(got, topologytest.Durations(t, "10s 20s 40s 60s")) {
 		t.Errorf("Tiers = %v", got)
 	}
 	if got := Tiers(nil); len(got) != 0 {
@@ -121,7 +123,7 @@ func TestExplicitDelays(t *testing.T) {
 		{ladder, "1d", 0, false, 2},
 		{"", "1s", 0, false, 0},
 	} {
-		delays, delay := durations(t, tc.ladder), durations(t, tc.delay)[0]
+		delays, delay := topologytest.Durations(t, tc.ladder), topologytest.Durations(t, tc.delay)[0]
 		if tier, ok := ExplicitTier(delays, delay); tier != tc.tier || ok != tc.ok {
 			t.Errorf("ExplicitTier(%q, %s) = %d, %v; want %d, %v", tc.ladder, tc.delay, tier, ok, tc.tier, tc.ok)
 		}
@@ -134,12 +136,12 @@ func TestExplicitDelays(t *testing.T) {
 // A delay past the last tier takes several hops and is never released early.
 func TestHopsAddUp(t *testing.T) {
 	t.Parallel()
-	delays := durations(t, "5s 30s 2m")
+	delays := topologytest.Durations(t, "5s 30s 2m")
 	waited, hops := time.Duration(0), 0
-	for asked := durations(t, "4m40s")[0]; waited < asked; hops++ {
+	for asked := topologytest.Durations(t, "4m40s")[0]; waited < asked; hops++ {
 		waited += delays[NextHop(delays, asked-waited)]
 	}
-	if waited != durations(t, "6m")[0] || hops != 3 {
+	if waited != topologytest.Durations(t, "6m")[0] || hops != 3 {
 		t.Errorf("waited %s in %d hops", waited, hops)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 // sequenced makes a topic keep its order, under shove over two shards.
@@ -123,18 +125,18 @@ func TestSequencedTopicRefuses(t *testing.T) {
 			sequenced(&s)
 			tc.change(&s)
 			_, err := s.Build()
-			refused(t, err, tc.essentials...)
+			topologytest.Refused(t, err, tc.essentials...)
 		})
 	}
-	long := Spec{Identity: Identity{Topic: string(make([]byte, 0)), Convention: Shove}, HoldDelays: durations(t, "5s"), SequenceShards: 3}
+	long := Spec{Identity: Identity{Topic: string(make([]byte, 0)), Convention: Shove}, HoldDelays: topologytest.Durations(t, "5s"), SequenceShards: 3}
 	for range 245 {
 		long.Topic += "x"
 	}
 	_, err := long.BuildLadder()
-	refused(t, err, "-seq-0-hold-5s", "allows 255")
-	elsewhere := Spec{Identity: Identity{Topic: "orders"}, HoldDelays: durations(t, "5s"), SequenceShards: 3}
+	topologytest.Refused(t, err, "-seq-0-hold-5s", "allows 255")
+	elsewhere := Spec{Identity: Identity{Topic: "orders"}, HoldDelays: topologytest.Durations(t, "5s"), SequenceShards: 3}
 	_, err = elsewhere.BuildLadder()
-	refused(t, err, "sequence_shards 3", "leave it out")
+	topologytest.Refused(t, err, "sequence_shards 3", "leave it out")
 }
 
 // What all retries of a message take together is computed, not counted: any budget is.
@@ -172,16 +174,16 @@ func TestInPlaceTotal(t *testing.T) {
 	}
 	s := plain(t, Shove)
 	s.Retry.MaxRetries = math.MaxInt
-	refused(t, s.Validate(), "max_retries 9223372036854775807", "classic queue", "106751d23h47m16s854ms together", `"republish" or "hybrid"`)
+	topologytest.Refused(t, s.Validate(), "max_retries 9223372036854775807", "classic queue", "106751d23h47m16s854ms together", `"republish" or "hybrid"`)
 	s.Retry.MaxRetries = 5000
-	refused(t, s.Validate(), "max_retries 5000", "8d7h55m54s")
+	topologytest.Refused(t, s.Validate(), "max_retries 5000", "8d7h55m54s")
 	s = plain(t, RabbitKit)
 	s.Retry.MaxRetries, s.Retry.LastDelayRepeats, s.DeliveryLimit = 5000, true, 6000
 	if err := s.Validate(); err != nil {
 		t.Errorf("on a quorum queue each retry is a delivery of its own: %v", err)
 	}
 	s.QueueType, s.DeliveryLimit = Classic, 0
-	refused(t, s.Validate(), "max_retries 5000", "classic queue")
+	topologytest.Refused(t, s.Validate(), "max_retries 5000", "classic queue")
 }
 
 func TestShardsAreHandedOver(t *testing.T) {
@@ -204,6 +206,6 @@ func TestShardsAreHandedOver(t *testing.T) {
 			t.Errorf("%s: accepted", name)
 			continue
 		}
-		refused(t, err, tc.essentials...)
+		topologytest.Refused(t, err, tc.essentials...)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 func TestShardTTL(t *testing.T) {
@@ -27,7 +29,7 @@ func TestShardTTL(t *testing.T) {
 	} {
 		var got []int64
 		for shard := range max(1, tc.shards) {
-			got = append(got, shardTTL(durations(t, tc.delay)[0], shard, tc.shards, tc.factor))
+			got = append(got, shardTTL(topologytest.Durations(t, tc.delay)[0], shard, tc.shards, tc.factor))
 		}
 		if !slices.Equal(got, tc.want) {
 			t.Errorf("%s in %d shards of %v = %v, want %v", tc.delay, tc.shards, tc.factor, got, tc.want)
@@ -75,7 +77,7 @@ func TestShardNames(t *testing.T) {
 		{Redeliver, "orders-hold-5s orders-hold-5s.s1 orders-hold-5s.s2 orders-hold-30s orders-hold-30s.s1 orders-hold-30s.s2"},
 		{RabbitKit, "orders.retry.1 orders.retry.1.s1 orders.retry.1.s2 orders.retry.2 orders.retry.2.s1 orders.retry.2.s2"},
 	} {
-		s := Spec{Identity: Identity{Topic: "orders", Convention: tc.convention}, HoldDelays: durations(t, "5s 30s"), JitterShards: 3, JitterFactor: 0.2}
+		s := Spec{Identity: Identity{Topic: "orders", Convention: tc.convention}, HoldDelays: topologytest.Durations(t, "5s 30s"), JitterShards: 3, JitterFactor: 0.2}
 		objects, err := s.BuildLadder()
 		if err != nil {
 			t.Fatal(err)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 func TestSQSAttributes(t *testing.T) {
@@ -61,10 +63,10 @@ func TestSQSAttributes(t *testing.T) {
 	unplaced := sqsPlain(t)
 	unplaced.Account = ""
 	_, err := unplaced.Attributes()
-	refused(t, err, `topic "orders"`, "account id is not known")
+	topologytest.Refused(t, err, `topic "orders"`, "account id is not known")
 	unplaced.DeadLetterQueue, unplaced.AllowMessageLoss = "", true
 	_, err = unplaced.Manifest()
-	refused(t, err, `topic "orders"`, "URLs and ARNs")
+	topologytest.Refused(t, err, `topic "orders"`, "URLs and ARNs")
 }
 
 func TestSQSDeadEndAttributes(t *testing.T) {
@@ -88,7 +90,7 @@ func TestSQSDeadEndAttributes(t *testing.T) {
 		}
 	}
 	_, err := SQSDeadEnd{SQSIdentity: SQSIdentity{Topic: "orders"}, Role: RoleDeadLetter}.Attributes()
-	refused(t, err, `"orders-dlq"`, "account id is not known")
+	topologytest.Refused(t, err, `"orders-dlq"`, "account id is not known")
 }
 
 func TestDiffSQSAttributes(t *testing.T) {

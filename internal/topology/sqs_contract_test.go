@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"path/filepath"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 // sqsContract is a golden file of testdata/contract/sqs: everything that one topic on SQS computes.
@@ -21,7 +23,7 @@ func TestSQSContract(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			m := sqsManifestOf(t, tc.spec)
-			if back, err := Decode(m.Encode()); err != nil || !bytes.Equal(back.Encode(), m.Encode()) {
+			if back, err := sqsAlone.Decode(m.Encode()); err != nil || !bytes.Equal(back.Encode(), m.Encode()) {
 				t.Errorf("the manifest does not read back as it was written: %v", err)
 			}
 			work, err := tc.spec.Attributes()
@@ -53,10 +55,10 @@ func TestSQSContract(t *testing.T) {
 			if err := enc.Encode(file); err != nil {
 				t.Fatal(err)
 			}
-			golden(t, filepath.Join("testdata", "contract", "sqs", tc.name+".json"), text.Bytes())
-			picture := Draw(m).Mermaid()
-			golden(t, filepath.Join("testdata", "graph", "sqs_"+tc.name+".mmd"), []byte(picture))
-			plainMermaid(t, picture)
+			topologytest.Golden(t, filepath.Join("testdata", "contract", "sqs", tc.name+".json"), text.Bytes())
+			picture := sqsAlone.Draw(m).Mermaid()
+			topologytest.Golden(t, filepath.Join("testdata", "graph", "sqs_"+tc.name+".mmd"), []byte(picture))
+			topologytest.PlainMermaid(t, picture)
 		})
 	}
 }

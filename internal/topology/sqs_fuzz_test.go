@@ -1,8 +1,11 @@
 package topology
 
 import (
+	"encoding/json"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 // Whatever is a policy has one form, which is a policy of the same form; nothing else panics.
@@ -32,8 +35,8 @@ func FuzzCanonicalPolicy(f *testing.F) {
 // No two topics of a place and convention have a queue in common, whatever they are called, and no name that one derives
 // is accepted as another's; what is accepted, SQS takes.
 func FuzzSQSNames(f *testing.F) {
-	for i, a := range oddNames {
-		f.Add(uint8(i), a, "", oddNames[(i+1)%len(oddNames)], "", i%2 == 0)
+	for i, a := range topologytest.OddNames {
+		f.Add(uint8(i), a, "", topologytest.OddNames[(i+1)%len(topologytest.OddNames)], "", i%2 == 0)
 	}
 	f.Add(uint8(0), "orders", "", "orders-dlq", "", false)
 	f.Add(uint8(0), "orders", "", "orders.fifo", "", true)
@@ -76,6 +79,35 @@ func FuzzSQSNames(f *testing.F) {
 	})
 }
 
+// Whatever decodes encodes to something that decodes to the same, and can be drawn and given permissions for.
+func FuzzDecodeSQSManifest(f *testing.F) {
+	for _, tc := range sqsCases(f) {
+		f.Add(sqsManifestOf(f, tc.spec).Encode())
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		sqsFixedPoint(t, text)
+		var loose Manifest
+		if json.Unmarshal(text, &loose) == nil {
+			loose.Fingerprint = loose.Digest()
+			sqsFixedPoint(t, loose.Encode())
+		}
+	})
+}
+
+func sqsFixedPoint(t *testing.T, text []byte) {
+	t.Helper()
+	m, err := topologytest.FixedPoint(t, text, sqsAlone.Decode)
+	if err != nil {
+		return
+	}
+	topologytest.PlainMermaid(t, sqsAlone.Draw(m).Mermaid())
+	for _, role := range AccessRoles() {
+		if _, _, err := IAMPolicy(m, role); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // Whatever topic is accepted has a manifest that reads back, with attributes that read back as the settings they are of.
 func FuzzSQSSpec(f *testing.F) {
 	f.Add("orders", false, false, 10, int64(5), int64(0), int64(0), int64(0), 0.2)
@@ -95,8 +127,8 @@ func FuzzSQSSpec(f *testing.F) {
 		if err != nil {
 			return
 		}
-		manifestFixedPoint(t, m.Encode())
-		if back, err := Decode(m.Encode()); err != nil || MaxReceiveCount(back) <= retries || MaxReceiveCount(back) > MaxReceives {
+		sqsFixedPoint(t, m.Encode())
+		if back, err := sqsAlone.Decode(m.Encode()); err != nil || MaxReceiveCount(back) <= retries || MaxReceiveCount(back) > MaxReceives {
 			t.Fatalf("%d retries and %d receives; %v", retries, MaxReceiveCount(back), err)
 		}
 		if settings := SQSSettingsOf(m.WorkQueue.Attributes, RoleWork); settings.Retention != 0 && settings.Retention != s.Retention {

@@ -3,6 +3,8 @@ package topology
 import (
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 // sqsHere is where the tests' queues are.
@@ -11,7 +13,7 @@ var sqsHere = SQSIdentity{Topic: "orders", Region: "eu-central-1", Account: "123
 // sqsPlain is a topic with a dead-letter queue and three tiers.
 func sqsPlain(t testing.TB) SQSSpec {
 	t.Helper()
-	s := SQSSpec{SQSIdentity: sqsHere, Retry: RetryPolicy{MaxRetries: DefaultMaxRetries, Delays: durations(t, "5s 30s 2m"), Jitter: DefaultJitter}}
+	s := SQSSpec{SQSIdentity: sqsHere, Retry: RetryPolicy{MaxRetries: DefaultMaxRetries, Delays: topologytest.Durations(t, "5s 30s 2m"), Jitter: DefaultJitter}}
 	s.DeadLetterQueue = s.DeadLetterQueueName()
 	return s
 }
@@ -89,3 +91,6 @@ func sqsCases(t testing.TB) []sqsCase {
 	}
 	return out
 }
+
+// sqsAlone is Amazon SQS alone.
+var sqsAlone = Brokers{amazonSQS}

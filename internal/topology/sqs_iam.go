@@ -55,7 +55,7 @@ type iamStatement struct {
 // action and no queue more than it takes. notes are sentences for people on what it allows and leaves out.
 func IAMPolicy(m Manifest, role AccessRole) (document string, notes []string, err error) {
 	if m.Broker != BrokerSQS {
-		return "", nil, fmt.Errorf("topic %q is on %s, which knows no IAM policies; its users' permissions are computed by build_permissions", m.Topic, title(m.Broker))
+		return "", nil, fmt.Errorf("topic %q is not on Amazon SQS: build_iam_policy computes IAM policies; for RabbitMQ use build_permissions", m.Topic)
 	}
 	p := &iamPolicy{}
 	switch role {

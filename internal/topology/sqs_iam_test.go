@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 // allowed lists what a policy allows, as "action resource", with the condition where there is one.
@@ -99,9 +101,9 @@ func TestIAMPolicy(t *testing.T) {
 func TestIAMPolicyRefused(t *testing.T) {
 	t.Parallel()
 	_, _, err := IAMPolicy(sqsManifestOf(t, sqsPlain(t)), "admin")
-	refused(t, err, `"admin"`, `"consumer", "publisher", "operator"`)
+	topologytest.Refused(t, err, `"admin"`, `"consumer", "publisher", "operator"`)
 	_, _, err = IAMPolicy(manifestOf(t, plain(t, Redeliver)), AccessConsumer)
-	refused(t, err, `"orders"`, "RabbitMQ", "build_permissions")
+	topologytest.Refused(t, err, `"orders"`, "RabbitMQ", "build_permissions")
 	_, err = Permissions(sqsManifestOf(t, sqsPlain(t)), AccessConsumer)
-	refused(t, err, `"orders"`, "Amazon SQS", "build_iam_policy")
+	topologytest.Refused(t, err, `"orders"`, "Amazon SQS", "build_iam_policy")
 }

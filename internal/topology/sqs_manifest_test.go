@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 // The fingerprint of one plain topic on SQS, spelled out: if this changes, so does that of every manifest that applications hold.
@@ -76,7 +78,7 @@ func TestDecodeSQSManifestRefuses(t *testing.T) {
 		"arguments":    {`"type": "standard"`, `"arguments": {}, "type": "standard"`, []string{"fingerprint does not match"}},
 		"region":       {"eu-central-1:123456789012:orders\"", "eu-central-2:123456789012:orders\"", []string{"fingerprint does not match"}},
 		"a number":     {`"VisibilityTimeout": "30"`, `"VisibilityTimeout": 30`, []string{"work_queue.attributes", "number"}},
-		"other broker": {`"broker": "sqs"`, `"broker": "kafka"`, []string{`"kafka"`, `"rabbitmq", "sqs"`}},
+		"other broker": {`"broker": "sqs"`, `"broker": "kafka"`, []string{`"kafka"`, `use one of "sqs"`}},
 		"no strategy":  {`"strategy": "in_place"`, `"strategy": "republish"`, []string{`"republish"`, `"in_place"`}},
 		"retries":      {`"max_retries": 10`, `"max_retries": 50`, []string{"after 50 receives", "50 retries take one more"}},
 		"timeout":      {`"consumer_timeout": "12h"`, `"consumer_timeout": "30m"`, []string{"consumer_timeout 30m", "12h"}},
@@ -89,8 +91,8 @@ func TestDecodeSQSManifestRefuses(t *testing.T) {
 			if text == good {
 				t.Fatalf("the manifest has no %q:\n%s", tc.old, good)
 			}
-			_, err := Decode([]byte(text))
-			refused(t, err, append(tc.essentials, "manifest")...)
+			_, err := sqsAlone.Decode([]byte(text))
+			topologytest.Refused(t, err, append(tc.essentials, "manifest")...)
 		})
 	}
 }
@@ -132,34 +134,18 @@ func TestDecodeSQSManifestRefusesImpossible(t *testing.T) {
 			m.WorkQueue.Attributes = maps.Clone(m.WorkQueue.Attributes)
 			tc.change(&m)
 			m.Fingerprint = m.Digest()
-			_, err := Decode(m.Encode())
-			refused(t, err, tc.essentials...)
+			_, err := sqsAlone.Decode(m.Encode())
+			topologytest.Refused(t, err, tc.essentials...)
 		})
 	}
-	rabbit := manifestOf(t, plain(t, Redeliver))
-	rabbit.WorkQueue.URL = "https://sqs"
-	rabbit.Fingerprint = rabbit.Digest()
-	_, err := Decode(rabbit.Encode())
-	refused(t, err, `"orders"`, "no url, arn or attributes")
-}
-
-func TestRequireBroker(t *testing.T) {
-	t.Parallel()
-	m := sqsManifestOf(t, sqsPlain(t))
-	if err := Require(m, BrokerSQS); err != nil {
-		t.Error(err)
-	}
-	refused(t, Require(m, BrokerRabbitMQ), `"orders" is on Amazon SQS`, "not on RabbitMQ")
-	m.Broker = "kafka"
-	refused(t, Require(m, BrokerSQS), `on "kafka"`)
 }
 
 func TestOnSQS(t *testing.T) {
 	t.Parallel()
-	got, err := OnSQS(durations(t, "500ms 1s 1500ms 11h59m"))
+	got, err := OnSQS(topologytest.Durations(t, "500ms 1s 1500ms 11h59m"))
 	if err != nil || joinDelays(got) != "1s, 1s, 2s, 11h59m" {
 		t.Errorf("%v, %v", got, err)
 	}
-	_, err = OnSQS(durations(t, "1s 12h"))
-	refused(t, err, "delay 12h", "11h59m")
+	_, err = OnSQS(topologytest.Durations(t, "1s 12h"))
+	topologytest.Refused(t, err, "delay 12h", "11h59m")
 }

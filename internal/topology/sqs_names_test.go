@@ -3,6 +3,8 @@ package topology
 import (
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 func TestSQSNames(t *testing.T) {
@@ -58,7 +60,7 @@ func TestSQSNamesRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			refused(t, tc.id.Validate(tc.role), tc.essentials...)
+			topologytest.Refused(t, tc.id.Validate(tc.role), tc.essentials...)
 		})
 	}
 }

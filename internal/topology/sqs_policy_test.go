@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 // statement is a policy document of one statement.
@@ -124,7 +126,7 @@ func TestCanonicalPolicyRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			_, err := CanonicalPolicy(tc.document)
-			refused(t, err, append(tc.essentials, "policy")...)
+			topologytest.Refused(t, err, append(tc.essentials, "policy")...)
 		})
 	}
 }

@@ -355,3 +355,12 @@ func ValidateSQSTags(tags map[string]string) error {
 func notInTag(r rune) bool {
 	return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !unicode.IsSpace(r) && !strings.ContainsRune("_.:/=+-@", r)
 }
+
+// OnSQS rounds a schedule's delays up to whole seconds, in which SQS counts, and refuses one that no message can wait there.
+func OnSQS(schedule []time.Duration) ([]time.Duration, error) {
+	out := make([]time.Duration, len(schedule))
+	for i, delay := range schedule {
+		out[i] = RoundUp(delay, time.Second)
+	}
+	return out, validateInvisibleWaits(out, 0)
+}

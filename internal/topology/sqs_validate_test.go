@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 func TestSQSSpecRefused(t *testing.T) {
@@ -43,45 +45,51 @@ func TestSQSSpecRefused(t *testing.T) {
 		"handler, too long": {func(s *SQSSpec) { s.HandlerTimeout = 12 * time.Hour }, []string{"handler_timeout 12h", "11h59m"}},
 		"handler, negative": {func(s *SQSSpec) { s.HandlerTimeout = -time.Second }, []string{"handler_timeout -1s"}},
 
-		"strategy":       {func(s *SQSSpec) { s.Retry.Strategy = Republish }, []string{`"republish"`, `"in_place"`, "invisible"}},
-		"hold_from":      {func(s *SQSSpec) { s.Retry.HoldFrom = time.Second }, []string{"hold_from", "leave them out"}},
-		"negative":       {func(s *SQSSpec) { s.Retry.MaxRetries = -1 }, []string{"retry.max_retries -1"}},
-		"no delays":      {func(s *SQSSpec) { s.Retry.Delays = nil }, []string{`"orders" retries 10 times`, "retry.delays"}},
-		"jitter":         {func(s *SQSSpec) { s.Retry.Jitter = 1 }, []string{"retry.jitter 1"}},
-		"jitter, NaN":    {func(s *SQSSpec) { s.Retry.Jitter = math.NaN() }, []string{"retry.jitter NaN"}},
-		"give up":        {func(s *SQSSpec) { s.Retry.GiveUpAfter = -1 }, []string{"retry.give_up_after"}},
-		"give up late":   {func(s *SQSSpec) { s.Retry.GiveUpAfter = 4 * Day }, []string{"retry.give_up_after 4d", "retention of 4d", "silently", "up to 14d"}},
-		"order":          {func(s *SQSSpec) { s.Retry.Delays = durations(t, "5s 1s") }, []string{"retry.delays", "shortest first"}},
-		"milliseconds":   {func(s *SQSSpec) { s.Retry.Delays = durations(t, "500ms") }, []string{"delay 500ms", "whole seconds", "use 1s"}},
-		"over 12 hours":  {func(s *SQSSpec) { s.Retry = RetryPolicy{MaxRetries: 1, Delays: durations(t, "13h"), Jitter: 0.2} }, []string{"delay 13h", "12h", "11h59m", "up to 15h36m; shorten it"}},
-		"just 12 hours":  {func(s *SQSSpec) { s.Retry = RetryPolicy{MaxRetries: 1, Delays: durations(t, "12h")} }, []string{"delay 12h", "11h59m may be used; shorten it"}},
-		"with jitter":    {func(s *SQSSpec) { s.Retry = RetryPolicy{MaxRetries: 1, Delays: durations(t, "11h"), Jitter: 0.2} }, []string{"delay 11h", "up to 13h12m", "or lower retry.jitter"}},
-		"receives":       {func(s *SQSSpec) { s.Retry.MaxRetries = 1000; s.Retry.Delays = durations(t, "1s") }, []string{"retry.max_retries 1000", "at most 1000", "to 999 or less"}},
-		"receives, most": {func(s *SQSSpec) { s.Retry.MaxRetries = math.MaxInt; s.Retry.Delays = durations(t, "1s") }, []string{"to 999 or less"}},
+		"strategy":     {func(s *SQSSpec) { s.Retry.Strategy = Republish }, []string{`"republish"`, `"in_place"`, "invisible"}},
+		"hold_from":    {func(s *SQSSpec) { s.Retry.HoldFrom = time.Second }, []string{"hold_from", "leave them out"}},
+		"negative":     {func(s *SQSSpec) { s.Retry.MaxRetries = -1 }, []string{"retry.max_retries -1"}},
+		"no delays":    {func(s *SQSSpec) { s.Retry.Delays = nil }, []string{`"orders" retries 10 times`, "retry.delays"}},
+		"jitter":       {func(s *SQSSpec) { s.Retry.Jitter = 1 }, []string{"retry.jitter 1"}},
+		"jitter, NaN":  {func(s *SQSSpec) { s.Retry.Jitter = math.NaN() }, []string{"retry.jitter NaN"}},
+		"give up":      {func(s *SQSSpec) { s.Retry.GiveUpAfter = -1 }, []string{"retry.give_up_after"}},
+		"give up late": {func(s *SQSSpec) { s.Retry.GiveUpAfter = 4 * Day }, []string{"retry.give_up_after 4d", "retention of 4d", "silently", "up to 14d"}},
+		"order":        {func(s *SQSSpec) { s.Retry.Delays = topologytest.Durations(t, "5s 1s") }, []string{"retry.delays", "shortest first"}},
+		"milliseconds": {func(s *SQSSpec) { s.Retry.Delays = topologytest.Durations(t, "500ms") }, []string{"delay 500ms", "whole seconds", "use 1s"}},
+		"over 12 hours": {func(s *SQSSpec) {
+			s.Retry = RetryPolicy{MaxRetries: 1, Delays: topologytest.Durations(t, "13h"), Jitter: 0.2}
+		}, []string{"delay 13h", "12h", "11h59m", "up to 15h36m; shorten it"}},
+		"just 12 hours": {func(s *SQSSpec) { s.Retry = RetryPolicy{MaxRetries: 1, Delays: topologytest.Durations(t, "12h")} }, []string{"delay 12h", "11h59m may be used; shorten it"}},
+		"with jitter": {func(s *SQSSpec) {
+			s.Retry = RetryPolicy{MaxRetries: 1, Delays: topologytest.Durations(t, "11h"), Jitter: 0.2}
+		}, []string{"delay 11h", "up to 13h12m", "or lower retry.jitter"}},
+		"receives":       {func(s *SQSSpec) { s.Retry.MaxRetries = 1000; s.Retry.Delays = topologytest.Durations(t, "1s") }, []string{"retry.max_retries 1000", "at most 1000", "to 999 or less"}},
+		"receives, most": {func(s *SQSSpec) { s.Retry.MaxRetries = math.MaxInt; s.Retry.Delays = topologytest.Durations(t, "1s") }, []string{"to 999 or less"}},
 		"receives, send": {func(s *SQSSpec) {
-			s.Retry.MaxRetries, s.DeadLetterVia, s.Retry.Delays = 991, ViaSend, durations(t, "1s")
+			s.Retry.MaxRetries, s.DeadLetterVia, s.Retry.Delays = 991, ViaSend, topologytest.Durations(t, "1s")
 		}, []string{"retry.max_retries 991", `"send"`, "10 for crashes", "to 990 or less"}},
 
 		"retention": {
-			func(s *SQSSpec) { s.Retry = RetryPolicy{MaxRetries: 10, Delays: durations(t, "11h")} },
+			func(s *SQSSpec) { s.Retry = RetryPolicy{MaxRetries: 10, Delays: topologytest.Durations(t, "11h")} },
 			[]string{`topic "orders"`, "up to 4d14h", "for 4d", "silently", "raise retention to 4d14h6m or more"},
 		},
-		"retention, jitter": {func(s *SQSSpec) { s.Retry = RetryPolicy{MaxRetries: 10, Delays: durations(t, "9h"), Jitter: 0.2} }, []string{"up to 4d12h", "4d12h6m or more"}},
+		"retention, jitter": {func(s *SQSSpec) {
+			s.Retry = RetryPolicy{MaxRetries: 10, Delays: topologytest.Durations(t, "9h"), Jitter: 0.2}
+		}, []string{"up to 4d12h", "4d12h6m or more"}},
 		"retention, handlers": {func(s *SQSSpec) {
-			s.Retry = RetryPolicy{MaxRetries: 10, Delays: durations(t, "9h")}
+			s.Retry = RetryPolicy{MaxRetries: 10, Delays: topologytest.Durations(t, "9h")}
 			s.HandlerTimeout, s.VisibilityTimeout = time.Hour, time.Hour
 		}, []string{"up to 4d5h", ", every handler's full timeout included"}},
 		"retention, delay": {func(s *SQSSpec) {
-			s.Retention, s.Delay, s.Retry = 2*time.Minute, time.Minute, RetryPolicy{MaxRetries: 1, Delays: durations(t, "1m")}
+			s.Retention, s.Delay, s.Retry = 2*time.Minute, time.Minute, RetryPolicy{MaxRetries: 1, Delays: topologytest.Durations(t, "1m")}
 		}, []string{"up to 2m", "raise retention to 3m"}},
-		"retention, none": {func(s *SQSSpec) { s.Retry = RetryPolicy{MaxRetries: 40, Delays: durations(t, "11h")} }, []string{"no retention that SQS has is long enough"}},
+		"retention, none": {func(s *SQSSpec) { s.Retry = RetryPolicy{MaxRetries: 40, Delays: topologytest.Durations(t, "11h")} }, []string{"no retention that SQS has is long enough"}},
 		"retention, huge": {func(s *SQSSpec) {
 			s.DeadLetterQueue, s.AllowMessageLoss = "", true
-			s.Retry = RetryPolicy{MaxRetries: math.MaxInt, Delays: durations(t, "11h")}
+			s.Retry = RetryPolicy{MaxRetries: math.MaxInt, Delays: topologytest.Durations(t, "11h")}
 		}, []string{"no retention that SQS has is long enough"}},
 		"FIFO, all in one": {func(s *SQSSpec) {
 			s.FIFO, s.DeadLetterQueue = true, "orders-dlq.fifo"
-			s.Retry = RetryPolicy{MaxRetries: 20, Delays: durations(t, "30m"), Jitter: 0.2}
+			s.Retry = RetryPolicy{MaxRetries: 20, Delays: topologytest.Durations(t, "30m"), Jitter: 0.2}
 		}, []string{"retry.max_retries 20", "one receive", "up to 12h together", "11h59m may be used", "give_up_after"}},
 		"dead-letter retention": {func(s *SQSSpec) { s.DeadLetterRetention = 3 * Day }, []string{`"orders-dlq" keeps messages for 3d`, "for 4d", "first sent", "to 4d or more", "14d is its default"}},
 	} {
@@ -89,9 +97,9 @@ func TestSQSSpecRefused(t *testing.T) {
 			t.Parallel()
 			s := sqsPlain(t)
 			tc.change(&s)
-			refused(t, s.Validate(), tc.essentials...)
+			topologytest.Refused(t, s.Validate(), tc.essentials...)
 			if _, err := s.Manifest(); err == nil {
-				t.Error("the manifest of a refused topic is computed")
+				t.Error("the manifest of a topologytest.Refused topic is computed")
 			}
 		})
 	}
@@ -101,29 +109,29 @@ func TestSQSSpecAccepted(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*SQSSpec){
 		"plain":         func(*SQSSpec) {},
-		"most receives": func(s *SQSSpec) { s.Retry.MaxRetries, s.Retry.Delays = 999, durations(t, "1s") },
+		"most receives": func(s *SQSSpec) { s.Retry.MaxRetries, s.Retry.Delays = 999, topologytest.Durations(t, "1s") },
 		"most, sent": func(s *SQSSpec) {
-			s.Retry.MaxRetries, s.DeadLetterVia, s.Retry.Delays = 990, ViaSend, durations(t, "1s")
+			s.Retry.MaxRetries, s.DeadLetterVia, s.Retry.Delays = 990, ViaSend, topologytest.Durations(t, "1s")
 		},
 		"longest delay": func(s *SQSSpec) { s.Retry = RetryPolicy{MaxRetries: 1, Delays: []time.Duration{SQSHoldBound}} },
 		"own name":      func(s *SQSSpec) { s.DeadLetterQueue = "all-failures" },
 		"another's":     func(s *SQSSpec) { s.DeadLetterQueue = "invoices-dlq" },
 		"loss":          func(s *SQSSpec) { s.DeadLetterQueue, s.AllowMessageLoss = "", true },
 		"loss, many": func(s *SQSSpec) {
-			s.DeadLetterQueue, s.AllowMessageLoss, s.Retry.MaxRetries, s.Retry.Delays = "", true, 5000, durations(t, "1s")
+			s.DeadLetterQueue, s.AllowMessageLoss, s.Retry.MaxRetries, s.Retry.Delays = "", true, 5000, topologytest.Durations(t, "1s")
 		},
 		"no retries": func(s *SQSSpec) { s.Retry = RetryPolicy{} },
 		"handler":    func(s *SQSSpec) { s.HandlerTimeout = DefaultVisibilityTimeout },
 		"given up in time": func(s *SQSSpec) {
-			s.Retry = RetryPolicy{MaxRetries: 40, Delays: durations(t, "11h"), GiveUpAfter: 3 * Day}
+			s.Retry = RetryPolicy{MaxRetries: 40, Delays: topologytest.Durations(t, "11h"), GiveUpAfter: 3 * Day}
 		},
 		"long retention": func(s *SQSSpec) {
-			s.Retention, s.Retry = MaxRetention, RetryPolicy{MaxRetries: 10, Delays: durations(t, "11h")}
+			s.Retention, s.Retry = MaxRetention, RetryPolicy{MaxRetries: 10, Delays: topologytest.Durations(t, "11h")}
 		},
 		"FIFO, shorter dead": func(s *SQSSpec) { s.FIFO, s.DeadLetterQueue, s.DeadLetterRetention = true, "orders-dlq.fifo", Day },
 		"FIFO, given up": func(s *SQSSpec) {
 			s.FIFO, s.DeadLetterQueue = true, "orders-dlq.fifo"
-			s.Retry = RetryPolicy{MaxRetries: 20, Delays: durations(t, "30m"), Jitter: 0.2, GiveUpAfter: 6 * time.Hour}
+			s.Retry = RetryPolicy{MaxRetries: 20, Delays: topologytest.Durations(t, "30m"), Jitter: 0.2, GiveUpAfter: 6 * time.Hour}
 		},
 		"same retention": func(s *SQSSpec) { s.DeadLetterRetention = DefaultRetention },
 		"park rejects":   func(s *SQSSpec) { s.ParkedQueue, s.Park, s.DeadLetterVia = "bad", ParkReject, ViaSend },
@@ -192,9 +200,9 @@ func TestSQSSettingsRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			refused(t, tc.end.Validate(), tc.essentials...)
+			topologytest.Refused(t, tc.end.Validate(), tc.essentials...)
 			if _, err := tc.end.Attributes(); err == nil {
-				t.Error("the attributes of a refused queue are computed")
+				t.Error("the attributes of a topologytest.Refused queue are computed")
 			}
 		})
 	}
@@ -212,9 +220,11 @@ func TestSQSWarnings(t *testing.T) {
 		"no retries":      {func(s *SQSSpec) { s.Retry = RetryPolicy{} }, WarnFewReceives, []string{"received 1 times"}},
 		"few, FIFO":       {func(s *SQSSpec) { s.FIFO, s.DeadLetterQueue, s.Retry.MaxRetries = true, "orders-dlq.fifo", 2 }, WarnFewReceives + " " + WarnFIFORedrive, []string{"also one after a crash", `dead_letter_via = "send"`}},
 		"nothing to lose": {func(s *SQSSpec) { s.Retry.MaxRetries, s.DeadLetterQueue, s.AllowMessageLoss = 2, "", true }, "", nil},
-		"long waits":      {func(s *SQSSpec) { s.Retry.Delays, s.Retry.Jitter = durations(t, "10m"), 0 }, WarnInFlight, []string{"up to 1h40m", "120000", "From 20 failing messages a second"}},
-		"very long waits": {func(s *SQSSpec) { s.Retry.Delays, s.Retry.Jitter = durations(t, "9h"), 0 }, WarnInFlight, []string{"up to 3d18h", "From 0.4 failing messages"}},
-		"dead soon":       {func(s *SQSSpec) { s.Retry.Delays, s.Retry.Jitter, s.DeadLetterRetention = durations(t, "9h"), 0, 4*Day }, WarnInFlight + " " + WarnShortDeadLife, []string{"is there for 6h"}},
+		"long waits":      {func(s *SQSSpec) { s.Retry.Delays, s.Retry.Jitter = topologytest.Durations(t, "10m"), 0 }, WarnInFlight, []string{"up to 1h40m", "120000", "From 20 failing messages a second"}},
+		"very long waits": {func(s *SQSSpec) { s.Retry.Delays, s.Retry.Jitter = topologytest.Durations(t, "9h"), 0 }, WarnInFlight, []string{"up to 3d18h", "From 0.4 failing messages"}},
+		"dead soon": {func(s *SQSSpec) {
+			s.Retry.Delays, s.Retry.Jitter, s.DeadLetterRetention = topologytest.Durations(t, "9h"), 0, 4*Day
+		}, WarnInFlight + " " + WarnShortDeadLife, []string{"is there for 6h"}},
 		"dead soon, FIFO": {func(s *SQSSpec) {
 			s.FIFO, s.DeadLetterQueue, s.DeadLetterRetention, s.DeadLetterVia = true, "orders-dlq.fifo", time.Hour, ViaSend
 		}, "", nil},

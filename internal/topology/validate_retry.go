@@ -2,7 +2,6 @@ package topology
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -152,14 +151,6 @@ func (s Spec) inPlaceTotal() float64 {
 		total += float64(times) * float64(delay)
 	}
 	return total * (1 + s.Retry.Jitter)
-}
-
-// formatWait writes a wait in nanoseconds, rounded up to milliseconds, or the longest duration that can be written.
-func formatWait(ns float64) string {
-	if ns >= math.MaxInt64 {
-		return FormatDuration(time.Duration(math.MaxInt64).Truncate(time.Millisecond))
-	}
-	return FormatDuration(RoundUp(time.Duration(math.Ceil(ns)), time.Millisecond))
 }
 
 // delays are the retry policy's tiers: its own, or those of the ladder.

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 func TestValidateRefuses(t *testing.T) {
@@ -38,7 +40,7 @@ func TestValidateRefuses(t *testing.T) {
 		"park without a parked queue":            {Redeliver, func(s *Spec) { s.Park, s.ParkedQueue = ParkPublish, "" }, []string{`park = "publish"`, "no parked queue", "set parked_queue"}},
 
 		"a ladder for queuey": {
-			Queuey, func(s *Spec) { s.HoldDelays, s.Retry.Delays = durations(t, "5s"), nil },
+			Queuey, func(s *Spec) { s.HoldDelays, s.Retry.Delays = topologytest.Durations(t, "5s"), nil },
 			[]string{"hold ladder", "queuey", "on demand", "retry.delays"},
 		},
 		"zero delay":            {Redeliver, func(s *Spec) { s.HoldDelays[0] = 0 }, []string{"delay 1 is 0s", "positive"}},
@@ -51,7 +53,7 @@ func TestValidateRefuses(t *testing.T) {
 		"descending delays":     {Redeliver, func(s *Spec) { s.HoldDelays[1] = second }, []string{"delay 2 (1s)", "before it (5s)", "shortest first"}},
 		"long hold name": {
 			Redeliver, func(s *Spec) {
-				s.Topic, s.HoldDelays[2] = strings.Repeat("x", 245), durations(t, "2m500ms")[0]
+				s.Topic, s.HoldDelays[2] = strings.Repeat("x", 245), topologytest.Durations(t, "2m500ms")[0]
 				s.DeadLetterQueue, s.ParkedQueue = "d", ""
 			},
 			[]string{"-hold-120500ms", "259 bytes", "allows 255", "shorten the topic's name by"},
@@ -72,8 +74,8 @@ func TestValidateRefuses(t *testing.T) {
 
 		"strategy":            {Redeliver, func(s *Spec) { s.Retry.Strategy = "wait" }, []string{`"wait"`, `"in_place", "broker_delayed", "republish", "hybrid"`}},
 		"no delays":           {Redeliver, func(s *Spec) { s.HoldDelays = nil }, []string{`"orders"`, "retries 3 times", "no delays", "hold_queues", "max_retries = 0"}},
-		"bad retry delays":    {Redeliver, func(s *Spec) { s.HoldDelays, s.Retry.Delays = nil, durations(t, "5s 5s") }, []string{"retry.delays", "delay 2 repeats 5s"}},
-		"other retry delays":  {Redeliver, func(s *Spec) { s.Retry.Delays = durations(t, "5s 30s") }, []string{"(5s, 30s)", "(5s, 30s, 2m)", "leave retry.delays out"}},
+		"bad retry delays":    {Redeliver, func(s *Spec) { s.HoldDelays, s.Retry.Delays = nil, topologytest.Durations(t, "5s 5s") }, []string{"retry.delays", "delay 2 repeats 5s"}},
+		"other retry delays":  {Redeliver, func(s *Spec) { s.Retry.Delays = topologytest.Durations(t, "5s 30s") }, []string{"(5s, 30s)", "(5s, 30s, 2m)", "leave retry.delays out"}},
 		"negative retries":    {Redeliver, func(s *Spec) { s.Retry.MaxRetries = -1 }, []string{"max_retries -1", "0 (never retry)"}},
 		"too few hold queues": {RabbitKit, func(s *Spec) { s.Retry.MaxRetries = 5 }, []string{"rabbitkit", "5 retries need 5 delays", "there are 3", "last_delay_repeats = true"}},
 		"give up":             {Redeliver, func(s *Spec) { s.Retry.GiveUpAfter = -second }, []string{"give_up_after -1s", "positive"}},
@@ -105,8 +107,8 @@ func TestValidateRefuses(t *testing.T) {
 
 		"delay_min elsewhere":     {Redeliver, func(s *Spec) { s.Retry.DelayMin = second }, []string{"retry.delay_min", "broker_delayed strategy, not in_place"}},
 		"broker delayed, classic": {Shove, func(s *Spec) { brokerDelayed(s) }, []string{`"broker_delayed"`, "only quorum", "is classic", `"in_place"`}},
-		"broker delayed, delays":  {Redeliver, func(s *Spec) { brokerDelayed(s); s.Retry.Delays = durations(t, "5s") }, []string{"retry.delays", "delay_min * retries"}},
-		"broker delayed, ladder":  {Redeliver, func(s *Spec) { brokerDelayed(s); s.HoldDelays = durations(t, "5s") }, []string{"hold queues would stay empty", "leave hold_queues out"}},
+		"broker delayed, delays":  {Redeliver, func(s *Spec) { brokerDelayed(s); s.Retry.Delays = topologytest.Durations(t, "5s") }, []string{"retry.delays", "delay_min * retries"}},
+		"broker delayed, ladder":  {Redeliver, func(s *Spec) { brokerDelayed(s); s.HoldDelays = topologytest.Durations(t, "5s") }, []string{"hold queues would stay empty", "leave hold_queues out"}},
 		"broker delayed, min":     {Redeliver, func(s *Spec) { brokerDelayed(s); s.Retry.DelayMin = 0 }, []string{"delay_min 0s", "positive"}},
 		"broker delayed, max":     {Redeliver, func(s *Spec) { brokerDelayed(s); s.Retry.DelayMax = 0 }, []string{"delay_max 0s", "(1s)", "would not grow"}},
 		"broker delayed, longest": {Redeliver, func(s *Spec) { brokerDelayed(s); s.Retry.DelayMax = 2 * MaxDelay }, []string{"delay_max", "49d17h2m47s"}},
@@ -145,7 +147,7 @@ func TestValidateRefuses(t *testing.T) {
 			s := plain(t, tc.convention)
 			tc.change(&s)
 			_, err := s.Build()
-			refused(t, err, tc.essentials...)
+			topologytest.Refused(t, err, tc.essentials...)
 			if _, err := s.Manifest(); err == nil {
 				t.Error("the manifest was computed")
 			}
@@ -172,7 +174,7 @@ func TestValidateAccepts(t *testing.T) {
 			s.Retry.MaxRetries = 0
 			s.Extra = map[Role]Arguments{RoleWork: {ArgConsumerTimeout: MaxDelay.Milliseconds()}}
 		}},
-		"the same delays twice": {Redeliver, func(s *Spec) { s.Retry.Delays = durations(t, "5s 30s 2m") }},
+		"the same delays twice": {Redeliver, func(s *Spec) { s.Retry.Delays = topologytest.Durations(t, "5s 30s 2m") }},
 		"longest in place":      {Redeliver, func(s *Spec) { s.HoldDelays[2], s.Retry.Jitter = 22*time.Minute+30*time.Second, 0 }},
 		"longer with a timeout": {Redeliver, func(s *Spec) {
 			s.HoldDelays[2] = time.Hour
@@ -193,7 +195,7 @@ func TestValidateAccepts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := Decode(m.Encode()); err != nil {
+			if _, err := own.Decode(m.Encode()); err != nil {
 				t.Errorf("the manifest cannot be read: %v", err)
 			}
 		})
@@ -213,8 +215,8 @@ func TestDefaultDeliveryLimit(t *testing.T) {
 
 func TestValidateHoldFrom(t *testing.T) {
 	t.Parallel()
-	refused(t, ValidateHoldFrom(0), "hold_from 0s", "positive", "never and always are the strategies in_place and republish")
-	refused(t, ValidateHoldFrom(time.Microsecond), "whole milliseconds")
+	topologytest.Refused(t, ValidateHoldFrom(0), "hold_from 0s", "positive", "never and always are the strategies in_place and republish")
+	topologytest.Refused(t, ValidateHoldFrom(time.Microsecond), "whole milliseconds")
 	if err := ValidateHoldFrom(time.Millisecond); err != nil {
 		t.Error(err)
 	}

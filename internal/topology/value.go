@@ -12,23 +12,6 @@ import (
 	"unicode/utf8"
 )
 
-// The arguments of the contract, by AMQP name.
-const (
-	ArgQueueType            = "x-queue-type"
-	ArgMessageTTL           = "x-message-ttl"
-	ArgDeadLetterExchange   = "x-dead-letter-exchange"
-	ArgDeadLetterKey        = "x-dead-letter-routing-key"
-	ArgDeadLetterStrategy   = "x-dead-letter-strategy"
-	ArgOverflow             = "x-overflow"
-	ArgDeliveryLimit        = "x-delivery-limit"
-	ArgMaxPriority          = "x-max-priority"
-	ArgConsumerTimeout      = "x-consumer-timeout"
-	ArgDelayedRetryType     = "x-delayed-retry-type"
-	ArgDelayedRetryMin      = "x-delayed-retry-min"
-	ArgDelayedRetryMax      = "x-delayed-retry-max"
-	ArgSingleActiveConsumer = "x-single-active-consumer"
-)
-
 // Arguments are the arguments of a queue, exchange or binding. A value is one
 // of the types that RabbitMQ's management API can carry: nil, bool, int64,
 // float64, string, []any and map[string]any of these. Build them with
@@ -242,4 +225,12 @@ func (a Arguments) clone() Arguments {
 	out := make(Arguments, len(a))
 	maps.Copy(out, a)
 	return out
+}
+
+// canonicalValue is [CanonicalJSON] of a value that may not be normalised yet.
+func canonicalValue(value any) string {
+	if normal, err := normalise(value); err == nil {
+		value = normal
+	}
+	return CanonicalJSON(value)
 }

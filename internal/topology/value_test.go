@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 func TestNormaliseArguments(t *testing.T) {
@@ -88,11 +90,11 @@ func TestNormaliseArgumentsRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			_, err := NormaliseArguments(map[string]any{"x": tc.in})
-			refused(t, err, tc.essentials...)
+			topologytest.Refused(t, err, tc.essentials...)
 		})
 	}
 	_, err := NormaliseArguments(map[string]any{"\xff": 1})
-	refused(t, err, `"\xff"`, "UTF-8")
+	topologytest.Refused(t, err, `"\xff"`, "UTF-8")
 }
 
 func TestNormaliseArgumentsCopies(t *testing.T) {
@@ -124,7 +126,7 @@ func TestParseCanonicalRefuses(t *testing.T) {
 		strings.Repeat("[", 200) + strings.Repeat("]", 200): "deeper than 100",
 	} {
 		_, err := ParseCanonical(map[string]string{"x-foo": text})
-		refused(t, err, `"x-foo"`, essential)
+		topologytest.Refused(t, err, `"x-foo"`, essential)
 	}
 }
 
@@ -143,7 +145,7 @@ func TestArgumentsJSON(t *testing.T) {
 	if !reflect.DeepEqual(a, want) {
 		t.Errorf("read %#v", a)
 	}
-	refused(t, json.Unmarshal([]byte(`{"n":9223372036854775808}`), &a), `"n"`, "out of range")
+	topologytest.Refused(t, json.Unmarshal([]byte(`{"n":9223372036854775808}`), &a), `"n"`, "out of range")
 	if err := json.Unmarshal([]byte(`[]`), &a); err == nil {
 		t.Error("a list was read as arguments")
 	}

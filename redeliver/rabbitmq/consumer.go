@@ -138,7 +138,7 @@ func (cfg Config) connect(m topology.Manifest, queue topology.ManifestQueue, tar
 }
 
 func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*transport.Broker, error) {
-	if err := topology.Require(m, topology.BrokerRabbitMQ); err != nil {
+	if err := topology.All.Require(m, topology.BrokerRabbitMQ); err != nil {
 		return nil, err
 	}
 	name := cfg.ConnectionName

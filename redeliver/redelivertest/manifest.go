@@ -83,7 +83,7 @@ var manifests = map[string]func(Topic) (topology.Manifest, error){
 func (topic Topic) manifest() (topology.Manifest, error) {
 	from, ok := manifests[cmp.Or(topic.Broker, topology.BrokerRabbitMQ)]
 	if !ok {
-		return topology.Manifest{}, fmt.Errorf("there is no broker %q: use one of %q", topic.Broker, topology.Brokers())
+		return topology.Manifest{}, fmt.Errorf("there is no broker %q: use one of %q", topic.Broker, topology.All.Names())
 	}
 	return from(topic)
 }

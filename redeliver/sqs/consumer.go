@@ -134,7 +134,7 @@ func (cfg Config) contract() (topology.Manifest, error) {
 	if doc.Topic == "" {
 		return doc, redeliver.ErrNoManifest
 	}
-	return doc, topology.Require(doc, topology.BrokerSQS)
+	return doc, topology.All.Require(doc, topology.BrokerSQS)
 }
 
 func (cfg Config) open(ctx context.Context, doc topology.Manifest, o consumer.Options, queue topology.ManifestQueue) (*Consumer, error) {

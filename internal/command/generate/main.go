@@ -38,7 +38,7 @@ func picture(page string) error {
 	if err != nil {
 		return err
 	}
-	svg, err := command.Draw(context.Background(), topology.Draw(m), "svg")
+	svg, err := command.Draw(context.Background(), topology.All.Draw(m), "svg")
 	if err != nil {
 		return err
 	}

@@ -135,7 +135,7 @@ func constrain(root *jsonschema.Schema) error {
 	some := 1
 	for path, limit := range map[string]jsonschema.Schema{
 		"version":                  {Const: constant(topology.ManifestVersion)},
-		"broker":                   {Enum: values(topology.Brokers()...)},
+		"broker":                   {Enum: values(topology.All.Names()...)},
 		"vhost":                    {MinLength: &some, MaxLength: &name},
 		"topic":                    {MinLength: &some, MaxLength: &name},
 		"work_queue/name":          {MinLength: &some, MaxLength: &name},

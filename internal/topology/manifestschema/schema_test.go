@@ -172,7 +172,7 @@ func refuses(t *testing.T, golden string, replacements map[string][2]string) {
 			if schema.Validate(doc) == nil {
 				t.Errorf("valid after %q became %q", replacement[0], replacement[1])
 			}
-			if _, err := topology.Decode([]byte(text)); err == nil {
+			if _, err := topology.All.Decode([]byte(text)); err == nil {
 				t.Errorf("the decoder accepts what the schema refuses: %q", replacement[1])
 			}
 		})

@@ -1,0 +1,43 @@
+package topology
+
+import "fmt"
+
+// Meaning says what a difference between the contract and a broker amounts to.
+type Meaning string
+
+// The meanings.
+const (
+	// ChangesBehaviour: messages fare otherwise than the contract says. RabbitMQ cannot change an argument of a live
+	// queue, so only a replacement repairs it.
+	ChangesBehaviour Meaning = "changes_behaviour"
+	// EqualInEffect: written otherwise on the broker, but no message fares otherwise. Nothing to repair.
+	EqualInEffect Meaning = "equal_in_effect"
+	// UnknownArgument: the broker has an argument that the contract does not compute and this package does not know, so
+	// that nobody can say what it does to messages.
+	UnknownArgument Meaning = "unknown_argument"
+)
+
+// Difference is one argument or property in which a live object is not what
+// the contract computes.
+type Difference struct {
+	// Key is the argument's name, or one of [KeyDurable], [KeyAutoDelete] and [KeyExclusive].
+	Key string
+	// Want is what the contract computes and Live what the broker has, in the form of [CanonicalJSON]; "" is absent.
+	Want, Live string
+	// Meaning says whether the difference matters.
+	Meaning Meaning
+	// Explanation says in one sentence what it means for messages.
+	Explanation string
+}
+
+// String writes the difference on one line, for logs and diagnostics.
+func (d Difference) String() string {
+	return fmt.Sprintf("%s: want %s, live %s: %s", d.Key, orAbsent(d.Want), orAbsent(d.Live), d.Explanation)
+}
+
+func orAbsent(text string) string {
+	if text == "" {
+		return "absent"
+	}
+	return text
+}

@@ -1,0 +1,122 @@
+// Package topologytest has what the tests of the topology packages share.
+package topologytest
+
+import (
+	"bytes"
+	"flag"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+)
+
+// OddNames may be topics under every convention.
+var OddNames = []string{
+	"orders", "orders@eu", "orders/eu", "50%", "orders#1", "what?", "a;b", "with space", " ", "tab\there", `"quoted"`, "it's",
+	"bestellungen-größer", "注文", "🛒", "a`b", "[x](y)", "{{x}}", "a|b", "^a$", `back\slash`, "Amq.x", "...", "-dlq", ".dlq",
+	"x-dlq-x", "x-hold-5s-x", "x-hold-s", "x-hold-5", "\u2028", "\ufffd", "a\x7fb", strings.Repeat("x", 200),
+}
+
+// Refused fails unless err is an error that says everything in essentials.
+func Refused(t *testing.T, err error, essentials ...string) {
+	t.Helper()
+	if err == nil {
+		t.Fatalf("accepted; want a refusal that says %q", essentials)
+	}
+	for _, part := range essentials {
+		if !strings.Contains(err.Error(), part) {
+			t.Errorf("refusal %q does not say %q", err, part)
+		}
+	}
+}
+
+// Durations reads delays such as "5s 30s 2m".
+func Durations(t testing.TB, text string) []time.Duration {
+	t.Helper()
+	var out []time.Duration
+	for _, field := range strings.Fields(text) {
+		d, err := time.ParseDuration(field)
+		if err != nil {
+			t.Fatal(err)
+		}
+		out = append(out, d)
+	}
+	return out
+}
+
+// update is the flag -update.
+var update = flag.Bool("update", false, "write the golden files anew")
+
+// Golden compares text with a file, or writes the file.
+func Golden(t *testing.T, path string, text []byte) {
+	t.Helper()
+	if *update {
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, text, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
+	want, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatalf("%v; write it with -update", err)
+	}
+	if !bytes.Equal(text, want) {
+		got := filepath.Join(t.ArtifactDir(), filepath.Base(path))
+		_ = os.WriteFile(got, text, 0o644)
+		t.Errorf("%s differs from what is computed now (first at line %d): the contract changed; if it should, write it anew with -update", path, firstDifference(text, want))
+	}
+}
+
+// firstDifference is the number of the first line in which two texts differ.
+func firstDifference(a, b []byte) int {
+	al, bl := bytes.Split(a, []byte("\n")), bytes.Split(b, []byte("\n"))
+	for i := range min(len(al), len(bl)) {
+		if !bytes.Equal(al[i], bl[i]) {
+			return i + 1
+		}
+	}
+	return min(len(al), len(bl)) + 1
+}
+
+// PlainMermaid fails where a line of a picture is none that a picture may have.
+func PlainMermaid(t *testing.T, picture string) {
+	t.Helper()
+	for line := range strings.Lines(picture) {
+		if !mermaidLine.MatchString(strings.TrimSuffix(line, "\n")) {
+			t.Errorf("line %q is not plain Mermaid", line)
+		}
+	}
+}
+
+// mermaidLine is every line that a picture may have. Labels hold no character that ends them or means something.
+var mermaidLine = regexp.MustCompile(`^(flowchart LR|` +
+	`  n\d+(\["` + label + `"\]|\{\{"` + label + `"\}\}|\(\["` + label + `"\]\))|` +
+	`  n\d+ -->(\|"` + label + `"\|)? n\d+|` +
+	`  classDef [a-z]+ [a-z0-9:,#-]+|` +
+	`  class n\d+(,n\d+)* [a-z]+)$`)
+
+const label = `([^"\[\]{}()<>#;&|\x60\\:%\x00-\x1f]|#\d+;|<br/>)*`
+
+// FixedPoint decodes text, and fails unless the encoding of what it says decodes to the same and encodes to the same.
+func FixedPoint[M interface{ Encode() []byte }](t *testing.T, text []byte, decode func([]byte) (M, error)) (M, error) {
+	t.Helper()
+	m, err := decode(text)
+	if err != nil {
+		return m, err
+	}
+	encoded := m.Encode()
+	again, err := decode(encoded)
+	if err != nil {
+		t.Fatalf("the encoding of %q does not decode: %v", text, err)
+	}
+	if !reflect.DeepEqual(again, m) || !bytes.Equal(again.Encode(), encoded) {
+		t.Fatalf("%q has no fixed point:\n%s\n%s", text, encoded, again.Encode())
+	}
+	return m, nil
+}
