@@ -120,7 +120,7 @@ func TestExplicitDelays(t *testing.T) {
 		{ladder, "31s", 2, true, 2},
 		{ladder, "2m", 2, true, 2},
 		{ladder, "2m1ms", 0, false, 2},
-		{ladder, "1d", 0, false, 2},
+		{ladder, "24h", 0, false, 2},
 		{"", "1s", 0, false, 0},
 	} {
 		delays, delay := topologytest.Durations(t, tc.ladder), topologytest.Durations(t, tc.delay)[0]

@@ -102,7 +102,7 @@ func TestIAMPolicyRefused(t *testing.T) {
 	t.Parallel()
 	_, _, err := IAMPolicy(sqsManifestOf(t, sqsPlain(t)), "admin")
 	topologytest.Refused(t, err, `"admin"`, `"consumer", "publisher", "operator"`)
-	_, _, err = IAMPolicy(manifestOf(t, plain(t, Redeliver)), AccessConsumer)
+	_, _, err = IAMPolicy(Manifest{Topic: "orders", Broker: "rabbitmq"}, AccessConsumer)
 	topologytest.Refused(t, err, `"orders"`, "RabbitMQ", "build_permissions")
 	_, err = Permissions(sqsManifestOf(t, sqsPlain(t)), AccessConsumer)
 	topologytest.Refused(t, err, `"orders"`, "Amazon SQS", "build_iam_policy")

@@ -2,6 +2,7 @@ package topology
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
 	"strings"
 	"testing"
@@ -143,7 +144,7 @@ func TestDecodeSQSManifestRefusesImpossible(t *testing.T) {
 func TestOnSQS(t *testing.T) {
 	t.Parallel()
 	got, err := OnSQS(topologytest.Durations(t, "500ms 1s 1500ms 11h59m"))
-	if err != nil || joinDelays(got) != "1s, 1s, 2s, 11h59m" {
+	if err != nil || fmt.Sprint(got) != "[1s 1s 2s 11h59m0s]" {
 		t.Errorf("%v, %v", got, err)
 	}
 	_, err = OnSQS(topologytest.Durations(t, "1s 12h"))
