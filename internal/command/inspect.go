@@ -82,7 +82,7 @@ func (a *app) printMessages(m topology.Manifest, v ops.PeekView, got ops.Peeked,
 	if a.json() {
 		return a.printJSON(v)
 	}
-	a.printf("queue %s of topic %s %s: %s, %d looked at, %d shown\n", a.styled(bold, shown(v.Queue)), shown(m.Topic), shown(m.Location()), ops.MessageCount(v.Found), v.Scanned, len(v.Messages))
+	a.printf("queue %s of topic %s %s: %s, %d looked at, %d shown\n", a.styled(bold, shown(v.Queue)), shown(m.Topic), shown(topology.All.Location(m)), ops.MessageCount(v.Found), v.Scanned, len(v.Messages))
 	for i := range v.Messages {
 		a.printMessage(i+1, &v.Messages[i], got.Messages[i].Body, full)
 	}

@@ -58,7 +58,7 @@ func (a *app) showCommand() *cobra.Command {
 }
 
 func (a *app) printManifest(m topology.Manifest) {
-	a.printf("topic %s %s, convention %s: %s\n", a.styled(bold, shown(m.Topic)), shown(m.Location()), m.Convention, ops.PolicyText(m))
+	a.printf("topic %s %s, convention %s: %s\n", a.styled(bold, shown(m.Topic)), shown(topology.All.Location(m)), m.Convention, ops.PolicyText(m))
 	about := table{indent: "  "}
 	line := func(name, text string) { about.add(cell{name, dim}, cell{text: shown(text)}) }
 	if len(m.Retry.Delays) > 0 {

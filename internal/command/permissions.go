@@ -72,10 +72,10 @@ type permissionView struct {
 }
 
 func permissionsOf(m topology.Manifest, role string) (permissionView, error) {
-	grant, err := m.Grant(topology.AccessRole(role))
+	grant, err := topology.All.Grant(m, topology.AccessRole(role))
 	return permissionView{
 		VHost: m.VHost, Topic: m.Topic, Role: role, Configure: grant.Configure, Write: grant.Write, Read: grant.Read,
-		Policy: json.RawMessage(grant.Policy), Notes: append([]string{}, grant.Notes...), location: m.Location(),
+		Policy: json.RawMessage(grant.Policy), Notes: append([]string{}, grant.Notes...), location: topology.All.Location(m),
 	}, err
 }
 

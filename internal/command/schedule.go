@@ -207,7 +207,7 @@ func wait(m topology.Manifest, n int) (where string, delay, least, most time.Dur
 	if m.Retry.Strategy == topology.InPlace || m.Retry.Strategy == topology.Hybrid && delay < time.Duration(m.Retry.HoldFrom) {
 		where = "the consumer"
 		least, most = topology.Jitter(delay, m.Retry.Jitter, 0), topology.Jitter(delay, m.Retry.Jitter, 1)
-		if step := topology.CapabilitiesOf(m, topology.RoleWork).DelayStep; step > 0 && m.Sequence == nil { // the broker waits in whole steps, and never shorter
+		if step := topology.All.Capabilities(m, topology.RoleWork).DelayStep; step > 0 && m.Sequence == nil { // the broker waits in whole steps, and never shorter
 			where, least, most = "the queue", topology.RoundUp(least, step), topology.RoundUp(most, step)
 		}
 		return where, delay, least, most

@@ -173,7 +173,7 @@ func (a *app) purgeCommand(s failedQueue) *cobra.Command {
 			var o ops.PurgeOptions
 			if !yes {
 				o.Confirm = func(p ops.Purged) error {
-					ok, err := a.confirm(cmd.Context(), fmt.Sprintf("Discard %s of queue %q (%s of topic %q %s) for good%s?", held(p), q.Name, s.noun, m.Topic, shown(m.Location()), stay(p)),
+					ok, err := a.confirm(cmd.Context(), fmt.Sprintf("Discard %s of queue %q (%s of topic %q %s) for good%s?", held(p), q.Name, s.noun, m.Topic, shown(topology.All.Location(m)), stay(p)),
 						fmt.Sprintf("queue %q has %s; say --yes to discard %s%s", q.Name, held(p), ops.Plural(p.Messages, "it", "them"), stay(p)))
 					if err == nil && !ok {
 						a.say("Nothing was discarded.")

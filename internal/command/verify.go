@@ -38,7 +38,7 @@ be a step in CI or gate a deployment.`,
 					return err
 				}
 				if reports[i], err = topic.Verify(cmd.Context()); err != nil {
-					return fmt.Errorf("verifying topic %q %s: %w", m.Topic, shown(m.Location()), err)
+					return fmt.Errorf("verifying topic %q %s: %w", m.Topic, shown(topology.All.Location(m)), err)
 				}
 			}
 			return a.printReports(manifests, reports, all)
@@ -65,7 +65,7 @@ func (a *app) printReports(manifests []topology.Manifest, reports []verify.Repor
 			if i > 0 {
 				a.printf("\n")
 			}
-			a.printReport(manifests[i].Location(), r, all)
+			a.printReport(topology.All.Location(manifests[i]), r, all)
 			notes = append(notes, r.Notes...)
 		}
 		a.printf("%s", a.notes(notes))

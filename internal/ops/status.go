@@ -81,7 +81,7 @@ func QueuesOf(m topology.Manifest) []Queue {
 func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 	s := Status{
 		VHost: m.VHost, Topic: m.Topic, Queues: queues, Needs: needs(queues), Unseen: []string{}, Notes: append([]string{}, notes...),
-		Location: m.Location(), Policy: PolicyText(m),
+		Location: topology.All.Location(m), Policy: PolicyText(m),
 	}
 	for i := range queues {
 		q := &queues[i]

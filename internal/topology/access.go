@@ -15,3 +15,18 @@ const (
 
 // AccessRoles lists every access role.
 func AccessRoles() []AccessRole { return []AccessRole{AccessConsumer, AccessPublisher, AccessOperator} }
+
+// PermissionSet is what RabbitMQ's permissions of one user in one vhost are
+// made of: three regular expressions over names of queues and exchanges. They
+// are anchored and escaped, and "^$" allows nothing.
+type PermissionSet struct {
+	Configure, Write, Read string
+	// Notes are sentences for people: what the expressions allow beyond the topic, and what they leave out.
+	Notes []string
+}
+
+// Grant is the least that a role needs on a topic, as its broker takes it: Policy, an IAM policy in JSON, or else the patterns.
+type Grant struct {
+	PermissionSet
+	Policy string
+}

@@ -13,6 +13,8 @@ type Broker struct {
 	Validate func(Manifest) error
 	// Capabilities are what it does for a consumer of the queue that has a role.
 	Capabilities func(Manifest, Role) Capabilities
+	// Grant is what a role needs on a topic.
+	Grant func(Manifest, AccessRole) (Grant, error)
 	// Draw adds a topic to a picture. details are lines for its clients.
 	Draw func(g *Graph, m Manifest, details []string)
 }
@@ -62,4 +64,21 @@ func (b Brokers) title(name string) string {
 		return broker.Title
 	}
 	return strconv.Quote(name)
+}
+
+// Location says for people where a topic is: in a vhost, or on a broker that has none.
+func (b Brokers) Location(m Manifest) string {
+	if m.VHost == "" {
+		return "on " + b.title(m.Broker)
+	}
+	return "in vhost " + m.VHost
+}
+
+// Grant is what a role needs on a topic.
+func (b Brokers) Grant(m Manifest, role AccessRole) (Grant, error) {
+	broker, err := b.Find(m.Broker)
+	if err != nil {
+		return Grant{}, err
+	}
+	return broker.Grant(m, role)
 }

@@ -7,15 +7,6 @@ import (
 	"strings"
 )
 
-// PermissionSet is what RabbitMQ's permissions of one user in one vhost are
-// made of: three regular expressions over names of queues and exchanges. They
-// are anchored and escaped, and "^$" allows nothing.
-type PermissionSet struct {
-	Configure, Write, Read string
-	// Notes are sentences for people: what the expressions allow beyond the topic, and what they leave out.
-	Notes []string
-}
-
 // defaultExchange is the name by which permissions know the default exchange.
 const defaultExchange = "amq.default"
 

@@ -8,6 +8,10 @@ import (
 // rabbitMQ is the broker's entry in the table of brokers.
 var rabbitMQ = Broker{
 	Name: BrokerRabbitMQ, Title: "RabbitMQ", Validate: validateRabbitMQManifest, Capabilities: rabbitMQCapabilities, Draw: drawRabbitMQ,
+	Grant: func(m Manifest, role AccessRole) (Grant, error) {
+		permissions, err := Permissions(m, role)
+		return Grant{PermissionSet: permissions}, err
+	},
 }
 
 // rabbitMQCapabilities are those of RabbitMQ. A topic's manifest does not know the arguments of its dead-letter and parked
