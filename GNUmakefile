@@ -11,19 +11,16 @@ SHELL := bash
 # Tools are pinned in a module of their own, so that they are no dependency of the provider.
 TOOL := go tool -modfile=tools/go.mod
 
-# The RabbitMQ series that test-matrix covers.
+# The RabbitMQ series that test-full covers.
 VERSIONS ?= 3.10 4.0 4.3
 # How long each fuzz target runs.
 FUZZTIME ?= 10s
-# Extra flags for go test, such as TESTFLAGS='-run TestTopic -v'.
+# What tests run: flags for go test and packages, such as TESTFLAGS='-run TestTopic -v' PACKAGES=./internal/provider
 TESTFLAGS ?=
+export PACKAGES ?=
 
-# Acceptance tests drive this command line. The configuration that the user's own one reads is not for tests.
-export TF_ACC_TERRAFORM_PATH ?= $(shell command -v terraform || command -v tofu)
-ifeq ($(notdir $(TF_ACC_TERRAFORM_PATH)),tofu)
-export TF_ACC_PROVIDER_HOST ?= registry.opentofu.org
-export TF_ACC_PROVIDER_NAMESPACE ?= hashicorp
-endif
+# The terraform or tofu that everything here drives. The configuration that the user's own one reads is not for that.
+TERRAFORM = $$(scripts/terraform.sh)
 unexport TF_CLI_CONFIG_FILE
 export CHECKPOINT_DISABLE := 1
 
@@ -53,55 +50,54 @@ withbroker:
 broker: withbroker ## a private RabbitMQ to try things on, until Ctrl-C; prints the variables that lead there
 	@bin/withbroker -- scripts/broker.sh
 
-.PHONY: need-terraform
-need-terraform:
-	@test -n "$(TF_ACC_TERRAFORM_PATH)" || { echo "make: acceptance tests need terraform or tofu on PATH, or its path in TF_ACC_TERRAFORM_PATH" >&2; exit 1; }
-
-GOTEST = TF_ACC=1 bin/withbroker $(1) -- scripts/test.sh -race -timeout 80m $(TESTFLAGS)
+# What cannot be had is to be known before anything takes long: npm first, then the broker. Then test.sh gets terraform.
+.PHONY: need-npm
+need-npm:
+	@scripts/npm-install.sh check
 
 .PHONY: test
-test: withbroker need-terraform emulators ## everything, unit and acceptance, on the installed RabbitMQ and the SQS emulators
-	$(call GOTEST)
+test: need-npm withbroker ## unit and acceptance tests, on the installed RabbitMQ and emulators of SQS
+	bin/withbroker -- scripts/test.sh $(TESTFLAGS)
 
-.PHONY: test-matrix
-test-matrix: withbroker need-terraform emulators ## the same on every supported RabbitMQ series, one after another
+.PHONY: test-full
+test-full: need-npm withbroker ## all tests, also the long ones, with the race detector, on each supported RabbitMQ series
 	@failed=; for version in $(VERSIONS); do \
 		echo "=== RabbitMQ $$version"; \
-		$(call GOTEST,-version $$version) || failed="$$failed $$version"; \
+		REDELIVER_TEST_FULL=1 bin/withbroker -version $$version -- scripts/test.sh -timeout 80m $(TESTFLAGS) || failed="$$failed $$version"; \
 	done; \
 	test -z "$$failed" || { echo "make: failed on RabbitMQ$$failed" >&2; exit 1; }
 
-# The newest series, without the provider: whatever its version decides about consuming, moving and administering.
-.PHONY: test-newest
-test-newest: withbroker ## consumers, transfers, migrations and the management client on the newest supported RabbitMQ
-	bin/withbroker -version $(lastword $(VERSIONS)) -- go test -timeout 30m $(TESTFLAGS) \
-		./internal/topology ./internal/amqp ./internal/transfer ./internal/rabbitmqadmin ./internal/migration ./internal/verify ./redeliver/rabbitmq
+.PHONY: test-matrix
+test-matrix: test-full
 
-# OpenTofu is built from its module, pinned in tools/tofu: 115 MB, and 6 minutes the first time.
-bin/tofu: tools/tofu/go.mod tools/tofu/go.sum
-	@echo 'building OpenTofu (once; some minutes) ...'
-	go build -C tools/tofu -o ../../bin/tofu -ldflags "-X 'github.com/opentofu/opentofu/version.dev=no'" github.com/opentofu/opentofu/cmd/tofu
+# What a broker's version decides: consuming, and the life of a topic from its creation to its destruction.
+NEWEST = bin/withbroker -version $(lastword $(VERSIONS)) -- scripts/test.sh $(TESTFLAGS)
+.PHONY: test-newest
+test-newest: need-npm withbroker ## the consumer and the life of a topic, on the newest supported RabbitMQ
+	PACKAGES=./redeliver/rabbitmq $(NEWEST)
+	PACKAGES=./internal/provider $(NEWEST) -run '^Test(Topic|EndToEnd|BrokerDelayed)'
 
 .PHONY: test-tofu
-test-tofu: export TF_ACC_TERRAFORM_PATH := $(CURDIR)/bin/tofu
-test-tofu: export TF_ACC_PROVIDER_HOST := registry.opentofu.org
-test-tofu: export TF_ACC_PROVIDER_NAMESPACE := hashicorp
-test-tofu: bin/tofu withbroker emulators ## the provider's acceptance tests on OpenTofu, which it builds; CI does not
-	TF_ACC=1 bin/withbroker -- go test -timeout 80m $(TESTFLAGS) ./internal/provider
+test-tofu: need-npm withbroker ## the provider's acceptance tests on OpenTofu, which it builds first
+	tofu=$$(scripts/terraform.sh tofu); \
+	TF_ACC_TERRAFORM_PATH=$$tofu PACKAGES=./internal/provider bin/withbroker -- scripts/test.sh -timeout 80m $(TESTFLAGS)
 
-# Figures mean something on a machine that does nothing else. Flags replace the results' file: make bench BENCHFLAGS='-only republish -runs 3'
+# Figures mean something on a machine that does nothing else. A short run prints its table and writes no file; LONG=1 is
+# the run whose results are committed. Flags come last: make bench BENCHFLAGS='-only republish'
 BENCHFLAGS ?=
+LONG ?=
 
 .PHONY: bench
-bench: withbroker ## compare the consumer with bare amqp091-go loops: a table, and bench/results.json
+bench: withbroker ## the consumer beside bare amqp091-go loops, in 5 minutes; LONG=1: an hour, and bench/results.json
 	@go build -o bin/bench ./bench
-	bin/withbroker -- bin/bench $(or $(BENCHFLAGS),-o bench/results.json)
+	bin/withbroker -- bin/bench $(if $(LONG),-runs 15 -messages 200000 -o bench/results.json) $(BENCHFLAGS)
 
 .PHONY: bench-provider
-bench-provider: withbroker need-terraform ## apply, plan and destroy 1,000 topics beside the same requests sent bare: a table, and bench/provider.json
+bench-provider: withbroker ## apply, plan and destroy 50 topics, in 5 minutes; LONG=1: 1,000, 80 minutes, and bench/provider.json
 	@go build -o bin/bench-provider ./bench/provider
 	@go build -o bin/terraform-provider-redeliver .
-	bin/withbroker -- bin/bench-provider -terraform "$(TF_ACC_TERRAFORM_PATH)" -provider bin/terraform-provider-redeliver $(or $(BENCHFLAGS),-o bench/provider.json)
+	terraform=$(TERRAFORM); bin/withbroker -- bin/bench-provider -terraform "$$terraform" -provider bin/terraform-provider-redeliver \
+		$(if $(LONG),-topics 1000 -o bench/provider.json) $(BENCHFLAGS)
 
 .PHONY: bench-sqs
 bench-sqs: emulators ## requests per message and idle requests on Amazon SQS: a table, and bench/sqs.json
@@ -124,12 +120,12 @@ lint: ## linters and shell scripts
 .PHONY: fmt
 fmt: ## format Go and Terraform files
 	$(TOOL) golangci-lint fmt
-	$(if $(TF_ACC_TERRAFORM_PATH),$(TF_ACC_TERRAFORM_PATH) fmt -recursive examples)
+	terraform=$(TERRAFORM); "$$terraform" fmt -recursive examples
 
 .PHONY: fmt-check
 fmt-check: ## fail when fmt would change something
 	$(TOOL) golangci-lint fmt --diff
-	$(if $(TF_ACC_TERRAFORM_PATH),$(TF_ACC_TERRAFORM_PATH) fmt -check -diff -recursive examples)
+	terraform=$(TERRAFORM); "$$terraform" fmt -check -diff -recursive examples
 
 # The schema is dumped in process: the CLI's own dump lacks what that CLI does not know.
 .PHONY: generate
@@ -146,15 +142,15 @@ generate-check: ## fail when generate changes something
 .PHONY: demo
 demo: ## the demonstration; it starts a broker of its own unless REDELIVER_RABBITMQ_ENDPOINTS names one
 	@echo 'building the demo ...'
-	@go build -trimpath -o bin/demo ./examples/demo
+	@go build -o bin/demo ./examples/demo
 	bin/demo
 
 .PHONY: demo-sqs
 demo-sqs: emulators ## the demonstration on Amazon SQS, without an AWS account
 	@echo 'building the demo ...'
-	@go build -trimpath -o bin/demo-sqs ./examples/demo-sqs
+	@go build -o bin/demo-sqs ./examples/demo-sqs
 	bin/demo-sqs
 
 .PHONY: clean
-clean: ## remove what was built or installed here; the brokers in the user's cache directory (redeliver/brokers) stay
+clean: ## remove what was built or installed here; what is in the user's cache directory (redeliver/) stays
 	rm -rf bin internal/sqstest/npm/node_modules

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Prints what leads the provider, the command and applications to the RabbitMQ that withbroker has started, and waits for Ctrl-C.
+# Prints what leads the provider, the command, the demo and applications to the RabbitMQ that withbroker has started, and
+# waits for Ctrl-C.
 set -eu
 
 trap 'exit 0' INT TERM

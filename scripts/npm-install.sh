@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# npm-install.sh
+# npm-install.sh [check]
 #
 # Installs the SQS emulators of internal/sqstest from npm, at the versions of the committed lock file, into a
 # folder that git ignores. It does nothing where they are there, and only one process does it at a time: test
-# binaries run it too.
+# binaries run it too. With "check" it only says whether it can.
 set -euo pipefail
 cd "$(dirname "$0")/../internal/sqstest/npm"
 
@@ -11,9 +11,11 @@ installed() { cmp -s package-lock.json node_modules/.installed; }
 
 installed && exit
 command -v npm >/dev/null || {
-	echo "npm-install.sh: the SQS emulators need npm and node on PATH (Debian: apt-get install nodejs npm)" >&2
+	echo "The SQS emulators need Node.js and npm: run sudo apt-get install -y nodejs npm" >&2
 	exit 1
 }
+[ "${1-}" != check ] || exit 0
+echo "installing the SQS emulators from npm: 230 MB, about a minute, once" >&2
 mkdir -p node_modules
 exec 9>.install.lock
 flock 9

@@ -1,15 +1,49 @@
 #!/usr/bin/env bash
 # test.sh [FLAG]...
 #
-# Runs go test with these flags in this module and in every module below examples/, which use it the way an
-# application would. All are run, even when one fails.
+# Runs go test with these flags for every package of this module (or those in $PACKAGES) and of the modules below
+# examples/, which use it the way an application would. Acceptance tests drive what terraform.sh finds or builds.
+#
+# Each package has a go test of its own, which shows the result when the package ends: "go test ./..." shows results in
+# alphabetical order, and keeps later ones back until a slow package has ended.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+TF_ACC_TERRAFORM_PATH=$(scripts/terraform.sh)
+export TF_ACC=1 TF_ACC_TERRAFORM_PATH CHECKPOINT_DISABLE=1
+unset TF_CLI_CONFIG_FILE
+if [ "$(basename "$TF_ACC_TERRAFORM_PATH")" = tofu ]; then
+	export TF_ACC_PROVIDER_HOST=registry.opentofu.org TF_ACC_PROVIDER_NAMESPACE=hashicorp
+fi
+
+# The race detector watches packages whose goroutines share memory, and in a full run all.
+race='-redeliver/(internal/(amqp|consumer|transfer)|redeliver)(/|$)'
+[ -z "${REDELIVER_TEST_FULL-}" ] || race=.
+if [ "$(go env CGO_ENABLED)" = 0 ]; then
+	race='^$'
+	echo "no C compiler: the race detector is off"
+fi
+
+read -ra patterns <<<"${PACKAGES:-./...}"
+packages=$(go list "${patterns[@]}")
+raced=$(grep -E "$race" <<<"$packages" || true)
+others=$(grep -vE "$race" <<<"$packages" || true)
+
+# Before the tests: two that start at the same time would both compile what they have in common.
+compile() { xargs -r go list -export -test -deps -f '' "$@" >/dev/null; }
+echo "compiling the tests; that takes some minutes the first time ..."
 code=0
-go test "$@" ./... || code=$?
-for mod in examples/*/go.mod; do
-	[ -e "$mod" ] || continue
-	(cd "$(dirname "$mod")" && go test "$@" ./...) || code=$?
-done
+compile -race <<<"$raced" || code=$?
+compile <<<"$others" || code=$?
+
+{
+	sed -n 's/./-race &/p' <<<"$raced"
+	echo "$others"
+} | xargs -r -L 1 -P "$(getconf _NPROCESSORS_ONLN)" go test "$@" || code=$?
+
+if [ -z "${PACKAGES-}" ]; then
+	for mod in examples/*/go.mod; do
+		go test -C "$(dirname "$mod")" "$@" ./... || code=$?
+	done
+fi
 exit "$code"

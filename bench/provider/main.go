@@ -46,7 +46,7 @@ func main() {
 	flags := flag.NewFlagSet("bench-provider", flag.ContinueOnError)
 	flags.StringVar(&o.provider, "provider", "", "the provider's `program`")
 	flags.StringVar(&o.terraform, "terraform", "terraform", "the `program` that applies, terraform or tofu")
-	flags.IntVar(&o.topics, "topics", 1000, "how many topics, each with three tiers, a dead-letter queue and a parked queue")
+	flags.IntVar(&o.topics, "topics", 50, "how many topics, each with three tiers, a dead-letter queue and a parked queue")
 	flags.IntVar(&o.parallelism, "parallelism", 10, "how many walkers terraform has, and how many senders the bare run")
 	flags.BoolVar(&o.keep, "no-destroy", false, "measure no destroy, the longest of the three")
 	flags.StringVar(&o.output, "o", "", "write the results to this `file`, as JSON")

@@ -24,10 +24,6 @@ func main() { demo.Main(run) }
 const delays = `["1s", "2s"]`
 
 func run(ctx context.Context) (err error) {
-	cli, err := demo.FindCLI()
-	if err != nil {
-		return err
-	}
 	demo.Heading("1. Amazon SQS, or what stands in for it")
 	if err := sqstest.Install(ctx); err != nil {
 		return err
@@ -39,6 +35,11 @@ func run(ctx context.Context) (err error) {
 	defer demo.CleanUp(&err, service.Stop)
 	fmt.Printf("%s at %s, account %s\n", service.Name(), service.Endpoint(), service.Account())
 
+	// It may have to be built, which takes minutes: not before the rest has started.
+	cli, err := demo.FindCLI(ctx)
+	if err != nil {
+		return err
+	}
 	demo.Heading("2. " + cli.Name + " apply provisions the topic (examples/quickstart-sqs)")
 	key, secret := service.Credentials()
 	ws, err := demo.New(ctx, cli, "quickstart-sqs",

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,52 +19,89 @@ import (
 
 // broker is the broker the demo runs on and the vhost it made there.
 type broker struct {
-	endpoint, amqpURL, username, password string
-	vhost, version, consumer              string
-	private                               *brokertest.Broker
+	endpoint, username, password string
+	amqp                         *url.URL
+	vhost, version, consumer     string
+	private                      *brokertest.Broker
 }
 
 // openBroker takes the configured broker or starts a private one.
 func openBroker(ctx context.Context) (*broker, error) {
-	b := &broker{
-		amqpURL:  os.Getenv("REDELIVER_DEMO_AMQP_URL"),
-		username: os.Getenv("REDELIVER_RABBITMQ_USERNAME"), password: os.Getenv("REDELIVER_RABBITMQ_PASSWORD"),
+	b, err := configuredBroker()
+	if err != nil {
+		return nil, err
 	}
-	// Of several endpoints the demo uses the first.
-	endpoint, _, _ := strings.Cut(os.Getenv("REDELIVER_RABBITMQ_ENDPOINTS"), ",")
-	b.endpoint = strings.TrimSuffix(strings.TrimSpace(endpoint), "/")
-	switch {
-	case b.endpoint == "":
-		fmt.Println("starting a private one on loopback ...")
-		private, err := brokertest.Start(ctx, brokertest.Options{Install: true, Progress: os.Stdout})
-		if err != nil {
+	if b == nil {
+		if b, err = privateBroker(ctx); err != nil {
 			return nil, err
 		}
-		b.private = private
-		b.endpoint, b.amqpURL = private.ManagementURL(), private.AMQPURL("/")
-		b.username, b.password = private.Username(), private.Password()
-	case b.amqpURL == "" || b.username == "":
-		return nil, errors.New("REDELIVER_RABBITMQ_ENDPOINTS is set, so REDELIVER_RABBITMQ_USERNAME, REDELIVER_RABBITMQ_PASSWORD and REDELIVER_DEMO_AMQP_URL " +
-			"(amqp://host:5672) must be too; unset it to have the demo start a private broker")
 	}
 	b.vhost = fmt.Sprintf("redeliver-demo-%d", os.Getpid())
 	b.consumer = b.vhost + "-consumer"
 	var overview struct {
 		Version string `json:"rabbitmq_version"`
 	}
-	err := b.request(ctx, http.MethodGet, "overview", nil, &overview)
-	if err == nil {
-		err = b.request(ctx, http.MethodPut, "vhosts/"+b.vhost, map[string]any{}, nil)
+	if err := b.request(ctx, http.MethodGet, "overview", nil, &overview); err != nil {
+		err = fmt.Errorf("the broker at %s does not answer: %w", b.endpoint, err)
+		if b.private != nil {
+			err = errors.Join(err, b.private.Stop())
+		}
+		return nil, err
 	}
+	b.version = overview.Version
+	err = b.request(ctx, http.MethodPut, "vhosts/"+b.vhost, map[string]any{}, nil)
 	if err == nil {
 		everything := map[string]string{"configure": ".*", "write": ".*", "read": ".*"}
 		err = b.request(ctx, http.MethodPut, "permissions/"+b.vhost+"/"+url.PathEscape(b.username), everything, nil)
 	}
-	b.version = overview.Version
 	if err != nil {
 		return nil, errors.Join(err, b.close())
 	}
 	return b, nil
+}
+
+// configuredBroker is the one that the environment names, by the variables that "make broker" prints, or nil. Of several
+// endpoints the demo uses the first.
+func configuredBroker() (*broker, error) {
+	first := func(variable string) string {
+		address, _, _ := strings.Cut(os.Getenv(variable), ",")
+		return strings.TrimSuffix(strings.TrimSpace(address), "/")
+	}
+	b := &broker{
+		endpoint: first("REDELIVER_RABBITMQ_ENDPOINTS"),
+		username: os.Getenv("REDELIVER_RABBITMQ_USERNAME"), password: os.Getenv("REDELIVER_RABBITMQ_PASSWORD"),
+	}
+	if b.endpoint == "" {
+		return nil, nil //nolint:nilnil // none is configured, which is no error
+	}
+	address := cmp.Or(os.Getenv("REDELIVER_DEMO_AMQP_URL"), first("REDELIVER_RABBITMQ_AMQP_ENDPOINTS"), os.Getenv("AMQP_URL"))
+	if address == "" || b.username == "" {
+		return nil, errors.New("REDELIVER_RABBITMQ_ENDPOINTS is set, so REDELIVER_RABBITMQ_USERNAME, REDELIVER_RABBITMQ_PASSWORD and " +
+			"REDELIVER_RABBITMQ_AMQP_ENDPOINTS (amqp://host:5672) must be too; unset it to have the demo start a private broker")
+	}
+	var err error
+	if b.amqp, err = url.Parse(address); err != nil || b.amqp.Host == "" {
+		// The address is not repeated: it may have a password in it.
+		return nil, errors.New("the broker's AMQP address is not a URL such as amqp://host:5672: correct REDELIVER_RABBITMQ_AMQP_ENDPOINTS, " +
+			"REDELIVER_DEMO_AMQP_URL or AMQP_URL")
+	}
+	return b, nil
+}
+
+// privateBroker starts one on loopback.
+func privateBroker(ctx context.Context) (*broker, error) {
+	fmt.Println("starting a private one on loopback ...")
+	private, err := brokertest.Start(ctx, brokertest.Options{Install: true, Progress: os.Stdout})
+	if err != nil {
+		return nil, err
+	}
+	address, err := url.Parse(private.AMQPURL("/"))
+	if err != nil {
+		return nil, errors.Join(err, private.Stop())
+	}
+	return &broker{
+		endpoint: private.ManagementURL(), amqp: address, username: private.Username(), password: private.Password(), private: private,
+	}, nil
 }
 
 // close removes what the demo made. It is done also when the demo was interrupted.
@@ -88,17 +126,14 @@ func (b *broker) consumerURL(ctx context.Context, permissions permissions) (stri
 	if err := b.request(ctx, http.MethodPut, "permissions/"+b.vhost+"/"+b.consumer, permissions, nil); err != nil {
 		return "", err
 	}
-	return b.urlOf(url.UserPassword(b.consumer, password))
+	return b.urlOf(url.UserPassword(b.consumer, password)), nil
 }
 
 // urlOf is the AMQP URL of the demo's vhost for a user.
-func (b *broker) urlOf(user *url.Userinfo) (string, error) {
-	u, err := url.Parse(b.amqpURL)
-	if err != nil {
-		return "", errors.New("REDELIVER_DEMO_AMQP_URL is not a URL such as amqp://host:5672")
-	}
-	u.User, u.Path = user, "/"+b.vhost
-	return u.String(), nil
+func (b *broker) urlOf(user *url.Userinfo) string {
+	u := *b.amqp
+	u.User, u.Path, u.RawPath = user, "/"+b.vhost, ""
+	return u.String()
 }
 
 // tamper replaces a hold queue by one with another time to live, as somebody at a console might.

@@ -62,11 +62,7 @@ func (h *handler) handle(_ context.Context, o order, msg *redeliver.Message) red
 
 // consume publishes the stories, lets a consumer live on them until each has ended, and counts where they are.
 func consume(ctx context.Context, b *broker, consumerURL string, manifest redeliver.Manifest) error {
-	publisherURL, err := b.urlOf(url.UserPassword(b.username, b.password))
-	if err != nil {
-		return err
-	}
-	conn, err := amqp.DialConfig(publisherURL, amqp.Config{Heartbeat: 10 * time.Second})
+	conn, err := amqp.DialConfig(b.urlOf(url.UserPassword(b.username, b.password)), amqp.Config{Heartbeat: 10 * time.Second})
 	if err != nil {
 		return err
 	}

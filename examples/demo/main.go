@@ -3,10 +3,8 @@
 // permission and little more, and a plan catches an argument that was changed
 // by hand. It cleans up after itself, also when it fails or is interrupted.
 //
-// It uses the broker that REDELIVER_RABBITMQ_ENDPOINTS,
-// REDELIVER_RABBITMQ_USERNAME, REDELIVER_RABBITMQ_PASSWORD and
-// REDELIVER_DEMO_AMQP_URL name, in a vhost of its own, or starts a private one
-// on loopback.
+// It uses the broker that the variables which "make broker" prints name, in a
+// vhost of its own, or starts a private one on loopback.
 package main
 
 import (
@@ -24,10 +22,6 @@ func main() { demo.Main(run) }
 const delays = `["500ms", "1s", "2s"]`
 
 func run(ctx context.Context) (err error) {
-	cli, err := demo.FindCLI()
-	if err != nil {
-		return err
-	}
 	demo.Heading("1. A broker")
 	b, err := openBroker(ctx)
 	if err != nil {
@@ -36,6 +30,11 @@ func run(ctx context.Context) (err error) {
 	defer demo.CleanUp(&err, b.close)
 	fmt.Printf("RabbitMQ %s at %s, vhost %s\n", b.version, b.endpoint, b.vhost)
 
+	// It may have to be built, which takes minutes: not before the rest has started.
+	cli, err := demo.FindCLI(ctx)
+	if err != nil {
+		return err
+	}
 	demo.Heading("2. " + cli.Name + " apply provisions the topology (examples/quickstart)")
 	ws, err := demo.New(ctx, cli, "quickstart",
 		"TF_VAR_vhost="+b.vhost, "TF_VAR_delays="+delays,

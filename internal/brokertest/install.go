@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 )
 
@@ -18,16 +19,16 @@ var aptInstallScript string
 // that asks for no password.
 func aptInstall(ctx context.Context, progress io.Writer, packages ...string) error {
 	if _, err := exec.LookPath("apt-get"); err != nil {
-		return errors.New("cannot install it here: there is no apt-get")
+		return fmt.Errorf("without apt-get %s cannot be installed here: start Docker", strings.Join(packages, " "))
 	}
 	line := append([]string{"/bin/sh", "-c", aptInstallScript, "apt-install"}, packages...)
 	if os.Geteuid() != 0 {
 		if err := exec.CommandContext(ctx, "sudo", "-n", "true").Run(); err != nil {
-			return errors.New("cannot install it here: that needs root, or sudo without a password")
+			return fmt.Errorf("installing it takes root: run sudo apt-get install -y %s", strings.Join(packages, " "))
 		}
 		line = append([]string{"sudo", "-n"}, line...)
 	}
-	fmt.Fprintf(progress, "installing %v with apt-get; no service is started\n", packages)
+	fmt.Fprintf(progress, "installing %s with apt-get, which takes about a minute; no service is started\n", strings.Join(packages, " "))
 	if err := runScript(ctx, progress, line); err != nil {
 		return fmt.Errorf("installing %v with apt-get: %w", packages, err)
 	}

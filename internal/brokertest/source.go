@@ -61,7 +61,7 @@ func findSource(ctx context.Context, opts Options) (source, error) {
 		return nil, errNoServer
 	}
 	if err := aptInstall(ctx, opts.Progress, "rabbitmq-server"); err != nil {
-		return nil, errors.Join(errNoServer, err)
+		return nil, fmt.Errorf("there is neither a RabbitMQ server nor a Docker engine: %w", err)
 	}
 	if installed = installedVersion(); installed == "" {
 		return nil, fmt.Errorf("apt-get installed rabbitmq-server, but there is no %s", serverProgram)

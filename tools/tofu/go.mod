@@ -1,4 +1,4 @@
-// Module tofu builds OpenTofu's command line as a tool, for make test-tofu: see GNUmakefile. It is a module of its own because
+// Module tofu pins OpenTofu's command line, which scripts/terraform.sh builds. It is a module of its own because
 // what OpenTofu needs (a fork of hcl, switches of the runtime) is nothing for the other tools.
 module github.com/redeliver/terraform-provider-redeliver/tools/tofu
 

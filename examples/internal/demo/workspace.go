@@ -15,17 +15,25 @@ import (
 	"time"
 )
 
-// CLI is the Terraform or OpenTofu that is installed.
+// CLI is the Terraform or OpenTofu that a demonstration drives.
 type CLI struct{ Name, Path string }
 
-// FindCLI looks for it on the PATH.
-func FindCLI() (CLI, error) {
-	for _, name := range []string{"terraform", "tofu"} {
-		if path, err := exec.LookPath(name); err == nil {
-			return CLI{name, path}, nil
-		}
+// FindCLI finds it, or builds one, which takes minutes: see scripts/terraform.sh.
+func FindCLI(ctx context.Context) (CLI, error) {
+	cmd := exec.CommandContext(ctx, "scripts/terraform.sh")
+	// The script's children end with it.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
+	if errors.Is(err, os.ErrNotExist) {
+		return CLI{}, fmt.Errorf("run the demo from the repository's root: %w", err)
 	}
-	return CLI{}, errors.New("neither terraform nor tofu is on the PATH: install one of them (https://developer.hashicorp.com/terraform/install or https://opentofu.org/docs/intro/install)")
+	if err != nil {
+		return CLI{}, fmt.Errorf("getting terraform or tofu: %w", err)
+	}
+	path := strings.TrimSpace(string(out))
+	return CLI{Name: filepath.Base(path), Path: path}, nil
 }
 
 // Workspace is a copy of an example's configuration with the provider built beside it.
@@ -70,7 +78,7 @@ func (ws *Workspace) prepare(ctx context.Context, example string) error {
 	}
 	fmt.Println("building the provider ...")
 	binary := filepath.Join(ws.root, "terraform-provider-redeliver_v"+providerVersion)
-	if err := ws.run(ctx, ".", "go", "build", "-trimpath", "-o", binary, "."); err != nil {
+	if err := ws.run(ctx, ".", "go", "build", "-o", binary, "."); err != nil {
 		return err
 	}
 	for _, registry := range []string{"registry.terraform.io", "registry.opentofu.org"} {
