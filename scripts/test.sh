@@ -26,8 +26,8 @@ fi
 
 read -ra patterns <<<"${PACKAGES:-./...}"
 packages=$(go list "${patterns[@]}")
-raced=$(grep -E "$race" <<<"$packages" || true)
-others=$(grep -vE "$race" <<<"$packages" || true)
+raced=$(grep -E -e "$race" <<<"$packages" || true)
+others=$(grep -vE -e "$race" <<<"$packages" || true)
 
 # Before the tests: two that start at the same time would both compile what they have in common.
 compile() { xargs -r go list -export -test -deps -f '' "$@" >/dev/null; }
