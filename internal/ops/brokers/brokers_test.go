@@ -81,7 +81,7 @@ func TestTogetherOnRabbitMQ(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, q := range m.Objects().Queues {
+		for _, q := range topology.ObjectsOf(m).Queues {
 			if _, err := ch.QueueDeclare(q.Name, true, false, false, false, amqp091.Table(q.Arguments)); err != nil {
 				t.Fatal(err)
 			}
