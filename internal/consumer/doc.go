@@ -21,7 +21,7 @@
 //	health.go      what is wrong, in words for an operator
 //	drain.go       shutdown under one deadline
 //	dead.go        messages of a dead-letter queue, and how they got there
-//	motion.go      whether anything goes on, for a clock that a test moves
+//	activity.go      whether anything goes on, for a clock that a test moves
 //
 // # Ownership
 //

@@ -32,7 +32,7 @@ type Options struct {
 	// Random returns numbers in [0, 1) for jitter. Nil is math/rand.
 	Random func() float64
 	// Moving is told of every change to the number of things that go on in the engine by themselves. A broker in memory
-	// lets its clock stand still until that is zero. See motion. Nil: nobody asks.
+	// lets its clock stand still until that is zero. See activity. Nil: nobody asks.
 	Moving func(change int)
 }
 
@@ -49,7 +49,7 @@ type Consumer struct {
 	probe     redeliver.Probe // nil without telemetry
 	clock     Clock
 	random    func() float64
-	motion    motion
+	activity  activity
 	log       *slog.Logger
 	timedOut  *redeliver.TimeoutError
 
@@ -119,7 +119,7 @@ func New(o Options) (*Consumer, error) {
 		o.Queue = manifest.WorkQueue
 	}
 	c := &Consumer{
-		manifest: manifest, queue: o.Queue, policy: policy, cfg: effectiveConfig(o.Config, policy), handler: o.Handler, clock: o.Clock, random: o.Random, motion: o.Moving,
+		manifest: manifest, queue: o.Queue, policy: policy, cfg: effectiveConfig(o.Config, policy), handler: o.Handler, clock: o.Clock, random: o.Random, activity: o.Moving,
 		health: newVitals(), ready: newReadyQueue(),
 		closing: make(chan struct{}), draining: make(chan struct{}), done: make(chan struct{}),
 	}
@@ -139,7 +139,7 @@ func New(o Options) (*Consumer, error) {
 		c.lanes = newLanes(sequenceOf(policy, o.Config.Sequence))
 	}
 	c.holds = newHolds(c.clock, c.cfg.MaxHeld)
-	c.ready.motion, c.holds.motion = c.motion, c.motion
+	c.ready.activity, c.holds.activity = c.activity, c.activity
 	var err error
 	if c.transport, c.publisher, err = o.Connect(manifest, c.queue, policy.Targets()); err != nil {
 		return nil, err
@@ -217,7 +217,7 @@ func (c *Consumer) Bind(ctx context.Context) error {
 			Stats: c.Stats, Health: c.Health,
 		})
 	}
-	c.motion.add(1)
+	c.activity.add(1)
 	c.start(s)
 	c.mu.Lock()
 	c.state = stateBound
@@ -256,7 +256,7 @@ func (c *Consumer) Run(ctx context.Context) error {
 	defer stopWatching()
 
 	c.workers.Add(c.cfg.Workers)
-	c.motion.add(c.cfg.Workers)
+	c.activity.add(c.cfg.Workers)
 	for i := range c.cfg.Workers {
 		go c.work(&c.slots[1+i])
 	}
@@ -265,7 +265,7 @@ func (c *Consumer) Run(ctx context.Context) error {
 		defer close(holdsStopped)
 		c.holds.run(stopHolds, c.finish)
 	}()
-	c.motion.add(-1)
+	c.activity.add(-1)
 	err := c.serve(ctx)
 	if drainErr := c.drain(stopHolds, holdsStopped); err == nil {
 		err = drainErr

@@ -147,10 +147,6 @@ func (s *fakeSession) Settle(d *Delivery, verb Verb, _ time.Duration) error {
 
 func (s *fakeSession) Unsent() int { return s.unsent }
 
-func (s *fakeSession) Hold(*Delivery) {}
-
-func (s *fakeSession) Diagnose(lost error) error { return lost }
-
 func (s *fakeSession) Stop(ctx context.Context) error {
 	s.b.mu.Lock()
 	defer s.b.mu.Unlock()

@@ -9,9 +9,9 @@ import (
 // holds are the deliveries that wait, the one that is due first in front. One
 // goroutine and one timer serve all of them.
 type holds struct {
-	clock  Clock
-	limit  int
-	motion motion
+	clock    Clock
+	limit    int
+	activity activity
 	// wake tells the goroutine that the first due time may have changed.
 	wake chan struct{}
 
@@ -69,11 +69,11 @@ func (h *holds) add(t *task, next Action, due time.Time, beyond bool) holdResult
 	first := h.tasks[0] == x
 	h.mu.Unlock()
 	if first {
-		h.motion.add(1)
+		h.activity.add(1)
 		select {
 		case h.wake <- struct{}{}:
 		default:
-			h.motion.add(-1)
+			h.activity.add(-1)
 		}
 	}
 	return holdTaken
@@ -100,10 +100,10 @@ func (h *holds) run(stop <-chan struct{}, fire func(*task, Action)) {
 			expired = timer.C()
 		}
 		if last != nil {
-			last.Stop() // only now that the next one is set: see motion
+			last.Stop() // only now that the next one is set: see activity
 		}
 		if woken {
-			h.motion.add(-1)
+			h.activity.add(-1)
 			woken = false
 		}
 		select {

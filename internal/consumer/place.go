@@ -95,7 +95,7 @@ func (p *place) leave(state uint64) bool { return p.state.CompareAndSwap(state, 
 // sample looks at a worker's last handling, now and then, and opens the place
 // of the receiver where it is worth while.
 func (c *Consumer) sample(s *session, w *slot) {
-	if w.handled.Load()%workerSample != 0 || c.motion != nil {
+	if w.handled.Load()%workerSample != 0 || c.activity != nil {
 		return
 	}
 	now := c.clock.Now()

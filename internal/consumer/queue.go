@@ -10,7 +10,7 @@ import (
 // prefetch of the one session that is alive: the tasks of a session that ended
 // are taken out.
 type readyQueue struct {
-	motion motion
+	activity activity
 
 	mu     sync.Mutex
 	filled sync.Cond
@@ -56,7 +56,7 @@ func (q *readyQueue) wakes() bool {
 		return false
 	}
 	q.waking = true
-	q.motion.add(1)
+	q.activity.add(1)
 	return true
 }
 
@@ -65,7 +65,7 @@ func (q *readyQueue) pop() (*task, bool) {
 	q.mu.Lock()
 	for (q.head == len(q.tasks) || q.idle < q.absent()) && !q.stopped {
 		q.idle++
-		q.motion.add(-1)
+		q.activity.add(-1)
 		q.filled.Wait()
 		q.idle--
 		q.waking = false

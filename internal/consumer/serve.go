@@ -27,7 +27,7 @@ const (
 func (c *Consumer) start(s Session) {
 	c.sessions++
 	c.current = newSession(s, c.sessions, c.clock.Now())
-	c.current.motion = c.motion
+	c.current.activity = c.activity
 	c.health.connect(c.current.since)
 	c.log.Info("subscribed", "session", c.current.number, "prefetch", c.cfg.Prefetch, "workers", c.cfg.Workers)
 	c.emit(redeliver.Event{Kind: redeliver.EventConnected})
@@ -51,7 +51,10 @@ func (c *Consumer) receive(s *session) {
 func (c *Consumer) received(s *session, err error) {
 	if !errors.Is(err, io.EOF) {
 		s.end() // before anything else: what it delivered is the broker's again
-		s.lost = s.Diagnose(err)
+		s.lost = err
+		if d, ok := s.Session.(Diagnoser); ok {
+			s.lost = d.Diagnose(err)
+		}
 		if s.renewed.Load() {
 			s.lost = &LostError{Reason: LostRenewed}
 		}
@@ -97,12 +100,12 @@ func (c *Consumer) serve(ctx context.Context) error {
 	for {
 		if !c.watch(ctx, c.current) {
 			if c.current.renewed.Load() {
-				c.motion.add(-1)
+				c.activity.add(-1)
 			}
 			return nil
 		}
 		if !c.current.renewed.Load() { // else renew has said so
-			c.motion.add(1)
+			c.activity.add(1)
 		}
 		if c.clock.Now().Sub(c.current.since) >= stableAfter {
 			pause = backoffFirst
@@ -127,7 +130,7 @@ func (c *Consumer) serve(ctx context.Context) error {
 				c.log.Warn("connecting failed; will try again", "attempt", attempt, "next_pause", pause, "error", err)
 			}
 		}
-		c.motion.add(-1)
+		c.activity.add(-1)
 	}
 }
 
@@ -191,7 +194,7 @@ func (c *Consumer) renew(s *session) {
 	if s.renewed.Swap(true) {
 		return
 	}
-	c.motion.add(1)
+	c.activity.add(1)
 	c.lanes.remember()
 	s.end()
 	c.log.Warn("the broker's consumer timeout is near for a message of a sequenced topic: all messages go back, in order, and come again; "+
@@ -253,8 +256,8 @@ func (c *Consumer) retire(s *session) {
 func (c *Consumer) sleep(ctx context.Context, d time.Duration) bool {
 	timer := c.clock.NewTimer(d)
 	defer timer.Stop()
-	c.motion.add(-1)
-	defer c.motion.add(1)
+	c.activity.add(-1)
+	defer c.activity.add(1)
 	select {
 	case <-timer.C():
 		return true

@@ -210,7 +210,11 @@ func (c *Consumer) noteUnpublished(t *task, a, next Action, err error) {
 // noteUnsent counts and logs acknowledgements that waited for others when their
 // session ended.
 func (c *Consumer) noteUnsent(s *session) {
-	if n := s.Unsent(); n > 0 {
+	batching, ok := s.Session.(Batcher)
+	if !ok {
+		return
+	}
+	if n := batching.Unsent(); n > 0 {
 		c.counters.dropped.Add(uint64(n)) //nolint:gosec // a number of messages
 		c.log.Info("acknowledgements did not reach the broker before the session ended; it delivers their messages again", "session", s.number, "messages", n)
 	}

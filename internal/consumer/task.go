@@ -74,8 +74,9 @@ func (f *freeTasks) put(t *task) {
 // session is a transport's session with its state in the engine.
 type session struct {
 	Session
-	// leaser is the session where it can lose single deliveries, else nil.
+	// leaser and holder are the session if it is one, else nil.
 	leaser Leaser
+	holder Holder
 	// number tells sessions apart in logs, from 1; since is when it began.
 	number int
 	since  time.Time
@@ -97,9 +98,9 @@ type session struct {
 
 	// resting is how many workers wait for the clock with a task of this session: its end wakes them. It is guarded by mu,
 	// and dead is set under it.
-	mu      sync.Mutex
-	resting int
-	motion  motion
+	mu       sync.Mutex
+	resting  int
+	activity activity
 
 	// place is where the goroutine that receives may handle messages.
 	place place
@@ -107,8 +108,9 @@ type session struct {
 
 func newSession(s Session, number int, now time.Time) *session {
 	leaser, _ := s.(Leaser)
+	holder, _ := s.(Holder)
 	return &session{
-		Session: s, leaser: leaser, number: number, since: now,
+		Session: s, leaser: leaser, holder: holder, number: number, since: now,
 		received: make(chan struct{}), renewing: make(chan struct{}), ended: make(chan struct{}),
 	}
 }
@@ -118,7 +120,7 @@ func (s *session) end() {
 	s.endOnce.Do(func() {
 		s.mu.Lock()
 		s.dead.Store(true)
-		s.motion.add(s.resting)
+		s.activity.add(s.resting)
 		s.mu.Unlock()
 		close(s.ended)
 	})

@@ -31,21 +31,29 @@ type Session interface {
 	// wait before it delivers a requeued message again: 0, but for a policy whose broker waits.
 	Settle(d *Delivery, verb Verb, after time.Duration) error
 
-	// Hold says that a delivery will stay unsettled for a while, so that the acknowledgement of no other waits for it.
-	Hold(d *Delivery)
-
-	// Diagnose says more about the error with which Receive ended, and may ask the broker for some seconds.
-	Diagnose(lost error) error
-
-	// Unsent is how many acknowledgements were taken by Settle and never reached the broker, which delivers their messages
-	// again. It is known after Close.
-	Unsent() int
-
 	// Stop tells the broker to send no more. Deliveries can still be settled.
 	Stop(ctx context.Context) error
 
 	// Close ends the session, whatever its state, before ctx does. What was not settled goes back to the broker.
 	Close(ctx context.Context) error
+}
+
+// Holder is a session whose acknowledgements wait for those of earlier deliveries.
+type Holder interface {
+	// Hold says that a delivery will stay unsettled for a while, so that the acknowledgement of no other waits for it.
+	Hold(d *Delivery)
+}
+
+// Diagnoser is a session that can find out more about its end.
+type Diagnoser interface {
+	// Diagnose says more about the error with which Receive ended, and may ask the broker for some seconds.
+	Diagnose(lost error) error
+}
+
+// Batcher is a session that sends acknowledgements later than Settle takes them.
+type Batcher interface {
+	// Unsent is how many of them never reached the broker, which delivers their messages again. It is known after Close.
+	Unsent() int
 }
 
 // Leaser is a session that can lose a single delivery, because the broker lends

@@ -217,7 +217,9 @@ func (c *Consumer) facts(t *task) Facts {
 // hold keeps a task until its action is due. Where as many are held as may be,
 // the calling worker waits with it, unless the caller is none (beyond).
 func (c *Consumer) hold(t *task, a Action, beyond bool) {
-	t.session.Hold(&t.Delivery)
+	if t.session.holder != nil {
+		t.session.holder.Hold(&t.Delivery)
+	}
 	switch c.holds.add(t, a, c.clock.Now().Add(a.Hold), beyond) {
 	case holdTaken:
 	case holdClosed:

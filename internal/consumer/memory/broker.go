@@ -50,8 +50,8 @@ type Broker struct {
 
 	mu     sync.Mutex
 	queues map[string]*queue
-	// declared are all queues that were ever provisioned, for Restore.
-	declared map[string]topology.ManifestQueue
+	// declared make all queues that were ever provisioned, for Restore.
+	declared map[string]func() *queue
 	// routes lead from an exchange, and a routing key, to queues. An exchange without any does not exist.
 	routes map[string]map[string][]string
 	// arrivals counts the messages that came to any queue.
@@ -66,7 +66,7 @@ func New(emulated string, start time.Time) (*Broker, error) {
 	}
 	return &Broker{
 		version: v, clock: &clock{now: start}, queues: make(map[string]*queue),
-		declared: make(map[string]topology.ManifestQueue), routes: make(map[string]map[string][]string),
+		declared: make(map[string]func() *queue), routes: make(map[string]map[string][]string),
 	}, nil
 }
 
@@ -79,10 +79,10 @@ func (b *Broker) Provision(m topology.Manifest) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, q := range m.WorkQueues() {
-		b.declare(q)
+		b.declare(m.Broker, q)
 	}
 	for _, q := range m.HoldQueues {
-		b.declare(q.ManifestQueue)
+		b.declare(m.Broker, q.ManifestQueue)
 		b.bind(m.RetryExchange, q.Name, q.Name)
 		home, _ := q.Arguments[topology.ArgDeadLetterExchange].(string)
 		key, _ := q.Arguments[topology.ArgDeadLetterKey].(string)
@@ -90,17 +90,17 @@ func (b *Broker) Provision(m topology.Manifest) error {
 	}
 	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
 		if target != nil {
-			b.declare(target.ManifestQueue)
+			b.declare(m.Broker, target.ManifestQueue)
 			b.bind(target.Exchange, target.RoutingKey, target.Name)
 		}
 	}
 	return nil
 }
 
-func (b *Broker) declare(q topology.ManifestQueue) {
+func (b *Broker) declare(kind string, q topology.ManifestQueue) {
 	if _, ok := b.declared[q.Name]; !ok {
-		b.declared[q.Name] = q
-		b.queues[q.Name] = newQueue(q, b.version)
+		b.declared[q.Name] = func() *queue { return newQueue(b, kind, q) }
+		b.queues[q.Name] = b.declared[q.Name]()
 	}
 }
 
@@ -144,10 +144,7 @@ func (b *Broker) Publish(queue string, msgs ...redeliver.Message) error {
 	}
 	made := make([]*message, len(msgs))
 	for i, m := range msgs {
-		if m.Exchange == "" && m.RoutingKey == "" && q.sqs == nil {
-			m.RoutingKey = queue
-		}
-		if made[i], err = b.newMessage(q, m); err != nil {
+		if made[i], err = q.accept(m); err != nil {
 			return fmt.Errorf("publishing message %q to queue %q: %w", m.ID, queue, err)
 		}
 	}
@@ -157,12 +154,35 @@ func (b *Broker) Publish(queue string, msgs ...redeliver.Message) error {
 	return nil
 }
 
+// publish puts a copy into its queue.
+func (b *Broker) publish(c consumer.Copy) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	reached := b.route(c.Target.Exchange, c.Target.RoutingKey)
+	if len(reached) == 0 {
+		return consumer.ErrNoQueue
+	}
+	for _, q := range reached {
+		m, err := q.accept(q.copied(c))
+		if err != nil {
+			return err
+		}
+		b.arrive(q, m)
+	}
+	return nil
+}
+
+// arrive puts a message that was published, or dead-lettered, into a queue. b.mu is held.
+func (b *Broker) arrive(q *queue, m *message) {
+	b.arrivals++
+	m.arrival = b.arrivals
+	q.arrive(m)
+}
+
 // find is the queue of a name. b.mu is held.
 func (b *Broker) find(name string) (*queue, error) {
 	if q := b.queues[name]; q != nil {
-		if q.sqs != nil {
-			q.expire(b.clock.Now())
-		}
+		q.expire()
 		return q, nil
 	}
 	if _, ok := b.declared[name]; ok {
@@ -198,7 +218,7 @@ func (b *Broker) Away(queue string) ([]redeliver.Message, error) {
 func show(q *queue, msgs []*message) []redeliver.Message {
 	shown := make([]redeliver.Message, len(msgs))
 	for i, m := range msgs {
-		shown[i] = m.show(q)
+		shown[i] = q.show(m)
 	}
 	return shown
 }
@@ -225,13 +245,13 @@ func (b *Broker) Remove(queue string) error {
 func (b *Broker) Restore(queue string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	declared, ok := b.declared[queue]
+	made, ok := b.declared[queue]
 	if !ok {
 		_, err := b.find(queue)
 		return err
 	}
 	if b.queues[queue] == nil {
-		b.queues[queue] = newQueue(declared, b.version)
+		b.queues[queue] = made()
 	}
 	return nil
 }
@@ -248,7 +268,7 @@ func (b *Broker) Disconnect() {
 			back = append(back, s.lose(&consumer.LostError{Reason: consumer.LostConnection})...)
 		}
 		for _, m := range back {
-			b.giveBack(q, m, byLoss)
+			q.lose(m)
 		}
 	}
 }

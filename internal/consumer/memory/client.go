@@ -13,13 +13,13 @@ import (
 type Client struct {
 	broker *Broker
 	share  *share
-	// buried are messages of SQS that this client gave up, until they are moved.
-	buried map[*message]bool
+	// rejected are messages of SQS that this client rejected, until the redrive policy moves them.
+	rejected map[*message]bool
 }
 
 // Client connects.
 func (b *Broker) Client() *Client {
-	return &Client{broker: b, share: &share{all: &b.activity}, buried: make(map[*message]bool)}
+	return &Client{broker: b, share: &share{all: &b.activity}, rejected: make(map[*message]bool)}
 }
 
 // noJitter places a delay in the middle of its jitter, where it is as long as the
@@ -66,7 +66,7 @@ func (t *transport) Subscribe(_ context.Context, prefetch int) (consumer.Session
 	}
 	s := newSession(t.client, q, prefetch)
 	q.sessions = append(q.sessions, s)
-	b.dispatch(q)
+	q.dispatch()
 	return s, nil
 }
 

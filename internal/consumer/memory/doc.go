@@ -2,14 +2,11 @@
 // engine whose time passes only when a test moves it.
 //
 //	broker.go      queues, exchanges, and what moves between them
-//	queue.go       a queue: which message is next, and what waits
-//	settle.go      what becomes of a message that is settled, expires or is given up
-//	message.go     a message with the headers that a real broker shows it with
-//	sqs.go         queues of Amazon SQS: receives, visibility, redrive, message groups
-//	sqs_message.go a message of Amazon SQS, and its attributes
-//	client.go      a process that is connected: the engine's transport
+//	queue.go       a queue: which message is next, what waits, and what the model of a kind of broker does
+//	rabbitmq.go    the model of RabbitMQ; rabbitmq_message.go has the headers that it shows a message with
+//	sqs.go         the model of Amazon SQS; sqs_message.go has a message's attributes
+//	client.go      a process that is connected: the engine's transport, and its publisher of copies
 //	session.go     a subscription
-//	publisher.go   the publisher of copies
 //	clock.go       time, which stands still
 //	activity.go    whether anything goes on
 //
@@ -27,6 +24,6 @@
 // [Broker.Wait] returns when nothing goes on any more: no message is on its way
 // to a consumer, no handler runs, no copy is unconfirmed. What is left waits for
 // the clock, or for somebody outside. [Activity] is how that is known: whoever
-// begins something adds one, and takes it off when that is done; see motion.go
+// begins something adds one, and takes it off when that is done; see activity.go
 // in package consumer for the engine's part.
 package memory

@@ -5,43 +5,19 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-const (
-	// defaultLimit is the delivery limit of a quorum queue that states none, since 4.0.
-	defaultLimit = 20
-	// unlimited is the limit of a queue that has none.
-	unlimited = -1
-)
-
-// queue is a queue. All of it is guarded by the broker's lock.
+// queue is what the queues of all brokers have in common. All of it is guarded by the broker's lock.
 type queue struct {
-	name    string
-	version version
-	quorum  bool
-	// ttl is how long a message stays; 0 is for ever.
-	ttl time.Duration
-	// dead leads to where messages go that are given up, where deadLetters. An empty key is the message's own.
-	deadLetters  bool
-	deadExchange string
-	deadKey      string
-	// keepsDead: a message that cannot be dead-lettered stays.
-	keepsDead bool
-	// limit is the delivery limit; unlimited is none.
-	limit int64
-	// sqs is set where the queue is one of Amazon SQS, and nothing above is then: see sqs.go.
-	sqs *service
-	// requeuesLast: what comes back goes to the end.
-	requeuesLast bool
-	priorities   uint8
-	// single: one consumer at a time is sent messages, the one that came first.
-	single bool
-	// delays: what comes back waits for delayMin times its count, at most delayMax.
-	delays             bool
-	delayMin, delayMax time.Duration
+	model
+	broker *Broker
+	name   string
+	kind   topology.QueueType
 
-	// ready can be delivered, the first one first; those of a quorum queue that came back are in returned, before them.
+	// ready can be delivered, the first one first; those in returned, which came back, before them.
 	returned, ready []*message
 	// waiting came back and wait for the clock; stuck are given up and nothing takes them.
 	waiting, stuck map[*message]bool
@@ -50,57 +26,62 @@ type queue struct {
 	turn int
 	// events are what the clock does to messages.
 	events map[*message]*event
+
+	// retention is the age at which a message is deleted; 0 is never.
+	retention  time.Duration
+	priorities uint8
+	// single: one consumer at a time is sent messages, the one that came first.
+	single bool
 }
 
-func newQueue(from topology.ManifestQueue, v version) *queue {
+// model is what one kind of broker does with the messages of a queue. The broker's lock is held in all of it.
+type model interface {
+	// accept is a message as it arrives from a publisher, and copied what a publisher sends of a copy.
+	accept(m redeliver.Message) (*message, error)
+	copied(c consumer.Copy) redeliver.Message
+	// arrive puts a message into the queue that was published, or dead-lettered.
+	arrive(m *message)
+	// dispatch sends what is ready to consumers that have room.
+	dispatch()
+	// settle settles a message that a session had; lose puts it back because its session was lost. The caller dispatches.
+	settle(s *session, m *message, verb consumer.Verb, after time.Duration)
+	lose(m *message)
+	// show is a message as the next consumer would get it, and received as the one that has it got it.
+	show(m *message) redeliver.Message
+	received(m *message) consumer.Delivery
+}
+
+// models make the model of a queue, by the kind of broker.
+var models = map[string]func(*queue, topology.ManifestQueue) model{
+	topology.BrokerRabbitMQ: newRabbitMQ,
+	topology.BrokerSQS:      newSQS,
+}
+
+func newQueue(b *Broker, kind string, from topology.ManifestQueue) *queue {
 	q := &queue{
-		name: from.Name, version: v, quorum: from.Type == topology.Quorum, limit: unlimited,
+		broker: b, name: from.Name, kind: from.Type,
 		waiting: make(map[*message]bool), stuck: make(map[*message]bool), events: make(map[*message]*event),
 	}
-	if q.sqs = newService(from); q.sqs != nil {
-		return q
-	}
-	args := from.Arguments
-	q.ttl = milliseconds(args[topology.ArgMessageTTL])
-	q.deadExchange, q.deadLetters = args[topology.ArgDeadLetterExchange].(string)
-	q.deadKey, _ = args[topology.ArgDeadLetterKey].(string)
-	q.keepsDead = args[topology.ArgDeadLetterStrategy] == "at-least-once"
-	q.single = args[topology.ArgSingleActiveConsumer] == true
-	if top, ok := args[topology.ArgMaxPriority].(int64); ok {
-		q.priorities = uint8(top) //nolint:gosec // the manifest's, at most 255
-	}
-	if !q.quorum {
-		return q
-	}
-	limit, limited := args[topology.ArgDeliveryLimit].(int64)
-	switch {
-	case limited && (limit >= 0 || v == v3): // 3.10 takes a negative limit at its word
-		q.limit = max(0, limit)
-	case !limited && v >= v4:
-		q.limit = defaultLimit
-	}
-	q.requeuesLast = v == v3 && !limited || v == v4 && q.limit == unlimited
-	if v >= v43 && args[topology.ArgDelayedRetryType] == "all" {
-		q.delays = true
-		q.delayMin, q.delayMax = milliseconds(args[topology.ArgDelayedRetryMin]), milliseconds(args[topology.ArgDelayedRetryMax])
-	}
+	q.model = models[kind](q, from)
 	return q
 }
 
-func milliseconds(value any) time.Duration {
-	ms, _ := value.(int64)
-	return time.Duration(ms) * time.Millisecond
+// at has the clock do something to a message, which waits no more then.
+func (q *queue) at(due time.Time, m *message, do func()) {
+	q.events[m] = q.broker.clock.at(due, func() {
+		q.broker.mu.Lock()
+		defer q.broker.mu.Unlock()
+		delete(q.events, m)
+		delete(q.waiting, m)
+		delete(q.stuck, m)
+		do()
+	})
 }
 
-// requeue puts a message back that was delivered.
-func (q *queue) requeue(m *message) {
-	switch {
-	case !q.quorum:
-		q.insert(m)
-	case q.requeuesLast:
-		q.ready = append(q.ready, m)
-	default:
-		q.returned = append(q.returned, m)
+// expire deletes what is older than the retention.
+func (q *queue) expire() {
+	if now := q.broker.clock.Now(); q.retention > 0 {
+		q.ready = slices.DeleteFunc(q.ready, func(m *message) bool { return !now.Before(m.due) })
 	}
 }
 
@@ -143,11 +124,6 @@ func (q *queue) pop() *message {
 	(*from)[0] = nil
 	*from = (*from)[1:]
 	return m
-}
-
-// take takes a message out that is ready.
-func (q *queue) take(m *message) {
-	q.ready = slices.DeleteFunc(q.ready, func(x *message) bool { return x == m })
 }
 
 // receiver is the session that gets the next message, nil where none can take

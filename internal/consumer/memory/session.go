@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // session implements consumer.Session. All of it is guarded by the broker's lock.
@@ -73,12 +72,8 @@ func (s *session) Receive(d *consumer.Delivery) error {
 			s.inbox = s.inbox[1:]
 			s.received = true // the inbox's activity is the receiver's now
 			m := s.unsettled[tag]
-			*d = consumer.Delivery{Message: m.show(s.queue), Tag: tag, Received: s.client.broker.clock.Now()}
-			if s.queue.sqs != nil {
-				d.Count, d.Message.Redelivered = m.count-1, m.count > 1
-			} else {
-				d.Count = topology.DeliveryCount(d.Message.Headers)
-			}
+			*d = s.queue.received(m)
+			d.Tag, d.Received = tag, s.client.broker.clock.Now()
 			return nil
 		case s.lost != nil:
 			return s.lost
@@ -102,22 +97,10 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 		return s.lost
 	}
 	delete(s.unsettled, d.Tag)
-	if s.queue.sqs != nil {
-		s.client.broker.settleHere(s, m, verb, after)
-	} else {
-		s.client.broker.settle(s.queue, m, verb)
-	}
+	s.queue.settle(s, m, verb, after)
+	s.queue.dispatch() // there is room for another one
 	return nil
 }
-
-// Unsent implements consumer.Session.
-func (s *session) Unsent() int { return 0 }
-
-// Hold implements consumer.Session: nothing waits for anything here.
-func (s *session) Hold(*consumer.Delivery) {}
-
-// Diagnose implements consumer.Session.
-func (s *session) Diagnose(lost error) error { return lost }
 
 // Stop implements consumer.Session.
 func (s *session) Stop(context.Context) error {
@@ -125,7 +108,7 @@ func (s *session) Stop(context.Context) error {
 	defer s.unlock()
 	s.stopped = true
 	s.changed.Signal()
-	s.client.broker.dispatch(s.queue) // another consumer may be the active one now
+	s.queue.dispatch() // another consumer may be the active one now
 	return nil
 }
 
@@ -147,9 +130,9 @@ func (s *session) Close(context.Context) error {
 // end ends the session, and puts back what was not settled.
 func (s *session) end(why error) {
 	for _, m := range s.lose(why) {
-		s.client.broker.giveBack(s.queue, m, byLoss)
+		s.queue.lose(m)
 	}
-	s.client.broker.dispatch(s.queue)
+	s.queue.dispatch()
 }
 
 // lose ends the session, and returns what was not settled, in the order in which

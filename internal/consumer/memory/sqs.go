@@ -8,29 +8,26 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// service is what a queue of Amazon SQS is like.
-type service struct {
-	arn                          string
-	fifo                         bool
-	visibility, retention, delay time.Duration
+// sqs is the model of a queue of Amazon SQS.
+type sqs struct {
+	*queue
+	arn               string
+	fifo              bool
+	visibility, delay time.Duration
 	// dead is the queue that messages are moved to on the receive after the most-th; "" is none.
 	dead string
 	most int64
 }
 
-// newService is what a manifest says of a queue; nil where it is not one of SQS. What it does not say of a dead-letter or
-// parked queue is as the provider has it where the configuration does not say otherwise.
-func newService(from topology.ManifestQueue) *service {
-	if from.Type != topology.Standard && from.Type != topology.FIFO {
-		return nil
-	}
+// newSQS makes a queue of what a manifest says. What it does not say of a dead-letter or parked queue is the provider's
+// default.
+func newSQS(q *queue, from topology.ManifestQueue) model {
 	attributes := topology.SQSAttributes(from.Attributes)
-	s := &service{
-		arn: from.ARN, fifo: from.Type == topology.FIFO,
-		visibility: attributes.VisibilityTimeout(), retention: topology.MaxRetention, delay: attributes.Delay(),
+	s := &sqs{
+		queue: q, arn: from.ARN, fifo: from.Type == topology.FIFO, visibility: attributes.VisibilityTimeout(), delay: attributes.Delay(),
 	}
-	if len(attributes) > 0 {
-		s.retention = attributes.Retention()
+	if q.retention = topology.MaxRetention; len(attributes) > 0 {
+		q.retention = attributes.Retention()
 	}
 	if arn, most, ok := attributes.RedriveTarget(); ok {
 		if _, name, err := topology.ParseSQSARN(arn); err == nil {
@@ -40,63 +37,47 @@ func newService(from topology.ManifestQueue) *service {
 	return s
 }
 
-// post is arrive for SQS: a message was sent, or moved to the queue. b.mu is held.
-func (b *Broker) post(q *queue, m *message) {
-	now, delay := b.clock.Now(), q.sqs.delay
+func (q *sqs) arrive(m *message) {
+	delay := q.delay
 	if m.count > 0 {
 		delay = 0
 	}
-	if m.count == 0 || q.sqs.fifo { // a standard queue's message keeps the time at which it was sent when it is moved
-		m.sent = now
+	if m.count == 0 || q.fifo { // a standard queue's message keeps the time at which it was sent when it is moved
+		m.sent = q.broker.clock.Now()
 	}
-	m.due = m.sent.Add(q.sqs.retention)
-	b.hide(q, m, delay)
+	m.due = m.sent.Add(q.retention)
+	q.hide(m, delay)
+	q.dispatch()
 }
 
-// hide lets a message be received after a while. The caller dispatches. b.mu is held.
-func (b *Broker) hide(q *queue, m *message, while time.Duration) {
+// hide lets a message be received after a while. The caller dispatches.
+func (q *sqs) hide(m *message, while time.Duration) {
 	if while <= 0 {
 		q.insert(m)
 		return
 	}
 	q.waiting[m] = true
-	q.events[m] = b.clock.at(b.clock.Now().Add(while), func() {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		delete(q.waiting, m)
-		delete(q.events, m)
+	q.at(q.broker.clock.Now().Add(while), m, func() {
 		q.insert(m)
-		b.dispatch(q)
+		q.dispatch()
 	})
 }
 
-// expire forgets what is older than the retention.
-func (q *queue) expire(now time.Time) {
-	kept := q.ready[:0]
-	for _, m := range q.ready {
-		if now.Before(m.due) {
-			kept = append(kept, m)
-		}
-	}
-	clear(q.ready[len(kept):])
-	q.ready = kept
-}
-
-// poll is dispatch for SQS: consumers that have room receive. b.mu is held.
-func (b *Broker) poll(q *queue) {
-	q.expire(b.clock.Now())
+// dispatch has consumers receive that have room.
+func (q *sqs) dispatch() {
+	q.expire()
 	for len(q.ready) > 0 {
 		s := q.receiver()
-		if s == nil || !b.receive(q, s) {
+		if s == nil || !q.receive(s) {
 			return
 		}
 	}
 }
 
-// receive is one receive, and says whether anything came of it. b.mu is held.
-func (b *Broker) receive(q *queue, s *session) bool {
+// receive is one receive, and says whether anything came of it.
+func (q *sqs) receive(s *session) bool {
 	most := min(topology.MaxReceiveBatch, s.prefetch-len(s.unsettled))
-	if q.sqs.fifo && len(s.client.buried) > 0 {
+	if q.fifo && len(s.client.rejected) > 0 {
 		most = 1 // its successors are not to be received each time
 	}
 	blocked, some, received := q.blocked(), false, 0
@@ -108,17 +89,17 @@ func (b *Broker) receive(q *queue, s *session) bool {
 			continue
 		}
 		some = true
-		q.take(m)
-		if q.sqs.dead != "" && m.count >= q.sqs.most && b.redrive(q, m) {
+		q.ready = slices.DeleteFunc(q.ready, func(x *message) bool { return x == m })
+		if q.dead != "" && m.count >= q.most && q.redrive(m) {
 			continue
 		}
 		m.count++
 		received++
 		switch {
-		case !s.client.buried[m]:
+		case !s.client.rejected[m]:
 			s.deliver(m)
-		case b.queues[q.sqs.dead] == nil: // it cannot be moved: it comes back for ever, which takes time
-			b.hide(q, m, q.sqs.visibility)
+		case q.broker.queues[q.dead] == nil: // it cannot be moved: it comes back for ever, which takes time
+			q.hide(m, q.visibility)
 		default: // its consumer made it visible again at once, for the redrive policy to move it
 			q.insert(m)
 		}
@@ -127,8 +108,8 @@ func (b *Broker) receive(q *queue, s *session) bool {
 }
 
 // blocked are the message groups of a FIFO queue of which a message is in flight: nothing else of them is received.
-func (q *queue) blocked() map[string]bool {
-	if !q.sqs.fifo {
+func (q *sqs) blocked() map[string]bool {
+	if !q.fifo {
 		return nil
 	}
 	groups := make(map[string]bool)
@@ -138,29 +119,29 @@ func (q *queue) blocked() map[string]bool {
 	return groups
 }
 
-// redrive moves a message to the dead-letter queue, with its receive count. b.mu is held.
-func (b *Broker) redrive(q *queue, m *message) bool {
-	target := b.queues[q.sqs.dead]
+// redrive moves a message to the dead-letter queue, with its receive count.
+func (q *sqs) redrive(m *message) bool {
+	target := q.broker.queues[q.dead]
 	if target == nil {
 		return false
 	}
 	for _, s := range q.sessions {
-		delete(s.client.buried, m)
+		delete(s.client.rejected, m)
 	}
-	m.source = q.sqs.arn
-	b.arrive(target, m)
+	m.source = q.arn
+	q.broker.arrive(target, m)
 	return true
 }
 
-// settleHere settles a message of SQS that a session had. b.mu is held.
-func (b *Broker) settleHere(s *session, m *message, verb consumer.Verb, after time.Duration) {
-	q := s.queue
+func (q *sqs) settle(s *session, m *message, verb consumer.Verb, after time.Duration) {
 	switch verb {
 	case consumer.VerbRequeue, consumer.VerbHandBack:
-		b.hide(q, m, after)
+		q.hide(m, after)
 	case consumer.VerbDeadLetter:
-		s.client.buried[m] = true
-		b.hide(q, m, 0)
+		s.client.rejected[m] = true
+		q.hide(m, 0)
 	}
-	b.dispatch(q)
 }
+
+// lose has a message come back when its visibility timeout is over.
+func (q *sqs) lose(m *message) { q.hide(m, q.visibility) }

@@ -17,12 +17,8 @@ import (
 // maxAttributes is how many attributes a message of SQS can have.
 const maxAttributes = 10
 
-// newMessage is a message as a publisher sends it to a queue. b.mu is held.
-func (b *Broker) newMessage(q *queue, m redeliver.Message) (*message, error) {
-	if q.sqs == nil {
-		return newMessage(m)
-	}
-	if q.sqs.fifo && m.RoutingKey == "" {
+func (q *sqs) accept(m redeliver.Message) (*message, error) {
+	if q.fifo && m.RoutingKey == "" {
 		return nil, errors.New("a message of a FIFO queue needs a message group, which is its RoutingKey")
 	}
 	if len(m.Headers) > maxAttributes {
@@ -30,7 +26,7 @@ func (b *Broker) newMessage(q *queue, m redeliver.Message) (*message, error) {
 	}
 	sent := redeliver.Message{ID: m.ID, Body: bytes.Clone(m.Body), RoutingKey: m.RoutingKey}
 	if sent.ID == "" {
-		sent.ID = fmt.Sprintf("00000000-0000-4000-8000-%012x", b.arrivals+1)
+		sent.ID = fmt.Sprintf("00000000-0000-4000-8000-%012x", q.broker.arrivals+1)
 	}
 	for name, value := range m.Headers {
 		received, ok := attribute(value)
@@ -75,6 +71,13 @@ func attribute(value any) (received any, ok bool) {
 	}
 }
 
+// copied keeps the routing key, which is the message group.
+func (q *sqs) copied(c consumer.Copy) redeliver.Message {
+	m := *c.Message
+	m.ID, m.Headers = "", attributesOf(c)
+	return m
+}
+
 // attributesOf are the headers of a copy: those that an attribute can hold, as far as there is room.
 func attributesOf(c consumer.Copy) map[string]any {
 	made := make(map[string]any)
@@ -93,8 +96,13 @@ func attributesOf(c consumer.Copy) map[string]any {
 	return made
 }
 
-// showReceived is the message as a consumer of a queue of SQS gets it that receives it next.
-func (m *message) showReceived() redeliver.Message {
+func (q *sqs) received(m *message) consumer.Delivery {
+	shown := q.show(m)
+	shown.Redelivered = m.count > 1
+	return consumer.Delivery{Message: shown, Count: m.count - 1}
+}
+
+func (q *sqs) show(m *message) redeliver.Message {
 	shown := m.Message
 	shown.Timestamp, shown.Redelivered = m.sent.Truncate(time.Millisecond), m.count > 0
 	if m.source != "" {

@@ -11,8 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// newSQS makes a broker with the queues of a topic "orders" on Amazon SQS, and a client.
-func newSQS(t *testing.T, change func(*topology.SQSSpec)) (*Broker, *transport) {
+// sqsBroker makes a broker with the queues of a topic "orders" on Amazon SQS, and a client.
+func sqsBroker(t *testing.T, change func(*topology.SQSSpec)) (*Broker, *transport) {
 	t.Helper()
 	spec := topology.SQSSpec{
 		SQSIdentity:     topology.SQSIdentity{Topic: "orders", Region: "us-east-1", Account: "000000000000"},
@@ -70,7 +70,7 @@ func settle(t *testing.T, s consumer.Session, d *consumer.Delivery, verb consume
 // TestSQSCounts: every receive counts, and a message is moved on the receive after the last.
 func TestSQSCounts(t *testing.T) {
 	t.Parallel()
-	b, tr := newSQS(t, nil)
+	b, tr := sqsBroker(t, nil)
 	s := subscribe(t, tr, 1)
 	publish(t, b, "a")
 	for i := range 3 {
@@ -98,7 +98,7 @@ func TestSQSCounts(t *testing.T) {
 // TestSQSGivenUp: a message that was given up is moved without the consumer seeing it again; another one may.
 func TestSQSGivenUp(t *testing.T) {
 	t.Parallel()
-	b, tr := newSQS(t, nil)
+	b, tr := sqsBroker(t, nil)
 	s := subscribe(t, tr, 1)
 	publish(t, b, "a")
 	settle(t, s, receive(t, s), consumer.VerbDeadLetter, 0)
@@ -117,7 +117,7 @@ func TestSQSGivenUp(t *testing.T) {
 // TestSQSNowhereToMove: while the dead-letter queue is missing, a message stays, and time passes.
 func TestSQSNowhereToMove(t *testing.T) {
 	t.Parallel()
-	b, tr := newSQS(t, nil)
+	b, tr := sqsBroker(t, nil)
 	s := subscribe(t, tr, 1)
 	if err := b.Remove("orders-dlq"); err != nil {
 		t.Fatal(err)
@@ -137,7 +137,7 @@ func TestSQSNowhereToMove(t *testing.T) {
 // TestSQSGroups: nothing of a group is received while a message of it is in flight, or waits.
 func TestSQSGroups(t *testing.T) {
 	t.Parallel()
-	b, tr := newSQS(t, fifo)
+	b, tr := sqsBroker(t, fifo)
 	for _, id := range []string{"a1", "a2", "b1"} {
 		if err := b.Publish("orders.fifo", redeliver.Message{ID: id, RoutingKey: id[:1]}); err != nil {
 			t.Fatal(err)
@@ -169,7 +169,7 @@ func TestSQSGroups(t *testing.T) {
 // TestSQSSuccessors: what is behind a message that was given up is not received with it again and again.
 func TestSQSSuccessors(t *testing.T) {
 	t.Parallel()
-	b, tr := newSQS(t, fifo)
+	b, tr := sqsBroker(t, fifo)
 	s := subscribe(t, tr, 1)
 	for _, id := range []string{"a1", "a2", "a3"} {
 		if err := b.Publish("orders.fifo", redeliver.Message{ID: id, RoutingKey: "a"}); err != nil {
@@ -188,7 +188,7 @@ func TestSQSSuccessors(t *testing.T) {
 // TestSQSGone: what a consumer had that is gone comes back when the visibility timeout is over.
 func TestSQSGone(t *testing.T) {
 	t.Parallel()
-	b, tr := newSQS(t, nil)
+	b, tr := sqsBroker(t, nil)
 	s := subscribe(t, tr, 1)
 	publish(t, b, "a")
 	receive(t, s)
@@ -206,7 +206,7 @@ func TestSQSGone(t *testing.T) {
 // TestSQSRetention: messages are forgotten, and one of a standard queue is not younger for having been moved.
 func TestSQSRetention(t *testing.T) {
 	t.Parallel()
-	b, tr := newSQS(t, nil)
+	b, tr := sqsBroker(t, nil)
 	s := subscribe(t, tr, 1)
 	publish(t, b, "a")
 	settle(t, s, receive(t, s), consumer.VerbDeadLetter, 0)
@@ -240,7 +240,7 @@ func TestSQSAttributes(t *testing.T) {
 			t.Errorf("%#v becomes %#v, %v", c.sent, got, ok)
 		}
 	}
-	b, _ := newSQS(t, nil)
+	b, _ := sqsBroker(t, nil)
 	headers := make(map[string]any)
 	for i := range 11 {
 		headers[fmt.Sprint("h", i)] = i

@@ -161,12 +161,6 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 // Unsent implements consumer.Session.
 func (s *session) Unsent() int { return int(s.unsent.Load()) }
 
-// Hold implements consumer.Session: nothing waits for it.
-func (s *session) Hold(*consumer.Delivery) {}
-
-// Diagnose implements consumer.Session.
-func (s *session) Diagnose(lost error) error { return lost }
-
 // Stop implements consumer.Session.
 func (s *session) Stop(ctx context.Context) error {
 	s.cease(false)

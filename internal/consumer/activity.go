@@ -1,8 +1,8 @@
 package consumer
 
-// motion is [Options].Moving. Who begins something that goes on by itself adds
+// activity is [Options].Moving. Who begins something that goes on by itself adds
 // one before it does, and whoever is done with it takes one off: so the sum is
-// zero only when nothing goes on. In motion are
+// zero only when nothing goes on. Active are
 //
 //   - a consumer that is bound, until it runs;
 //   - a worker, except while it waits for a task that is ready, or for the clock;
@@ -12,11 +12,11 @@ package consumer
 // The transport adds what is its own: a session that ended until it is closed, a
 // delivery on its way, a copy until its done has returned; and the clock a timer
 // that has fired until it is stopped.
-type motion func(change int)
+type activity func(change int)
 
-func (m motion) add(change int) {
-	if m != nil {
-		m(change)
+func (a activity) add(change int) {
+	if a != nil {
+		a(change)
 	}
 }
 
@@ -29,7 +29,7 @@ func (s *session) rest() bool {
 		return false
 	}
 	s.resting++
-	s.motion.add(-1)
+	s.activity.add(-1)
 	return true
 }
 
@@ -39,6 +39,6 @@ func (s *session) unrest() {
 	defer s.mu.Unlock()
 	if !s.dead.Load() {
 		s.resting--
-		s.motion.add(1)
+		s.activity.add(1)
 	}
 }
