@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -84,51 +83,39 @@ func bindingsOf(wire []wireBinding) []topology.Binding {
 // QueueBindings lists what leads to a queue, without the binding to the default exchange that every queue has. A queue
 // that does not exist has none: RabbitMQ does not say that it is missing.
 func (c *Client) QueueBindings(ctx context.Context, vhost, queue string) ([]topology.Binding, error) {
-	var got []wireBinding
-	x := c.newCall(ctx, opRead, "the bindings of "+queueObject(queue), vhost)
-	x.into = &got
-	err := x.run(func(rh *rabbithole.Client) error {
-		_, err := rh.ListQueueBindings(vhost, queue)
-		return err
-	})
-	return bindingsOf(got), err
+	return c.readBindings(ctx, opRead, "the bindings of "+queueObject(queue), vhost, "queues", vhost, queue, "bindings")
 }
 
 // ExchangeBindings lists the bindings that start at an exchange and those that lead to it. An exchange that does not
 // exist has none: RabbitMQ does not say that it is missing.
 func (c *Client) ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []topology.Binding, err error) {
 	if source, err = c.BindingsFrom(ctx, vhost, exchange); err == nil {
-		destination, err = c.exchangeBindings(ctx, vhost, exchange, rabbithole.BindingDestination)
+		destination, err = c.exchangeBindings(ctx, vhost, exchange, toExchange)
 	}
 	return source, destination, err
 }
 
 // BindingsFrom lists the bindings that start at an exchange, none where it does not exist.
 func (c *Client) BindingsFrom(ctx context.Context, vhost, exchange string) ([]topology.Binding, error) {
-	return c.exchangeBindings(ctx, vhost, exchange, rabbithole.BindingSource)
+	return c.exchangeBindings(ctx, vhost, exchange, fromExchange)
 }
 
-// exchangeBindings lists the bindings of which an exchange is this end.
-func (c *Client) exchangeBindings(ctx context.Context, vhost, exchange string, end rabbithole.BindingVertex) ([]topology.Binding, error) {
-	var got []wireBinding
-	x := c.newCall(ctx, opRead, "the bindings of "+exchangeObject(exchange), vhost)
-	x.into = &got
-	err := x.run(func(rh *rabbithole.Client) error {
-		_, err := rh.ListExchangeBindings(vhost, exchange, end)
-		return err
-	})
-	return bindingsOf(got), err
+// exchangeBindings lists the bindings of which an exchange is this end: fromExchange or toExchange.
+func (c *Client) exchangeBindings(ctx context.Context, vhost, exchange, end string) ([]topology.Binding, error) {
+	side := rabbithole.BindingDestination
+	if end == fromExchange {
+		side = rabbithole.BindingSource
+	}
+	return c.readBindings(ctx, opRead, "the bindings of "+exchangeObject(exchange), vhost, "exchanges", vhost, exchange, "bindings", side.String())
 }
 
 // listBindings lists the bindings of a vhost, without those to the default exchange.
 func (c *Client) listBindings(ctx context.Context, vhost string) ([]topology.Binding, error) {
-	var got []wireBinding
-	x := c.newCall(ctx, opList, "the bindings", vhost)
-	x.into = &got
-	err := x.run(func(rh *rabbithole.Client) error {
-		_, err := rh.ListBindingsIn(vhost)
-		return err
-	})
+	return c.readBindings(ctx, opList, "the bindings", vhost, "bindings", vhost)
+}
+
+func (c *Client) readBindings(ctx context.Context, op, what, vhost string, path ...string) ([]topology.Binding, error) {
+	got, err := get[[]wireBinding](c.newCall(ctx, op, what, vhost), nil, path...)
 	return bindingsOf(got), err
 }
 
@@ -149,7 +136,7 @@ func (c *Client) Bind(ctx context.Context, vhost string, b topology.Binding) err
 func (c *Client) bind(ctx context.Context, vhost string, b topology.Binding) error {
 	x := c.newCall(ctx, opBind, bindingObject(b), vhost)
 	defer c.view.bound(vhost, b)
-	return x.write(func(rh *rabbithole.Client) (*http.Response, error) { return rh.DeclareBinding(vhost, bindingInfo(b)) })
+	return x.done(x.api().DeclareBinding(vhost, bindingInfo(b)))
 }
 
 func bindingInfo(b topology.Binding) rabbithole.BindingInfo {
@@ -206,22 +193,12 @@ func (c *Client) unbind(ctx context.Context, vhost string, b topology.Binding) (
 	x := c.newCall(ctx, opUnbind, bindingObject(b), vhost)
 	info := bindingInfo(b)
 	info.PropertiesKey = live.PropertiesKey
-	return true, gone(x.write(func(rh *rabbithole.Client) (*http.Response, error) { return rh.DeleteBinding(vhost, info) }))
+	return true, gone(x.done(x.api().DeleteBinding(vhost, info)))
 }
 
 func (c *Client) findBinding(ctx context.Context, vhost string, b topology.Binding) (wireBinding, bool, error) {
-	var got []wireBinding
-	x := c.newCall(ctx, opRead, bindingObject(b), vhost)
-	x.into = &got
-	err := x.run(func(rh *rabbithole.Client) error {
-		var err error
-		if destinationType(b) == toQueue {
-			_, err = rh.ListQueueBindingsBetween(vhost, b.Source, b.Destination)
-		} else {
-			_, err = rh.ListExchangeBindingsBetween(vhost, b.Source, b.Destination)
-		}
-		return err
-	})
+	got, err := get[[]wireBinding](c.newCall(ctx, opRead, bindingObject(b), vhost), nil,
+		"bindings", vhost, "e", b.Source, destinationType(b)[:1], b.Destination)
 	for _, w := range got {
 		if sameBinding(w.binding(), b) {
 			return w, true, nil

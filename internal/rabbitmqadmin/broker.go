@@ -3,8 +3,6 @@ package rabbitmqadmin
 import (
 	"context"
 	"errors"
-
-	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
 )
 
 // Broker is what a broker says about itself.
@@ -48,15 +46,11 @@ func (c *Client) Ping(ctx context.Context) (Broker, error) {
 	if known != nil {
 		return *known, nil
 	}
-	var got wireOverview // asked for without parameters: disable_stats would show as the configuration of the broker
 	x := c.newCall(ctx, opRead, "the broker's overview", "")
-	x.into = &got
-	err := x.run(func(rh *rabbithole.Client) error {
-		_, err := rh.Overview()
-		return err
-	})
+	// Without parameters: disable_stats would show as the configuration of the broker.
+	got, err := get[wireOverview](x, nil, "overview")
 	if err == nil && got.RabbitMQVersion == "" {
-		e := x.failure(nil, x.status, errors.New("no version in it"))
+		e := x.failure(nil, x.answer.status, errors.New("no version in it"))
 		e.Reason = "the overview names no RabbitMQ version"
 		e.Advice = "is the endpoint RabbitMQ's management API?"
 		err = e

@@ -19,7 +19,7 @@ func (v *View) DeadLetteringByName(ctx context.Context, vhost, queue string) ([]
 	return deadLetteringByName(ctx, v, vhost, queue)
 }
 
-func deadLetteringByName(ctx context.Context, at sight, vhost, queue string) ([]string, error) {
+func deadLetteringByName(ctx context.Context, at reader, vhost, queue string) ([]string, error) {
 	var out []string
 	all, err := at.Queues(ctx, vhost)
 	if err != nil {

@@ -5,9 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
-
-	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
 )
 
 // Consumer is somebody who is subscribed to a queue.
@@ -67,13 +64,7 @@ func (c *Client) listConsumers(ctx context.Context, vhost string) (map[string][]
 	if !all {
 		return c.countConsumers(ctx, vhost)
 	}
-	var got []wireConsumer
-	x := c.newCall(ctx, opList, "the consumers", vhost)
-	x.into = &got
-	err = x.run(func(rh *rabbithole.Client) error {
-		_, err := rh.ListConsumersIn(vhost)
-		return err
-	})
+	got, err := get[[]wireConsumer](c.newCall(ctx, opList, "the consumers", vhost), nil, "consumers", vhost)
 	out := map[string][]Consumer{}
 	for _, w := range got {
 		out[w.Queue.Name] = append(out[w.Queue.Name], w.live())
@@ -99,29 +90,13 @@ func (c *Client) seesConnections(ctx context.Context) (bool, error) {
 }
 
 // userTags are what the user may do with the management API.
-func (c *Client) userTags(ctx context.Context) (tags, error) {
-	var got struct {
-		Tags tags `json:"tags"`
-	}
+func (c *Client) userTags(ctx context.Context) ([]string, error) {
 	x := c.newCall(ctx, opRead, "the tags of the user", "")
-	x.into = &got
-	err := x.run(func(rh *rabbithole.Client) error {
-		_, err := rh.Whoami()
-		return err
-	})
-	return got.Tags, err
-}
-
-// tags are a list, which brokers before 3.11 write as text with commas.
-type tags []string
-
-func (t *tags) UnmarshalJSON(text []byte) error {
-	var joined string
-	if json.Unmarshal(text, &joined) == nil {
-		*t = strings.Split(joined, ",")
-		return nil
+	user, err := x.api().Whoami()
+	if err != nil {
+		return nil, x.failed(err)
 	}
-	return json.Unmarshal(text, (*[]string)(t))
+	return user.Tags, nil
 }
 
 // details are those of a channel, which the broker writes as an empty list while it has none.

@@ -57,9 +57,7 @@ func (c *Client) DeclareQueue(ctx context.Context, vhost string, q topology.Queu
 		return Unknown, x.failure(nil, 0, err)
 	}
 	defer c.view.declaredQueue(vhost, q.Name)
-	err := x.write(func(rh *rabbithole.Client) (*http.Response, error) {
-		return rh.DeclareQueue(vhost, q.Name, rabbithole.QueueSettings{Durable: true, Arguments: maps.Clone(q.Arguments)})
-	})
+	err := x.done(x.api().DeclareQueue(vhost, q.Name, rabbithole.QueueSettings{Durable: true, Arguments: maps.Clone(q.Arguments)}))
 	if reason, ok := inequivalent(err); ok {
 		return Existed, &InequivalentError{VHost: vhost, Queue: q.Name, Reason: reason}
 	}
@@ -70,9 +68,9 @@ func (c *Client) DeclareQueue(ctx context.Context, vhost string, q topology.Queu
 // try, after the answer to the first was lost, says neither.
 func (x *call) outcome(err error) Outcome {
 	switch {
-	case err == nil && x.status == http.StatusCreated:
+	case err == nil && x.answer.status == http.StatusCreated:
 		return Created
-	case err == nil && !x.doubtful:
+	case err == nil && !x.unconfirmed:
 		return Existed
 	default:
 		return Unknown
@@ -115,10 +113,5 @@ func (c *Client) deleteQueue(ctx context.Context, vhost, name string, ifEmpty bo
 	defer c.deleted.note(vhost, name)
 	defer c.view.deletedQueue(vhost, name)
 	x := c.newCall(ctx, opDelete, queueObject(name), vhost)
-	return x.write(func(rh *rabbithole.Client) (*http.Response, error) {
-		if ifEmpty {
-			return rh.DeleteQueue(vhost, name, rabbithole.QueueDeleteOptions{IfEmpty: true})
-		}
-		return rh.DeleteQueue(vhost, name)
-	})
+	return x.done(x.api().DeleteQueue(vhost, name, rabbithole.QueueDeleteOptions{IfEmpty: ifEmpty}))
 }

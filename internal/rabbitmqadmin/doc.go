@@ -2,10 +2,11 @@
 // proxy's "not found" for the broker's, writes that can be repeated, and deletions that lose no message.
 //
 // It knows brokers, not Terraform: it has no schema, no state and no diagnostics, and it computes no name and no argument
-// (that is package topology). rabbit-hole builds the paths and bodies of its requests; call.go is what carries them out,
-// because rabbit-hole has no context, no second endpoint, no retries, and errors that cannot be told apart.
+// (that is package topology). Writes go through rabbit-hole, over an http.RoundTripper that adds the context, other
+// endpoints, retries and typed errors. Most reads are plain requests over the same: rabbit-hole's types round large
+// integers in arguments, and lack columns, pages and some fields.
 //
-// Start reading at [Client] in client.go, then call.go (one request), refusal.go (what an answer means) and
+// Start reading at [Client] in client.go, then call.go (one request), retry.go, refusal.go (what an answer means) and
 // safedelete.go.
 //
 // # Requests

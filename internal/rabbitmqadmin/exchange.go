@@ -45,32 +45,23 @@ func (w wireExchange) live() LiveExchange {
 
 // Exchange reads one exchange. One that is not there is [ErrNotFound].
 func (c *Client) Exchange(ctx context.Context, vhost, name string) (LiveExchange, error) {
-	var got wireExchange
 	x := c.newCall(ctx, opRead, exchangeObject(name), vhost)
-	x.into = &got
-	x.query = query("columns", columnsExchange)
-	if err := x.run(func(rh *rabbithole.Client) error {
-		_, err := rh.GetExchange(vhost, name)
-		return err
-	}); err != nil {
+	got, err := get[wireExchange](x, query("columns", columnsExchange), "exchanges", vhost, name)
+	if err != nil {
 		return LiveExchange{}, err
 	}
 	if got.Name != name || got.VHost != vhost {
 		return LiveExchange{}, x.somethingElse(got.Name, got.VHost)
 	}
-	c.sawVHost(x.answered, vhost)
+	c.sawVHost(x.answer.endpoint, vhost)
 	return got.live(), nil
 }
 
 // listExchanges lists the exchanges of a vhost, the built-in ones included.
 func (c *Client) listExchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
 	got, err := listing[wireExchange]{
-		c: c, what: "the exchanges", vhost: vhost, params: query("columns", columnsExchange, "disable_stats", "true"),
+		c: c, kind: "exchanges", vhost: vhost, params: query("columns", columnsExchange, "disable_stats", "true"),
 		total: func(b Broker) int { return b.Exchanges },
-		send: func(rh *rabbithole.Client) error {
-			_, err := rh.ListExchangesIn(vhost)
-			return err
-		},
 	}.read(ctx)
 	if err != nil {
 		return nil, err
@@ -104,16 +95,15 @@ func (c *Client) DeclareExchange(ctx context.Context, vhost string, e LiveExchan
 	defer unlock()
 	x := c.newCall(ctx, opCreate, exchangeObject(e.Name), vhost)
 	// rabbit-hole's settings have no field for internal.
-	if x.body, err = json.Marshal(struct {
+	body, err := json.Marshal(struct {
 		rabbithole.ExchangeSettings
 		Internal bool `json:"internal,omitempty"`
-	}{rabbithole.ExchangeSettings{Type: e.Type, Durable: e.Durable, AutoDelete: e.AutoDelete, Arguments: e.Arguments}, e.Internal}); err != nil {
+	}{rabbithole.ExchangeSettings{Type: e.Type, Durable: e.Durable, AutoDelete: e.AutoDelete, Arguments: e.Arguments}, e.Internal})
+	if err != nil {
 		return Unknown, x.failure(nil, 0, err)
 	}
 	defer c.view.declaredExchange(vhost, e.Name)
-	err = x.write(func(rh *rabbithole.Client) (*http.Response, error) {
-		return rh.DeclareExchange(vhost, e.Name, rabbithole.ExchangeSettings{})
-	})
+	err = x.send(http.MethodPut, nil, body, "exchanges", vhost, e.Name)
 	if reason, ok := inequivalent(err); ok {
 		return Existed, &InequivalentError{VHost: vhost, Exchange: e.Name, Reason: reason}
 	}
@@ -136,8 +126,8 @@ func (c *Client) deleteExchange(ctx context.Context, vhost, name string, ifUnuse
 		return fmt.Errorf("cannot delete %s in vhost %q: it is RabbitMQ's own", x.object, vhost)
 	}
 	defer c.view.deletedExchange(vhost, name)
-	if ifUnused {
-		x.query = query("if-unused", "true")
+	if ifUnused { // rabbit-hole has no option for it
+		return x.send(http.MethodDelete, query("if-unused", "true"), nil, "exchanges", vhost, name)
 	}
-	return x.write(func(rh *rabbithole.Client) (*http.Response, error) { return rh.DeleteExchange(vhost, name) })
+	return x.done(x.api().DeleteExchange(vhost, name))
 }

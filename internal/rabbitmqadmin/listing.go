@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-
-	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
 )
 
 const (
@@ -27,13 +25,12 @@ const (
 // exchanges. Bindings, consumers and policies it does not: page and page_size change nothing of what it answers (3.10, 4.0
 // and 4.3), so that these come in one answer, whatever its size.
 type listing[T any] struct {
-	c           *Client
-	what, vhost string
+	c *Client
+	// kind is "queues" or "exchanges".
+	kind, vhost string
 	params      url.Values
 	// total is how many of the kind the user can see in all vhosts; 0 where the broker did not say.
 	total func(Broker) int
-	// send makes the request.
-	send func(rh *rabbithole.Client) error
 }
 
 // page is the API's JSON for a page.
@@ -47,7 +44,7 @@ type page[T any] struct {
 func (l listing[T]) read(ctx context.Context) ([]T, error) {
 	c := l.c
 	c.mu.Lock()
-	large := c.large[l.what+l.vhost]
+	large := c.large[l.kind+l.vhost]
 	few := c.broker != nil && l.total(*c.broker) > 0 && l.total(*c.broker) <= c.pageAbove
 	c.mu.Unlock()
 	if large || few {
@@ -63,15 +60,13 @@ func (l listing[T]) read(ctx context.Context) ([]T, error) {
 		return l.byPage(ctx, first)
 	}
 	c.mu.Lock()
-	c.large[l.what+l.vhost] = true
+	c.large[l.kind+l.vhost] = true
 	c.mu.Unlock()
 	return l.atOnce(ctx)
 }
 
 func (l listing[T]) atOnce(ctx context.Context) ([]T, error) {
-	var all []T
-	err := l.ask(ctx, &all, nil)
-	return all, err
+	return get[[]T](l.call(ctx), l.params, l.kind, l.vhost)
 }
 
 // byPage reads page after page. An object that is deleted meanwhile moves its successors to an earlier page, so that one
@@ -108,15 +103,11 @@ func (l listing[T]) byPage(ctx context.Context, first page[T]) ([]T, error) {
 }
 
 func (l listing[T]) page(ctx context.Context, number int) (page[T], error) {
-	var got page[T]
-	err := l.ask(ctx, &got, query("page", strconv.Itoa(number), "page_size", strconv.Itoa(pageSize)))
-	return got, err
+	params := query("page", strconv.Itoa(number), "page_size", strconv.Itoa(pageSize))
+	maps.Copy(params, l.params)
+	return get[page[T]](l.call(ctx), params, l.kind, l.vhost)
 }
 
-func (l listing[T]) ask(ctx context.Context, into any, more url.Values) error {
-	x := l.c.newCall(ctx, opList, l.what, l.vhost)
-	x.into, x.query = into, url.Values{}
-	maps.Copy(x.query, l.params)
-	maps.Copy(x.query, more)
-	return x.run(l.send)
+func (l listing[T]) call(ctx context.Context) *call {
+	return l.c.newCall(ctx, opList, "the "+l.kind, l.vhost)
 }

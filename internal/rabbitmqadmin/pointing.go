@@ -62,8 +62,8 @@ func (v *View) PointingAt(ctx context.Context, vhost, queue string) ([]string, e
 	return pointingAt(ctx, v, vhost, queue)
 }
 
-// sight is where the objects of a vhost are seen: fresh ones, for those who delete, or those of a view.
-type sight interface {
+// reader reads the objects of a vhost: from the broker, for deletions, or from a view.
+type reader interface {
 	Queues(ctx context.Context, vhost string) ([]LiveQueue, error)
 	exchanges(ctx context.Context, vhost string) ([]LiveExchange, error)
 	QueueBindings(ctx context.Context, vhost, queue string) ([]topology.Binding, error)
@@ -71,7 +71,7 @@ type sight interface {
 	Policies(ctx context.Context, vhost string) ([]topology.Policy, error)
 }
 
-// recent is a sight whose lists may be some seconds old, if it takes long to read them. aged says that one was.
+// recent is a reader whose lists may be some seconds old, if it takes long to read them. aged says that one was.
 type recent struct {
 	*Client
 	aged bool
@@ -89,7 +89,7 @@ func (r *recent) exchanges(ctx context.Context, vhost string) ([]LiveExchange, e
 	return all, err
 }
 
-// fresh is a sight that reads when it is asked.
+// fresh is a reader that asks the broker each time.
 type fresh struct{ *Client }
 
 func (f fresh) Queues(ctx context.Context, vhost string) ([]LiveQueue, error) {
@@ -115,7 +115,7 @@ func definitionsOf(policies []topology.Policy) map[string]topology.Arguments {
 	return out
 }
 
-func pointingAt(ctx context.Context, at sight, vhost, queue string) ([]string, error) {
+func pointingAt(ctx context.Context, at reader, vhost, queue string) ([]string, error) {
 	all, err := at.Queues(ctx, vhost)
 	if err != nil {
 		return nil, err
@@ -151,13 +151,13 @@ func pointingAt(ctx context.Context, at sight, vhost, queue string) ([]string, e
 	return out, nil
 }
 
-func boundWithKey(ctx context.Context, at sight, vhost, queue, key string) (bool, error) {
+func boundWithKey(ctx context.Context, at reader, vhost, queue, key string) (bool, error) {
 	bindings, err := at.QueueBindings(ctx, vhost, queue)
 	return slices.ContainsFunc(bindings, func(b topology.Binding) bool { return b.RoutingKey == key }), err
 }
 
 // deadLetterRoutes are the queues that dead-letter, by name.
-func deadLetterRoutes(ctx context.Context, at sight, vhost string, queues []LiveQueue) (map[string]deadLetterRoute, error) {
+func deadLetterRoutes(ctx context.Context, at reader, vhost string, queues []LiveQueue) (map[string]deadLetterRoute, error) {
 	var policies map[string]topology.Arguments
 	out := map[string]deadLetterRoute{}
 	for _, q := range queues {
@@ -202,7 +202,7 @@ type inboundEdge struct {
 }
 
 // inboundRouting walks from the queue back to every exchange that leads to it.
-func inboundRouting(ctx context.Context, at sight, vhost, queue string) (inbound, error) {
+func inboundRouting(ctx context.Context, at reader, vhost, queue string) (inbound, error) {
 	out := inbound{kinds: map[string]string{}, edges: map[string][]inboundEdge{}}
 	bindings, err := at.QueueBindings(ctx, vhost, queue)
 	if err != nil || len(bindings) == 0 {

@@ -3,7 +3,6 @@ package rabbitmqadmin
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -53,11 +52,9 @@ func (c *Client) PutPolicy(ctx context.Context, vhost string, p topology.Policy)
 	}
 	defer release(c.policyWrites, 1)
 	defer func() { c.view.wrotePolicy(vhost, p.Name, &p, err) }()
-	return x.write(func(rh *rabbithole.Client) (*http.Response, error) {
-		return rh.PutPolicy(vhost, p.Name, rabbithole.Policy{
-			Vhost: vhost, Name: p.Name, Pattern: p.Pattern, ApplyTo: p.ApplyTo, Priority: p.Priority, Definition: rabbithole.PolicyDefinition(p.Definition),
-		})
-	})
+	return x.done(x.api().PutPolicy(vhost, p.Name, rabbithole.Policy{
+		Vhost: vhost, Name: p.Name, Pattern: p.Pattern, ApplyTo: p.ApplyTo, Priority: p.Priority, Definition: rabbithole.PolicyDefinition(p.Definition),
+	}))
 }
 
 // DeletePolicy deletes a policy; one that is gone is fine. It takes the tag "policymaker".
@@ -68,7 +65,7 @@ func (c *Client) DeletePolicy(ctx context.Context, vhost, name string) (err erro
 	}
 	defer release(c.policyWrites, 1)
 	defer func() { c.view.wrotePolicy(vhost, name, nil, err) }()
-	return gone(x.write(func(rh *rabbithole.Client) (*http.Response, error) { return rh.DeletePolicy(vhost, name) }))
+	return gone(x.done(x.api().DeletePolicy(vhost, name)))
 }
 
 // MayWritePolicies reports whether the user has a tag that policies are written with. The broker is asked once.
@@ -83,22 +80,12 @@ func (c *Client) MayWritePolicies(ctx context.Context) (bool, error) {
 func (c *Client) Policies(ctx context.Context, vhost string) ([]topology.Policy, error) {
 	var out []topology.Policy
 	for _, operator := range []bool{false, true} {
-		var got []wirePolicy
-		what := "the policies"
+		what, path := "the policies", "policies"
 		if operator {
-			what = "the operator policies"
+			what, path = "the operator policies", "operator-policies"
 		}
-		x := c.newCall(ctx, opList, what, vhost)
-		x.into = &got
-		if err := x.run(func(rh *rabbithole.Client) error {
-			var err error
-			if operator {
-				_, err = rh.ListOperatorPoliciesIn(vhost)
-			} else {
-				_, err = rh.ListPoliciesIn(vhost)
-			}
-			return err
-		}); err != nil {
+		got, err := get[[]wirePolicy](c.newCall(ctx, opList, what, vhost), nil, path, vhost)
+		if err != nil {
 			return nil, err
 		}
 		for _, w := range got {

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"net/url"
 
-	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
-
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -104,19 +102,15 @@ func (c *Client) Queue(ctx context.Context, vhost, name string) (LiveQueue, erro
 }
 
 func (c *Client) queue(ctx context.Context, vhost, name string) (wireQueue, error) {
-	var got wireQueue
 	x := c.newCall(ctx, opRead, queueObject(name), vhost)
-	x.into = &got
-	if err := x.run(func(rh *rabbithole.Client) error {
-		_, err := rh.GetQueueWithParameters(vhost, name, query("columns", columnsSingle))
-		return err
-	}); err != nil {
+	got, err := get[wireQueue](x, query("columns", columnsSingle), "queues", vhost, name)
+	if err != nil {
 		return wireQueue{}, err
 	}
 	if got.Name != name || got.VHost != vhost {
 		return wireQueue{}, x.somethingElse(got.Name, got.VHost)
 	}
-	c.sawVHost(x.answered, vhost)
+	c.sawVHost(x.answer.endpoint, vhost)
 	if got.Arguments == nil {
 		got.Arguments = topology.Arguments{}
 	}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"net/url"
 
-	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
-
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -31,10 +29,6 @@ func (c *Client) Queues(ctx context.Context, vhost string) ([]LiveQueue, error) 
 
 func (c *Client) listQueues(ctx context.Context, vhost string, params url.Values) ([]wireQueue, error) {
 	return listing[wireQueue]{
-		c: c, what: "the queues", vhost: vhost, params: params, total: func(b Broker) int { return b.Queues },
-		send: func(rh *rabbithole.Client) error {
-			_, err := rh.ListQueuesWithParametersIn(vhost, nil)
-			return err
-		},
+		c: c, kind: "queues", vhost: vhost, params: params, total: func(b Broker) int { return b.Queues },
 	}.read(ctx)
 }

@@ -151,7 +151,7 @@ func (x *call) notFound(e *Error, own brokerError, isOwn bool) error {
 		x.vhostUnreadable(e)
 		return e
 	}
-	switch err := x.client.vhostReadable(x.ctx, x.answered, x.vhost); {
+	switch err := x.client.vhostReadable(x.ctx, x.answer.endpoint, x.vhost); {
 	case errors.Is(err, ErrVHostUnreadable):
 		x.vhostUnreadable(e)
 		return e

@@ -3,8 +3,6 @@ package rabbitmqadmin
 import (
 	"context"
 	"time"
-
-	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
 )
 
 // Stats are what the broker's statistics say of a queue, up to 10 s late. What they do not say is nil.
@@ -31,7 +29,7 @@ type rate struct {
 
 // Stats reads the statistics of one queue. A queue that is not there is [ErrNotFound].
 func (c *Client) Stats(ctx context.Context, vhost, name string) (Stats, error) {
-	var got struct {
+	type wireStats struct {
 		Name           string `json:"name"`
 		VHost          string `json:"vhost"`
 		State          string `json:"state"`
@@ -47,17 +45,14 @@ func (c *Client) Stats(ctx context.Context, vhost, name string) (Stats, error) {
 		} `json:"message_stats"`
 	}
 	x := c.newCall(ctx, opRead, queueObject(name), vhost)
-	x.into = &got
-	if err := x.run(func(rh *rabbithole.Client) error {
-		_, err := rh.GetQueueWithParameters(vhost, name, query("columns", columnsStats))
-		return err
-	}); err != nil {
+	got, err := get[wireStats](x, query("columns", columnsStats), "queues", vhost, name)
+	if err != nil {
 		return Stats{}, err
 	}
 	if got.Name != name || got.VHost != vhost {
 		return Stats{}, x.somethingElse(got.Name, got.VHost)
 	}
-	c.sawVHost(x.answered, vhost)
+	c.sawVHost(x.answer.endpoint, vhost)
 	s := Stats{
 		State: got.State, Messages: got.Messages, Ready: got.Ready, Unacknowledged: got.Unacknowledged, Consumers: got.Consumers,
 		In: got.Rates.Publish.Rate, Out: got.Rates.Deliver.Rate, Acked: got.Rates.Ack.Rate,

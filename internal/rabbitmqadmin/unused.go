@@ -52,7 +52,7 @@ func (c *Client) exchangeUsers(ctx context.Context, vhost, name string) ([]strin
 
 // usersIn says in words what uses an exchange, and which queues are among that. The cheap questions come first, and the
 // first answer ends it.
-func (c *Client) usersIn(ctx context.Context, at sight, vhost, name string) (users, queues []string, err error) {
+func (c *Client) usersIn(ctx context.Context, at reader, vhost, name string) (users, queues []string, err error) {
 	from, to, err := at.ExchangeBindings(ctx, vhost, name)
 	if err != nil {
 		return nil, nil, err

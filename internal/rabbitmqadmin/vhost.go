@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
-
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -31,13 +29,10 @@ func (c *Client) vhostReadable(ctx context.Context, endpoint int, vhost string) 
 	if known {
 		return nil
 	}
-	var got wireExchange
 	x := c.newCall(ctx, opRead, vhostObject, vhost)
-	x.into, x.endpoint = &got, endpoint
-	if err := x.run(func(rh *rabbithole.Client) error {
-		_, err := rh.GetExchange(vhost, everyVHostHas)
-		return err
-	}); err != nil {
+	x.endpoint = endpoint
+	got, err := get[wireExchange](x, nil, "exchanges", vhost, everyVHostHas)
+	if err != nil {
 		return err
 	}
 	if got.Name != everyVHostHas || got.VHost != vhost {
@@ -65,18 +60,12 @@ type VHost struct {
 
 // listVHosts lists the vhosts that the user may see, by name. Of a single one only administrators may read this.
 func (c *Client) listVHosts(ctx context.Context) (map[string]VHost, error) {
-	var got []struct {
+	type wireVHost struct {
 		Name             string            `json:"name"`
 		DefaultQueueType string            `json:"default_queue_type"`
 		ClusterState     map[string]string `json:"cluster_state"`
 	}
-	x := c.newCall(ctx, opList, "the vhosts", "")
-	x.into = &got
-	x.query = query("columns", "name,default_queue_type,cluster_state")
-	err := x.run(func(rh *rabbithole.Client) error {
-		_, err := rh.ListVhosts()
-		return err
-	})
+	got, err := get[[]wireVHost](c.newCall(ctx, opList, "the vhosts", ""), query("columns", "name,default_queue_type,cluster_state"), "vhosts")
 	out := make(map[string]VHost, len(got))
 	for _, w := range got {
 		v := VHost{Nodes: len(w.ClusterState)}

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
-
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -32,19 +30,19 @@ type View struct {
 	c      *Client
 	vhosts *keyed[*vhostView]
 	// all vhosts that the user may see.
-	about *shelf[map[string]VHost]
+	about *readCache[map[string]VHost]
 	// the tags of the user.
-	user *shelf[tags]
+	user *readCache[[]string]
 }
 
 // vhostView is a view of one vhost.
 type vhostView struct {
-	queues    *shelf[LiveQueue]
-	exchanges *shelf[LiveExchange]
-	bindings  *shelf[[]topology.Binding]
-	policies  *shelf[[]topology.Policy]
-	consumers *shelf[map[string][]Consumer]
-	counts    *shelf[map[string]counts]
+	queues    *readCache[LiveQueue]
+	exchanges *readCache[LiveExchange]
+	bindings  *readCache[[]topology.Binding]
+	policies  *readCache[[]topology.Policy]
+	consumers *readCache[map[string][]Consumer]
+	counts    *readCache[map[string]counts]
 	depths    *allowance
 }
 
@@ -56,9 +54,9 @@ const everything = ""
 
 func newView(c *Client) *View {
 	v := &View{c: c}
-	v.about = newShelf(never, func(ctx context.Context, _ string) (map[string]VHost, error) { return c.listVHosts(ctx) }, nil)
+	v.about = newReadCache(never, func(ctx context.Context, _ string) (map[string]VHost, error) { return c.listVHosts(ctx) }, nil)
 	v.vhosts = newKeyed(v.ofVHost)
-	v.user = newShelf(never, func(ctx context.Context, _ string) (tags, error) { return c.userTags(ctx) }, nil)
+	v.user = newReadCache(never, func(ctx context.Context, _ string) ([]string, error) { return c.userTags(ctx) }, nil)
 	return v
 }
 
@@ -68,19 +66,19 @@ func (c *Client) View() *View { return c.view }
 func (v *View) ofVHost(vhost string) *vhostView {
 	c := v.c
 	at := &vhostView{
-		queues: newShelf(queuesAlone,
+		queues: newReadCache(queuesAlone,
 			func(ctx context.Context, name string) (LiveQueue, error) { return c.Queue(ctx, vhost, name) },
 			func(ctx context.Context) (map[string]LiveQueue, error) {
 				all, err := c.Queues(ctx, vhost)
 				return indexed(all, func(q LiveQueue) string { return q.Name }), v.oneByOne(ctx, err)
 			}),
-		exchanges: newShelf(exchangesAlone,
+		exchanges: newReadCache(exchangesAlone,
 			func(ctx context.Context, name string) (LiveExchange, error) { return c.Exchange(ctx, vhost, name) },
 			func(ctx context.Context) (map[string]LiveExchange, error) {
 				all, err := c.listExchanges(ctx, vhost)
 				return indexed(all, func(e LiveExchange) string { return e.Name }), v.oneByOne(ctx, err)
 			}),
-		bindings: newShelf(bindingsAlone,
+		bindings: newReadCache(bindingsAlone,
 			func(ctx context.Context, end string) ([]topology.Binding, error) {
 				return c.bindingsAt(ctx, vhost, end)
 			},
@@ -88,9 +86,9 @@ func (v *View) ofVHost(vhost string) *vhostView {
 				all, err := c.listBindings(ctx, vhost)
 				return byEnd(all), v.oneByOne(ctx, err)
 			}),
-		policies:  newShelf(never, func(ctx context.Context, _ string) ([]topology.Policy, error) { return c.Policies(ctx, vhost) }, nil),
-		consumers: newShelf(never, func(ctx context.Context, _ string) (map[string][]Consumer, error) { return c.listConsumers(ctx, vhost) }, nil),
-		counts:    newShelf(never, func(ctx context.Context, _ string) (map[string]counts, error) { return c.readCounts(ctx, vhost) }, nil),
+		policies:  newReadCache(never, func(ctx context.Context, _ string) ([]topology.Policy, error) { return c.Policies(ctx, vhost) }, nil),
+		consumers: newReadCache(never, func(ctx context.Context, _ string) (map[string][]Consumer, error) { return c.listConsumers(ctx, vhost) }, nil),
+		counts:    newReadCache(never, func(ctx context.Context, _ string) (map[string]counts, error) { return c.readCounts(ctx, vhost) }, nil),
 		depths:    &allowance{left: depthsAlone},
 	}
 	// Whoever deletes a queue or an exchange deletes its bindings, which the other end has too.
@@ -216,14 +214,11 @@ func (v *View) Depths(ctx context.Context, vhost string, queues []string) ([]Dep
 func bindingEnd(end, name string) string { return end + "\x00" + name }
 
 func (c *Client) bindingsAt(ctx context.Context, vhost, at string) ([]topology.Binding, error) {
-	switch end, name, _ := strings.Cut(at, "\x00"); end {
-	case toQueue:
+	end, name, _ := strings.Cut(at, "\x00")
+	if end == toQueue {
 		return c.QueueBindings(ctx, vhost, name)
-	case toExchange:
-		return c.exchangeBindings(ctx, vhost, name, rabbithole.BindingDestination)
-	default:
-		return c.exchangeBindings(ctx, vhost, name, rabbithole.BindingSource)
 	}
+	return c.exchangeBindings(ctx, vhost, name, end)
 }
 
 // byEnd are bindings by both of their ends.

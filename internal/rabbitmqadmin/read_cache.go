@@ -9,16 +9,15 @@ import (
 	"sync"
 )
 
-// never is an allowance of single reads that a list comes after never.
+// never is the number of single reads after which a list is read, for what has no list.
 const never = math.MaxInt
 
-// shelf keeps what was read of one kind of object. The first few objects are read by themselves; then all are, in one
-// list; where that fails they are read by themselves after all. Everything is read once, whoever asks at the same time,
-// failures included: each of them took all its retries. Only a read that ended with its caller is done again, by whoever
-// asks next.
+// readCache keeps what was read of one kind of object. It reads the first few objects one by one, and then all in one list;
+// if the list fails, it goes on one by one. Concurrent callers share a read and its failure, which took all its retries.
+// A read that ended because its caller's context did is repeated for the next caller.
 //
-// What is written meanwhile is not believed any more, nor is what began to be read before: it is read again, by itself.
-type shelf[T any] struct {
+// A write outdates what was read before it, and reads that it overlapped: the object is read again, by itself.
+type readCache[T any] struct {
 	one func(ctx context.Context, name string) (T, error)
 	all func(ctx context.Context) (map[string]T, error)
 	// speaksOf are the other names whose writes change a value; nil where there are none.
@@ -58,23 +57,23 @@ func (r *reading[T]) failed() bool {
 	return r.isDone() && r.err != nil && !errors.Is(r.err, ErrNotFound)
 }
 
-func newShelf[T any](alone int, one func(context.Context, string) (T, error), all func(context.Context) (map[string]T, error)) *shelf[T] {
-	return &shelf[T]{one: one, all: all, alone: alone, known: map[string]*reading[T]{}, written: map[string]int{}}
+func newReadCache[T any](alone int, one func(context.Context, string) (T, error), all func(context.Context) (map[string]T, error)) *readCache[T] {
+	return &readCache[T]{one: one, all: all, alone: alone, known: map[string]*reading[T]{}, written: map[string]int{}}
 }
 
 // get returns an object. found is false where the list does not have it; an object that was read by itself and is not
 // there is the error of that.
-func (s *shelf[T]) get(ctx context.Context, name string) (value T, found bool, err error) {
+func (s *readCache[T]) get(ctx context.Context, name string) (value T, found bool, err error) {
 	return s.find(ctx, name, true)
 }
 
 // getAlone is get for an object that the list does not have, and that may be there all the same.
-func (s *shelf[T]) getAlone(ctx context.Context, name string) (T, error) {
+func (s *readCache[T]) getAlone(ctx context.Context, name string) (T, error) {
 	value, _, err := s.find(ctx, name, false)
 	return value, err
 }
 
-func (s *shelf[T]) find(ctx context.Context, name string, believeList bool) (value T, found bool, err error) {
+func (s *readCache[T]) find(ctx context.Context, name string, believeList bool) (value T, found bool, err error) {
 	for {
 		s.mu.Lock()
 		r, mine, list := s.plan(name, believeList)
@@ -104,7 +103,7 @@ func (s *shelf[T]) find(ctx context.Context, name string, believeList bool) (val
 
 // plan says how to get an object: from a reading, which may be the caller's to carry out; from a list; or not at all,
 // because the list does not have it.
-func (s *shelf[T]) plan(name string, believeList bool) (r *reading[T], mine, list bool) {
+func (s *readCache[T]) plan(name string, believeList bool) (r *reading[T], mine, list bool) {
 	if r := s.known[name]; r != nil && !s.isStale(name, r) {
 		return r, false, false
 	}
@@ -127,7 +126,7 @@ func isRefusal(err error) bool {
 }
 
 // isStale reports whether something was written since a read began that may have changed what it says.
-func (s *shelf[T]) isStale(name string, r *reading[T]) bool {
+func (s *readCache[T]) isStale(name string, r *reading[T]) bool {
 	since := func(name string) bool { return s.written[name] > r.began }
 	switch {
 	case r.began == s.writes:
@@ -140,13 +139,13 @@ func (s *shelf[T]) isStale(name string, r *reading[T]) bool {
 }
 
 // isKept reports whether a reading is what is known of an object.
-func (s *shelf[T]) isKept(name string, r *reading[T]) bool {
+func (s *readCache[T]) isKept(name string, r *reading[T]) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.known[name] == r
 }
 
-func (s *shelf[T]) read(ctx context.Context, name string, r *reading[T]) {
+func (s *readCache[T]) read(ctx context.Context, name string, r *reading[T]) {
 	defer close(r.done)
 	r.value, r.err = s.one(ctx, name)
 	s.mu.Lock()
@@ -157,7 +156,7 @@ func (s *shelf[T]) read(ctx context.Context, name string, r *reading[T]) {
 }
 
 // load reads the list, once.
-func (s *shelf[T]) load(ctx context.Context) error {
+func (s *readCache[T]) load(ctx context.Context) error {
 	for {
 		s.mu.Lock()
 		r, mine := s.listing, s.listing == nil
@@ -185,7 +184,7 @@ func (s *shelf[T]) load(ctx context.Context) error {
 
 // readAll reads the list. Of what is being read by itself the list says already what it is: that read may fail, and
 // then the object would seem to be in neither.
-func (s *shelf[T]) readAll(ctx context.Context, r *reading[map[string]T]) {
+func (s *readCache[T]) readAll(ctx context.Context, r *reading[map[string]T]) {
 	defer close(r.done)
 	all, err := s.all(ctx)
 	s.mu.Lock()
@@ -204,7 +203,7 @@ func (s *shelf[T]) readAll(ctx context.Context, r *reading[map[string]T]) {
 }
 
 // list returns all objects, by name.
-func (s *shelf[T]) list(ctx context.Context) ([]T, error) {
+func (s *readCache[T]) list(ctx context.Context) ([]T, error) {
 	if err := s.load(ctx); err != nil {
 		return nil, err
 	}
@@ -228,7 +227,7 @@ func (s *shelf[T]) list(ctx context.Context) ([]T, error) {
 }
 
 // wrote makes unknown what was written, or was tried to be.
-func (s *shelf[T]) wrote(names ...string) {
+func (s *readCache[T]) wrote(names ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.writes++
@@ -239,7 +238,7 @@ func (s *shelf[T]) wrote(names ...string) {
 
 // patch changes what is known of an object as a write did that succeeded. What is not known yet stays so, and what is being
 // read is read again. No two values come from one that was changed, so that change may append to it.
-func (s *shelf[T]) patch(name string, change func(T) T) {
+func (s *readCache[T]) patch(name string, change func(T) T) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	have := s.known[name]
