@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -55,9 +56,9 @@ const (
 )
 
 // The schedules of the topics that are consumed.
-func inPlace(s *topology.Spec) { s.Retry.Delays = []time.Duration{longHold} }
+func inPlace(s *rmqtopology.Spec) { s.Retry.Delays = []time.Duration{longHold} }
 
-func republished(s *topology.Spec) {
+func republished(s *rmqtopology.Spec) {
 	s.Retry.Strategy = topology.Republish
 	s.HoldDelays = []time.Duration{longHold}
 }

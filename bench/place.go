@@ -11,6 +11,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -33,7 +34,7 @@ func openPlace(o options) (*place, error) {
 	}
 	p := &place{options: o, vhost: strings.TrimPrefix(u.Path, "/")}
 	if p.vhost == "" {
-		p.vhost = topology.DefaultVHost
+		p.vhost = rmqtopology.DefaultVHost
 	}
 	if p.conn, err = p.dial("setup"); err != nil {
 		return nil, err
@@ -59,16 +60,16 @@ func (p *place) dial(purpose string) (*amqp091.Connection, error) {
 type topic struct {
 	place    *place
 	ch       *amqp091.Channel
-	objects  topology.Objects
+	objects  rmqtopology.Objects
 	doc      topology.Manifest
 	manifest redeliver.Manifest
 }
 
 // topic declares what the provider would create for a topic with this schedule.
-func (p *place) topic(schedule func(*topology.Spec)) (*topic, error) {
+func (p *place) topic(schedule func(*rmqtopology.Spec)) (*topic, error) {
 	p.topics++
-	spec := topology.Spec{
-		Identity: topology.Identity{Topic: "bench-" + strconv.Itoa(p.topics), VHost: p.vhost},
+	spec := rmqtopology.Spec{
+		Identity: rmqtopology.Identity{Topic: "bench-" + strconv.Itoa(p.topics), VHost: p.vhost},
 		Retry:    topology.RetryPolicy{MaxRetries: topology.DefaultMaxRetries, Jitter: topology.DefaultJitter},
 	}
 	spec.DeadLetterQueue = spec.DeadLetterQueueName()

@@ -11,6 +11,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 const (
@@ -112,7 +113,7 @@ func likeHeaders(h topology.Headers) amqp091.Table {
 
 // publishing measures the bare loop that publishes, through the exchange and
 // into the hold queue of a topic like those whose messages are retried.
-func publishing(schedule func(*topology.Spec)) runner {
+func publishing(schedule func(*rmqtopology.Spec)) runner {
 	return func(ctx context.Context, p *place) (s sample, err error) {
 		t, err := p.topic(schedule)
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -28,7 +28,7 @@ type loop func(ctx context.Context, t *topic, m *meter) error
 
 // settling measures how fast a loop settles. The command's documentation says
 // how.
-func settling(schedule func(*topology.Spec), prefetch int, l loop) runner {
+func settling(schedule func(*rmqtopology.Spec), prefetch int, l loop) runner {
 	return func(ctx context.Context, p *place) (s sample, err error) {
 		t, err := p.topic(schedule)
 		if err != nil {

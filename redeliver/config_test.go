@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -71,8 +72,8 @@ func TestConfigRefuses(t *testing.T) {
 }
 
 func TestManifest(t *testing.T) {
-	doc, err := topology.Spec{
-		Identity:        topology.Identity{Topic: "orders", VHost: "shop"},
+	doc, err := rmqtopology.Spec{
+		Identity:        rmqtopology.Identity{Topic: "orders", VHost: "shop"},
 		DeadLetterQueue: "orders-dlq",
 		Retry:           topology.RetryPolicy{MaxRetries: 2, Delays: []time.Duration{time.Second}},
 	}.Manifest()

@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
 // Manifest is the document that a topic resource computes (its attribute
@@ -23,7 +24,7 @@ type Manifest struct {
 // this library, a field it does not know, and one whose names or arguments were
 // edited by hand are refused. (The retry policy is no part of the fingerprint.)
 func ParseManifest(text []byte) (Manifest, error) {
-	doc, err := topology.All.Decode(text)
+	doc, err := brokers.All.Decode(text)
 	if err != nil {
 		return Manifest{}, err
 	}

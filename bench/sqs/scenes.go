@@ -20,6 +20,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
@@ -127,10 +128,10 @@ func (s scene) verdict(f results.Figure) string {
 
 // play counts the requests of a consumer from its first message to its last, or for a while.
 func (s scene) play(ctx context.Context, service *sqstest.Service) (map[string]int, error) {
-	spec := topology.SQSSpec{
-		SQSIdentity:      topology.SQSIdentity{Topic: "bench-" + strings.ReplaceAll(s.name, "_", "-"), Region: service.Region(), Account: service.Account(), FIFO: s.fifo},
-		SQSQueueSettings: topology.SQSQueueSettings{VisibilityTimeout: s.lease},
-		Endpoint:         service.Endpoint(), AllowMessageLoss: true, Retry: topology.RetryPolicy{MaxRetries: 10, Delays: []time.Duration{time.Second}},
+	spec := sqstopology.Spec{
+		Identity:      sqstopology.Identity{Topic: "bench-" + strings.ReplaceAll(s.name, "_", "-"), Region: service.Region(), Account: service.Account(), FIFO: s.fifo},
+		QueueSettings: sqstopology.QueueSettings{VisibilityTimeout: s.lease},
+		Endpoint:      service.Endpoint(), AllowMessageLoss: true, Retry: topology.RetryPolicy{MaxRetries: 10, Delays: []time.Duration{time.Second}},
 	}
 	doc, err := spec.Manifest()
 	if err != nil {
@@ -144,7 +145,7 @@ func (s scene) play(ctx context.Context, service *sqstest.Service) (map[string]i
 	if err := s.provision(ctx, awssqs.NewFromConfig(settings), doc); err != nil {
 		return nil, err
 	}
-	count := newCounter(topology.SQSAttributes(doc.WorkQueue.Attributes).VisibilityTimeout())
+	count := newCounter(sqstopology.Attributes(doc.WorkQueue.Attributes).VisibilityTimeout())
 	settings.HTTPClient = count
 	done := make(chan struct{})
 	var acked atomic.Int64

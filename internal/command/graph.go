@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
 // The languages that a picture is written in.
@@ -38,7 +39,7 @@ Mermaid is what Markdown pages show, DOT is the language of Graphviz, and SVG is
 			if err != nil {
 				return err
 			}
-			picture, err := Draw(cmd.Context(), topology.All.Draw(manifests...), format)
+			picture, err := Draw(cmd.Context(), brokers.All.Draw(manifests...), format)
 			if err != nil {
 				return err
 			}

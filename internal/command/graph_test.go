@@ -11,18 +11,19 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // TestGraphsSayTheSame: the three languages say the same words, the Mermaid form is what Mermaid can read, and in the SVG
 // form every word can be read: in its node, and not over another.
 func TestGraphsSayTheSame(t *testing.T) {
-	for name, change := range map[string]func(*topology.Spec){
-		"hybrid": func(*topology.Spec) {},
-		"bound": func(s *topology.Spec) {
-			s.Bindings = []topology.Binding{{Source: "shop.events", RoutingKey: "order.*"}, {Source: "a \"b\" [c] | <d> & #1;", RoutingKey: "e\\f"}}
+	for name, change := range map[string]func(*rmqtopology.Spec){
+		"hybrid": func(*rmqtopology.Spec) {},
+		"bound": func(s *rmqtopology.Spec) {
+			s.Bindings = []rmqtopology.Binding{{Source: "shop.events", RoutingKey: "order.*"}, {Source: "a \"b\" [c] | <d> & #1;", RoutingKey: "e\\f"}}
 			s.HoldDelays = []time.Duration{time.Second, time.Minute, time.Hour, 24 * time.Hour}
 		},
-		"in place": func(s *topology.Spec) {
+		"in place": func(s *rmqtopology.Spec) {
 			s.HoldDelays, s.Retry = nil, topology.RetryPolicy{Strategy: topology.InPlace, MaxRetries: 3, Delays: []time.Duration{time.Second}}
 		},
 	} {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // imports has the command line plan what import-config wrote: it imports n resources and changes nothing.
@@ -41,22 +42,22 @@ func (b *onSQS) tag(url string, tags map[string]string) {
 
 func TestImportConfigSQS(t *testing.T) {
 	for name, test := range map[string]struct {
-		change func(*topology.SQSSpec)
+		change func(*sqstopology.Spec)
 		says   []string
 	}{
 		"standard": {says: []string{`delays = ["30s"]`}},
-		"standard with settings": {func(s *topology.SQSSpec) {
-			s.VisibilityTimeout, s.Retention, s.Delay, s.ReceiveWait, s.MaxMessageSize, s.SSE = 2*time.Minute, 10*topology.Day, 3*time.Second, 20*time.Second, 2048, topology.SSENone
+		"standard with settings": {func(s *sqstopology.Spec) {
+			s.VisibilityTimeout, s.Retention, s.Delay, s.ReceiveWait, s.MaxMessageSize, s.SSE = 2*time.Minute, 10*topology.Day, 3*time.Second, 20*time.Second, 2048, sqstopology.SSENone
 			s.Policy = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":"*"},"Action":"sqs:SendMessage","Resource":"*","Condition":{"StringEquals":{"aws:username":"${aws:username}"}}}]}`
 		}, []string{`visibility_timeout = "2m"`, `retention = "10d"`, `receive_wait = "20s"`, `max_message_size = 2048`, `encryption = "none"`, `policy = jsonencode({`, `$${aws:username}`}},
-		"FIFO": {func(s *topology.SQSSpec) { s.FIFO = true }, []string{`fifo = true`}},
-		"FIFO with settings": {func(s *topology.SQSSpec) {
-			s.FIFO, s.ContentBasedDeduplication, s.DeduplicationScope, s.ThroughputLimit = true, true, topology.ScopeMessageGroup, topology.LimitPerGroupID
+		"FIFO": {func(s *sqstopology.Spec) { s.FIFO = true }, []string{`fifo = true`}},
+		"FIFO with settings": {func(s *sqstopology.Spec) {
+			s.FIFO, s.ContentBasedDeduplication, s.DeduplicationScope, s.ThroughputLimit = true, true, sqstopology.ScopeMessageGroup, sqstopology.LimitPerGroupID
 			s.KMSKey, s.KMSDataKeyReuse, s.Retry.MaxRetries = "alias/orders", time.Hour, 20
 		}, []string{`content_based_deduplication = true`, `deduplication_scope = "messageGroup"`, `kms_key = "alias/orders"`, `kms_data_key_reuse = "1h"`, `max_retries = 20`}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := setupSQS(t, sqstest.Local(t), func(s *topology.SQSSpec) {
+			b := setupSQS(t, sqstest.Local(t), func(s *sqstopology.Spec) {
 				if test.change != nil {
 					test.change(s)
 				}
@@ -77,13 +78,13 @@ func TestImportConfigSQS(t *testing.T) {
 // TestImportConfigSQSOfAnAccount: topics beside each other, with dead-letter queues of their own names, shared ones and none.
 func TestImportConfigSQSOfAnAccount(t *testing.T) {
 	b := setupSQS(t, sqstest.Local(t))
-	id := b.spec.SQSIdentity
-	put := func(name string, attributes topology.SQSAttributes) { b.makeQueue(b.spec.Topic+name, attributes) }
-	redrive := func(name string) topology.SQSAttributes {
-		return topology.SQSAttributes{topology.AttrRedrivePolicy: fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":"1"}`, id.ARN(name))}
+	id := b.spec.Identity
+	put := func(name string, attributes sqstopology.Attributes) { b.makeQueue(b.spec.Topic+name, attributes) }
+	redrive := func(name string) sqstopology.Attributes {
+		return sqstopology.Attributes{sqstopology.AttrRedrivePolicy: fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":"1"}`, id.ARN(name))}
 	}
-	takes := func(name string) topology.SQSAttributes {
-		return topology.SQSAttributes{topology.AttrRedriveAllowPolicy: fmt.Sprintf(`{"redrivePermission":"byQueue","sourceQueueArns":[%q]}`, id.ARN(b.spec.Topic+name))}
+	takes := func(name string) sqstopology.Attributes {
+		return sqstopology.Attributes{sqstopology.AttrRedriveAllowPolicy: fmt.Sprintf(`{"redrivePermission":"byQueue","sourceQueueArns":[%q]}`, id.ARN(b.spec.Topic+name))}
 	}
 	put("-alone", nil)
 	// A dead-letter queue whose name does not begin as the others' do.
@@ -93,17 +94,17 @@ func TestImportConfigSQSOfAnAccount(t *testing.T) {
 	// A consumer group, and the FIFO topic of the same name.
 	put("-bills-eu-dlq", takes("-bills"))
 	put("-bills", redrive(b.spec.Topic+"-bills-eu-dlq"))
-	fifo := topology.SQSSpec{SQSIdentity: id}
+	fifo := sqstopology.Spec{Identity: id}
 	fifo.FIFO = true
 	fifo.DeadLetterQueue = fifo.DeadLetterQueueName()
-	b.makeQueue(fifo.DeadLetterQueue, must(topology.SQSDeadEnd{SQSIdentity: fifo.SQSIdentity, Role: topology.RoleDeadLetter}.Attributes())(t))
+	b.makeQueue(fifo.DeadLetterQueue, must(sqstopology.DeadEnd{Identity: fifo.Identity, Role: topology.RoleDeadLetter}.Attributes())(t))
 	b.makeQueue(fifo.WorkQueueName(), must(fifo.Attributes())(t))
 	// A dead-letter queue without its topic.
-	gone := topology.SQSDeadEnd{SQSIdentity: id, Role: topology.RoleDeadLetter}
+	gone := sqstopology.DeadEnd{Identity: id, Role: topology.RoleDeadLetter}
 	gone.Topic += "-gone"
 	b.makeQueue(gone.QueueName(), must(gone.Attributes())(t))
 	// One that redrives elsewhere than to the queue that is named after it.
-	twin := topology.SQSDeadEnd{SQSIdentity: id, Role: topology.RoleDeadLetter}
+	twin := sqstopology.DeadEnd{Identity: id, Role: topology.RoleDeadLetter}
 	twin.Topic += "-twin"
 	b.makeQueue(twin.QueueName(), must(twin.Attributes())(t))
 	put("-twin-failed", takes("-twin"))
@@ -114,11 +115,11 @@ func TestImportConfigSQSOfAnAccount(t *testing.T) {
 	b.imports(14, r.out)
 
 	// Two topics share one that takes everything: it cannot be imported without a change, and they can.
-	put("-both", topology.SQSAttributes{topology.AttrRetention: "1209600"})
+	put("-both", sqstopology.Attributes{sqstopology.AttrRetention: "1209600"})
 	put("-one", redrive(b.spec.Topic+"-both"))
 	put("-two", redrive(b.spec.Topic+"-both"))
 	// One whose dead letters die before they can be looked at cannot be imported at all.
-	put("-short-dlq", topology.SQSAttributes{topology.AttrRetention: "60"})
+	put("-short-dlq", sqstopology.Attributes{sqstopology.AttrRetention: "60"})
 	put("-short", redrive(b.spec.Topic+"-short-dlq"))
 	r = b.found().exits(0).says("10 topics in region")
 	for _, want := range []string{`-both" is left out: as a redeliver_sqs_dead_letter_queue`, "RedriveAllowPolicy", `-short" is left out`, "retention"} {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // provider is the provider's binary, built once for the tests that plan.
@@ -70,34 +71,34 @@ func (b *bundle) planAt(block, config string) string {
 
 func TestImportConfig(t *testing.T) {
 	for name, test := range map[string]struct {
-		change  func(*topology.Spec)
+		change  func(*rmqtopology.Spec)
 		imports int
 		says    []string
 	}{
-		"redeliver": {func(s *topology.Spec) {
-			s.Bindings = []topology.Binding{{Source: "amq.topic", RoutingKey: "order.*"}}
+		"redeliver": {func(s *rmqtopology.Spec) {
+			s.Bindings = []rmqtopology.Binding{{Source: "amq.topic", RoutingKey: "order.*"}}
 			s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {"x-max-length": int64(10000)}}
 		}, 4, []string{`x-max-length = 10000`, `routing_key = "order.*"`}},
-		"redeliver with a limit of its own": {func(s *topology.Spec) { s.DeliveryLimit, s.HoldDelays, s.Retry = 77, nil, topology.RetryPolicy{} }, 3, []string{"delivery_limit"}},
-		"redeliver split":                   {func(s *topology.Spec) { s.JitterShards, s.JitterFactor = 2, 0.2 }, 4, []string{"jitter_shards"}},
-		"redeliver sequenced": {func(s *topology.Spec) {
+		"redeliver with a limit of its own": {func(s *rmqtopology.Spec) { s.DeliveryLimit, s.HoldDelays, s.Retry = 77, nil, topology.RetryPolicy{} }, 3, []string{"delivery_limit"}},
+		"redeliver split":                   {func(s *rmqtopology.Spec) { s.JitterShards, s.JitterFactor = 2, 0.2 }, 4, []string{"jitter_shards"}},
+		"redeliver sequenced": {func(s *rmqtopology.Spec) {
 			s.Sequenced, s.Retry = true, topology.RetryPolicy{MaxRetries: 2, Delays: []time.Duration{time.Second}}
 			s.HoldDelays = nil
 		}, 3, []string{"sequenced"}},
-		"shove": {func(s *topology.Spec) {
+		"shove": {func(s *rmqtopology.Spec) {
 			s.Convention, s.ParkedQueue, s.Retry.Strategy = topology.Shove, "", topology.Republish
 		}, 3, nil},
-		"shove with a consumer group": {func(s *topology.Spec) {
+		"shove with a consumer group": {func(s *rmqtopology.Spec) {
 			s.Convention, s.ConsumerGroup, s.DeadLetterQueue, s.ParkedQueue, s.Retry.Strategy = topology.Shove, "eu", "orders-eu-dlq", "", topology.Republish
 		}, 3, []string{`consumer_group = "eu"`}},
-		"acemq": {func(s *topology.Spec) {
+		"acemq": {func(s *rmqtopology.Spec) {
 			s.Convention, s.DeadLetterQueue, s.ParkedQueue, s.Retry.Strategy = topology.AceMQ, "orders.dlq", "orders.parked", topology.Republish
 		}, 4, nil},
-		"rabbitkit": {func(s *topology.Spec) {
-			s.Convention, s.QueueType, s.DeadLetterQueue, s.ParkedQueue = topology.RabbitKit, topology.Classic, "orders.dlq", ""
+		"rabbitkit": {func(s *rmqtopology.Spec) {
+			s.Convention, s.QueueType, s.DeadLetterQueue, s.ParkedQueue = topology.RabbitKit, rmqtopology.Classic, "orders.dlq", ""
 			s.Retry.Strategy, s.Retry.MaxRetries = topology.Republish, 3
 		}, 3, []string{`queue_type`}},
-		"queuey": {func(s *topology.Spec) {
+		"queuey": {func(s *rmqtopology.Spec) {
 			s.Convention, s.DeadLetterQueue, s.ParkedQueue, s.HoldDelays = topology.Queuey, "orders.dead", "", nil
 			s.Retry = topology.RetryPolicy{MaxRetries: 1, Delays: []time.Duration{time.Second}}
 		}, 2, nil},
@@ -117,8 +118,8 @@ func TestImportConfig(t *testing.T) {
 // TestImportConfigOfAVHost: topics of several conventions beside each other are told apart.
 func TestImportConfigOfAVHost(t *testing.T) {
 	b := setup(t)
-	named := func(topic string, convention topology.Convention) func(*topology.Spec) {
-		return func(s *topology.Spec) {
+	named := func(topic string, convention topology.Convention) func(*rmqtopology.Spec) {
+		return func(s *rmqtopology.Spec) {
 			s.Topic, s.Convention, s.Retry.Strategy = topic, convention, topology.Republish
 			s.DeadLetterQueue, s.ParkedQueue = s.DeadLetterQueueName(), s.ParkedQueueName()
 		}
@@ -137,7 +138,7 @@ func TestImportConfigOfAVHost(t *testing.T) {
 // TestImportConfigOfPolicies: settings that are in a policy of the queue's own stay there.
 func TestImportConfigOfPolicies(t *testing.T) {
 	b := setup(t)
-	objects, err := b.spec(func(s *topology.Spec) { s.HoldDelays, s.Retry = nil, topology.RetryPolicy{} }).Build()
+	objects, err := b.spec(func(s *rmqtopology.Spec) { s.HoldDelays, s.Retry = nil, topology.RetryPolicy{} }).Build()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -166,9 +167,9 @@ func TestImportConfigOfDrift(t *testing.T) {
 		}
 		return table
 	}
-	b.provision(b.spec(func(s *topology.Spec) { s.HoldDelays = []time.Duration{5 * time.Second, 2 * time.Minute} }))
-	b.provision(b.spec(func(s *topology.Spec) {
-		s.Topic, s.Convention, s.QueueType, s.DeadLetterQueue, s.ParkedQueue = "mails", topology.RabbitKit, topology.Classic, "mails.dlq", ""
+	b.provision(b.spec(func(s *rmqtopology.Spec) { s.HoldDelays = []time.Duration{5 * time.Second, 2 * time.Minute} }))
+	b.provision(b.spec(func(s *rmqtopology.Spec) {
+		s.Topic, s.Convention, s.QueueType, s.DeadLetterQueue, s.ParkedQueue = "mails", topology.RabbitKit, rmqtopology.Classic, "mails.dlq", ""
 		s.HoldDelays, s.Retry = []time.Duration{time.Second}, topology.RetryPolicy{Strategy: topology.Republish, MaxRetries: 1, Jitter: topology.DefaultJitter}
 	}))
 	ch := brokertest.Channel(t, b.broker, b.vhost)

@@ -17,6 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
 // defaultInspected is how many messages are shown.
@@ -82,7 +83,7 @@ func (a *app) printMessages(m topology.Manifest, v ops.PeekView, got ops.Peeked,
 	if a.json() {
 		return a.printJSON(v)
 	}
-	a.printf("queue %s of topic %s %s: %s, %d looked at, %d shown\n", a.styled(bold, shown(v.Queue)), shown(m.Topic), shown(topology.All.Location(m)), ops.MessageCount(v.Found), v.Scanned, len(v.Messages))
+	a.printf("queue %s of topic %s %s: %s, %d looked at, %d shown\n", a.styled(bold, shown(v.Queue)), shown(m.Topic), shown(brokers.All.Location(m)), ops.MessageCount(v.Found), v.Scanned, len(v.Messages))
 	for i := range v.Messages {
 		a.printMessage(i+1, &v.Messages[i], got.Messages[i].Body, full)
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 func (a *app) manifestCommand() *cobra.Command {
@@ -58,7 +60,7 @@ func (a *app) showCommand() *cobra.Command {
 }
 
 func (a *app) printManifest(m topology.Manifest) {
-	a.printf("topic %s %s, convention %s: %s\n", a.styled(bold, shown(m.Topic)), shown(topology.All.Location(m)), m.Convention, ops.PolicyText(m))
+	a.printf("topic %s %s, convention %s: %s\n", a.styled(bold, shown(m.Topic)), shown(brokers.All.Location(m)), m.Convention, ops.PolicyText(m))
 	about := table{indent: "  "}
 	line := func(name, text string) { about.add(cell{name, dim}, cell{text: shown(text)}) }
 	if len(m.Retry.Delays) > 0 {
@@ -78,7 +80,7 @@ func (a *app) printManifest(m topology.Manifest) {
 	line("fingerprint", m.Fingerprint)
 	a.printf("%s\n", about.render(a))
 	t := table{indent: "  ", head: []string{"KIND", "NAME", "WHAT"}}
-	objects := topology.ObjectsOf(m)
+	objects := rmqtopology.ObjectsOf(m)
 	if len(objects.Queues) == 0 { // they have attributes, and no arguments
 		for _, q := range ops.QueuesOf(m) {
 			t.add(cells(ops.RoleName(q.Role), shown(q.Name), shown(attributesText(q.Manifest)))...)
@@ -90,7 +92,7 @@ func (a *app) printManifest(m topology.Manifest) {
 	for _, q := range objects.Queues {
 		what := []string{string(q.Type)}
 		for _, key := range slices.Sorted(maps.Keys(q.Arguments)) {
-			if key != topology.ArgQueueType {
+			if key != rmqtopology.ArgQueueType {
 				what = append(what, key+"="+topology.CanonicalJSON(q.Arguments[key]))
 			}
 		}
@@ -140,7 +142,7 @@ with the name of the field. The exit code is 1 where any is, and 2 where a file 
 				if err != nil {
 					return err
 				}
-				m, err := topology.All.Decode(text)
+				m, err := brokers.All.Decode(text)
 				verdicts[i] = verdict{File: fileName(name), Topic: m.Topic, Valid: err == nil}
 				if err != nil {
 					verdicts[i].Error = err.Error()
@@ -212,7 +214,7 @@ type change struct {
 
 func changesBetween(before, after topology.Manifest) []change {
 	out := []change{}
-	if old, changed := topology.ObjectsOf(before), topology.ObjectsOf(after); len(old.Queues) > 0 && len(changed.Queues) > 0 {
+	if old, changed := rmqtopology.ObjectsOf(before), rmqtopology.ObjectsOf(after); len(old.Queues) > 0 && len(changed.Queues) > 0 {
 		out = append(out, objectChanges(old, changed)...)
 	}
 	old, changed := fields(before), fields(after)
@@ -224,7 +226,7 @@ func changesBetween(before, after topology.Manifest) []change {
 	return out
 }
 
-func objectChanges(before, after topology.Objects) []change {
+func objectChanges(before, after rmqtopology.Objects) []change {
 	var out []change
 	compare := func(kind string, old, changed map[string]string) {
 		for _, name := range slices.Sorted(maps.Keys(union(old, changed))) {
@@ -238,22 +240,22 @@ func objectChanges(before, after topology.Objects) []change {
 			}
 		}
 	}
-	exchanges := func(o topology.Objects) map[string]string {
+	exchanges := func(o rmqtopology.Objects) map[string]string {
 		all := map[string]string{}
 		for _, e := range o.Exchanges {
 			all[e.Name] = e.Type
 		}
 		return all
 	}
-	bindings := func(o topology.Objects) map[string]string {
+	bindings := func(o rmqtopology.Objects) map[string]string {
 		all := map[string]string{}
 		for _, b := range o.Bindings {
 			all[strings.TrimSpace(fmt.Sprintf("%s -> %s (%s) %s", b.Source, b.Destination, b.RoutingKey, argumentsText(b.Arguments)))] = ""
 		}
 		return all
 	}
-	queues := func(o topology.Objects) (map[string]string, map[string]topology.Queue) {
-		all, byName := map[string]string{}, map[string]topology.Queue{}
+	queues := func(o rmqtopology.Objects) (map[string]string, map[string]rmqtopology.Queue) {
+		all, byName := map[string]string{}, map[string]rmqtopology.Queue{}
 		for _, q := range o.Queues {
 			all[q.Name], byName[q.Name] = "", q
 		}
@@ -269,7 +271,7 @@ func objectChanges(before, after topology.Objects) []change {
 			continue
 		}
 		was := old[name]
-		for _, d := range topology.DiffQueue(was, topology.LiveQueue{Name: name, Type: q.Type, Durable: true, Arguments: q.Arguments}) {
+		for _, d := range rmqtopology.DiffQueue(was, rmqtopology.LiveQueue{Name: name, Type: q.Type, Durable: true, Arguments: q.Arguments}) {
 			out = append(out, change{What: "queue " + name + ": " + d.Key, Old: d.Want, New: d.Live, Meaning: d.Explanation})
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
 // readFile reads a file that an argument names; - is standard input.
@@ -45,7 +46,7 @@ func (a *app) manifest(ctx context.Context, name string) (topology.Manifest, err
 	if err != nil {
 		return topology.Manifest{}, err
 	}
-	m, err := topology.All.Decode(text)
+	m, err := brokers.All.Decode(text)
 	if err != nil {
 		return topology.Manifest{}, fmt.Errorf("%s: %w", fileName(name), err)
 	}

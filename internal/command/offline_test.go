@@ -15,6 +15,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/command"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 func TestManifest(t *testing.T) {
@@ -34,10 +36,10 @@ func TestManifest(t *testing.T) {
 	b.run("manifest", "validate", "none.json").exits(2).says("none.json")
 	b.run("manifest", "show", "edited.json").exits(2).says("edited.json")
 
-	other := b.spec(func(s *topology.Spec) {
+	other := b.spec(func(s *rmqtopology.Spec) {
 		s.HoldDelays[2] = 3 * time.Minute
 		s.Retry.MaxRetries, s.ParkedQueue = 60, ""
-		s.Bindings = []topology.Binding{{Source: "shop.events", RoutingKey: "order.*"}}
+		s.Bindings = []rmqtopology.Binding{{Source: "shop.events", RoutingKey: "order.*"}}
 	})
 	after, err := other.Manifest()
 	if err != nil {
@@ -58,7 +60,7 @@ func TestPermissions(t *testing.T) {
 
 func TestPlanSchedule(t *testing.T) {
 	b := offline(t)
-	b.manifest(b.spec(func(s *topology.Spec) { s.Retry.GiveUpAfter = 3 * time.Minute }))
+	b.manifest(b.spec(func(s *rmqtopology.Spec) { s.Retry.GiveUpAfter = 3 * time.Minute }))
 	b.golden("schedule_manifest", b.run("plan-schedule", "orders.json", "--handler", "1s").exits(0))
 	b.golden("schedule_exponential", b.run("plan-schedule", "--exponential", "1s,1m", "--max-retries", "8").exits(0))
 	b.golden("schedule_broker_delayed", b.run("plan-schedule", "--strategy", "broker_delayed", "--delay-min", "5s", "--delay-max", "12s", "--max-retries", "4").exits(0))
@@ -77,7 +79,7 @@ func TestGraph(t *testing.T) {
 	r.out = html.UnescapeString(r.out)
 	r.says("<svg", "orders-hold-120s", "x-delivery-limit = 50", "may read ^orders$")
 	b.run("graph", "--format", "png", "orders.json").exits(2).says("mermaid, dot, svg")
-	b.manifest(b.spec(func(s *topology.Spec) {
+	b.manifest(b.spec(func(s *rmqtopology.Spec) {
 		s.Topic, s.DeadLetterQueue, s.ParkedQueue = "mails", "mails-dlq", "mails-parked"
 	}))
 	b.run("graph", "orders.json", "mails.json").exits(0).says("of orders", "of mails", "mails-dlq")
@@ -212,8 +214,8 @@ func TestSecrets(t *testing.T) {
 // TestOtherBrokers: what needs no broker works for a topic on SQS, and of a broker that is not known every command says so.
 func TestOtherBrokers(t *testing.T) {
 	b := offline(t)
-	spec := topology.SQSSpec{
-		SQSIdentity:     topology.SQSIdentity{Topic: "orders", Region: "eu-central-1", Account: "123456789012"},
+	spec := sqstopology.Spec{
+		Identity:        sqstopology.Identity{Topic: "orders", Region: "eu-central-1", Account: "123456789012"},
 		DeadLetterQueue: "orders-dlq", Retry: topology.RetryPolicy{MaxRetries: 3, Delays: []time.Duration{5 * time.Second, time.Minute}},
 	}
 	m, err := spec.Manifest()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
 func (a *app) permissionsCommand() *cobra.Command {
@@ -72,10 +73,10 @@ type permissionView struct {
 }
 
 func permissionsOf(m topology.Manifest, role string) (permissionView, error) {
-	grant, err := topology.All.Grant(m, topology.AccessRole(role))
+	grant, err := brokers.All.Grant(m, topology.AccessRole(role))
 	return permissionView{
 		VHost: m.VHost, Topic: m.Topic, Role: role, Configure: grant.Configure, Write: grant.Write, Read: grant.Read,
-		Policy: json.RawMessage(grant.Policy), Notes: append([]string{}, grant.Notes...), location: topology.All.Location(m),
+		Policy: json.RawMessage(grant.Policy), Notes: append([]string{}, grant.Notes...), location: brokers.All.Location(m),
 	}, err
 }
 

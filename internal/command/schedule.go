@@ -10,6 +10,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // policyFlags say a retry policy where no manifest does.
@@ -93,8 +95,8 @@ func optionalDuration(flag, text string) (time.Duration, error) {
 
 // manifest is that of a topic which has the policy.
 func (p *policyFlags) manifest() (topology.Manifest, error) {
-	id := topology.Identity{Topic: "topic"}
-	s := topology.Spec{
+	id := rmqtopology.Identity{Topic: "topic"}
+	s := rmqtopology.Spec{
 		Identity: id, DeadLetterQueue: id.DeadLetterQueueName(),
 		Retry: topology.RetryPolicy{Strategy: topology.Strategy(p.strategy), MaxRetries: p.maxRetries, Jitter: p.jitter},
 	}
@@ -207,7 +209,7 @@ func wait(m topology.Manifest, n int) (where string, delay, least, most time.Dur
 	if m.Retry.Strategy == topology.InPlace || m.Retry.Strategy == topology.Hybrid && delay < time.Duration(m.Retry.HoldFrom) {
 		where = "the consumer"
 		least, most = topology.Jitter(delay, m.Retry.Jitter, 0), topology.Jitter(delay, m.Retry.Jitter, 1)
-		if step := topology.All.Capabilities(m, topology.RoleWork).DelayStep; step > 0 && m.Sequence == nil { // the broker waits in whole steps, and never shorter
+		if step := brokers.All.Capabilities(m, topology.RoleWork).DelayStep; step > 0 && m.Sequence == nil { // the broker waits in whole steps, and never shorter
 			where, least, most = "the queue", topology.RoundUp(least, step), topology.RoundUp(most, step)
 		}
 		return where, delay, least, most

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
 // failedQueue is one of the two queues that messages which failed are in.
@@ -173,7 +174,7 @@ func (a *app) purgeCommand(s failedQueue) *cobra.Command {
 			var o ops.PurgeOptions
 			if !yes {
 				o.Confirm = func(p ops.Purged) error {
-					ok, err := a.confirm(cmd.Context(), fmt.Sprintf("Discard %s of queue %q (%s of topic %q %s) for good%s?", held(p), q.Name, s.noun, m.Topic, shown(topology.All.Location(m)), stay(p)),
+					ok, err := a.confirm(cmd.Context(), fmt.Sprintf("Discard %s of queue %q (%s of topic %q %s) for good%s?", held(p), q.Name, s.noun, m.Topic, shown(brokers.All.Location(m)), stay(p)),
 						fmt.Sprintf("queue %q has %s; say --yes to discard %s%s", q.Name, held(p), ops.Plural(p.Messages, "it", "them"), stay(p)))
 					if err == nil && !ok {
 						a.say("Nothing was discarded.")

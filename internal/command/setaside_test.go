@@ -11,6 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 func contains(text, part string) bool { return strings.Contains(text, part) }
@@ -106,9 +107,9 @@ func TestInspect(t *testing.T) {
 
 // TestInspectKeepsTheOrder looks again and again, at some and at all, and finds the messages in their order.
 func TestInspectKeepsTheOrder(t *testing.T) {
-	for name, change := range map[string]func(*topology.Spec){
-		"quorum": func(*topology.Spec) {},
-		"classic": func(s *topology.Spec) {
+	for name, change := range map[string]func(*rmqtopology.Spec){
+		"quorum": func(*rmqtopology.Spec) {},
+		"classic": func(s *rmqtopology.Spec) {
 			s.Convention, s.ParkedQueue, s.Retry.Strategy = topology.Shove, "", topology.Republish
 		},
 	} {
@@ -147,8 +148,8 @@ func TestInspectADeepQueue(t *testing.T) {
 // TestInspectRefuses what could lose a message: on a queue with RabbitMQ's own delivery limit.
 func TestInspectRefuses(t *testing.T) {
 	b := setup(t)
-	b.provision(b.spec(func(s *topology.Spec) {
-		s.Convention, s.QueueType, s.DeadLetterQueue, s.ParkedQueue, s.HoldDelays = topology.RabbitKit, topology.Quorum, "orders.dlq", "", nil
+	b.provision(b.spec(func(s *rmqtopology.Spec) {
+		s.Convention, s.QueueType, s.DeadLetterQueue, s.ParkedQueue, s.HoldDelays = topology.RabbitKit, rmqtopology.Quorum, "orders.dlq", "", nil
 		s.Retry = topology.RetryPolicy{MaxRetries: 1, Delays: []time.Duration{time.Second}, LastDelayRepeats: true}
 	}))
 	b.publish("orders.dlq", "one")
@@ -351,7 +352,7 @@ func TestAMQPRefusals(t *testing.T) {
 			}
 			other.as(c.user, c.password)
 			other.setenv("endpoints", "")
-			m := b.spec(func(s *topology.Spec) { s.VHost = c.vhost })
+			m := b.spec(func(s *rmqtopology.Spec) { s.VHost = c.vhost })
 			manifest, err := m.Manifest()
 			if err != nil {
 				t.Fatal(err)
@@ -367,7 +368,7 @@ func TestAMQPRefusals(t *testing.T) {
 // TestNoSuchQueue: a topic may have none.
 func TestNoSuchQueue(t *testing.T) {
 	b := setup(t)
-	b.manifest(b.spec(func(s *topology.Spec) { s.ParkedQueue = "" }))
+	b.manifest(b.spec(func(s *rmqtopology.Spec) { s.ParkedQueue = "" }))
 	b.run("parked", "inspect", "orders.json").exits(2).says(`topic "orders" has no parked queue`)
 }
 

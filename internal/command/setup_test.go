@@ -19,6 +19,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 var update = flag.Bool("update", false, "rewrite golden files")
@@ -196,9 +197,9 @@ func (b *bundle) write(name string, content []byte) {
 }
 
 // spec is a topic with everything.
-func (b *bundle) spec(change ...func(*topology.Spec)) topology.Spec {
-	s := topology.Spec{
-		Identity:        topology.Identity{Topic: "orders", VHost: b.vhost},
+func (b *bundle) spec(change ...func(*rmqtopology.Spec)) rmqtopology.Spec {
+	s := rmqtopology.Spec{
+		Identity:        rmqtopology.Identity{Topic: "orders", VHost: b.vhost},
 		DeadLetterQueue: "orders-dlq", ParkedQueue: "orders-parked",
 		HoldDelays: []time.Duration{5 * time.Second, 30 * time.Second, 2 * time.Minute},
 		Retry:      topology.RetryPolicy{Strategy: topology.Hybrid, MaxRetries: 5, Jitter: topology.DefaultJitter},
@@ -210,7 +211,7 @@ func (b *bundle) spec(change ...func(*topology.Spec)) topology.Spec {
 }
 
 // manifest writes the manifest of a topic to orders.json or, where the test has several, to a file called after the topic.
-func (b *bundle) manifest(s topology.Spec) topology.Manifest {
+func (b *bundle) manifest(s rmqtopology.Spec) topology.Manifest {
 	b.t.Helper()
 	m, err := s.Manifest()
 	if err != nil {
@@ -221,7 +222,7 @@ func (b *bundle) manifest(s topology.Spec) topology.Manifest {
 }
 
 // provision makes on the broker what a spec computes, and writes its manifest.
-func (b *bundle) provision(s topology.Spec) topology.Manifest {
+func (b *bundle) provision(s rmqtopology.Spec) topology.Manifest {
 	b.t.Helper()
 	m := b.manifest(s)
 	objects, err := s.Build()
@@ -232,7 +233,7 @@ func (b *bundle) provision(s topology.Spec) topology.Manifest {
 	return m
 }
 
-func (b *bundle) declare(objects topology.Objects) {
+func (b *bundle) declare(objects rmqtopology.Objects) {
 	b.t.Helper()
 	ch := brokertest.Channel(b.t, b.broker, b.vhost)
 	for _, e := range objects.Exchanges {

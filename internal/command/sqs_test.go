@@ -22,6 +22,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // onSQS is a topic of the test's own on an emulator of Amazon SQS.
@@ -29,12 +30,12 @@ type onSQS struct {
 	*bundle
 	service *sqstest.Service
 	client  *sqs.Client
-	spec    topology.SQSSpec
+	spec    sqstopology.Spec
 	m       topology.Manifest
 }
 
 // setupSQS has the topic's manifest in orders.json, and makes its queues.
-func setupSQS(t *testing.T, service *sqstest.Service, change ...func(*topology.SQSSpec)) *onSQS {
+func setupSQS(t *testing.T, service *sqstest.Service, change ...func(*sqstopology.Spec)) *onSQS {
 	t.Helper()
 	b := &onSQS{bundle: offline(t), service: service, client: service.Client(t)}
 	b.env = slices.DeleteFunc(b.env, func(variable string) bool { return strings.HasPrefix(variable, "AWS_") })
@@ -42,10 +43,10 @@ func setupSQS(t *testing.T, service *sqstest.Service, change ...func(*topology.S
 	b.env = append(b.env, "AWS_ACCESS_KEY_ID="+key, "AWS_SECRET_ACCESS_KEY="+secret, "AWS_EC2_METADATA_DISABLED=true")
 	b.reach(service.Endpoint())
 	name := sqstest.UniqueName(t)
-	b.spec = topology.SQSSpec{
-		SQSIdentity: topology.SQSIdentity{Topic: "orders-" + name[len(name)-10:], Region: service.Region(), Account: service.Account()},
-		Retry:       topology.RetryPolicy{Strategy: topology.InPlace, MaxRetries: 3, Delays: []time.Duration{5 * time.Second, time.Minute}},
-		Endpoint:    service.Endpoint(),
+	b.spec = sqstopology.Spec{
+		Identity: sqstopology.Identity{Topic: "orders-" + name[len(name)-10:], Region: service.Region(), Account: service.Account()},
+		Retry:    topology.RetryPolicy{Strategy: topology.InPlace, MaxRetries: 3, Delays: []time.Duration{5 * time.Second, time.Minute}},
+		Endpoint: service.Endpoint(),
 	}
 	for _, f := range change {
 		f(&b.spec)
@@ -54,7 +55,7 @@ func setupSQS(t *testing.T, service *sqstest.Service, change ...func(*topology.S
 	b.m = must(b.spec.Manifest())(t)
 	b.write("orders.json", b.m.Encode())
 	for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked} {
-		end := topology.SQSDeadEnd{SQSIdentity: b.spec.SQSIdentity, Role: role}
+		end := sqstopology.DeadEnd{Identity: b.spec.Identity, Role: role}
 		b.makeQueue(end.QueueName(), must(end.Attributes())(t))
 	}
 	b.makeQueue(b.m.WorkQueue.Name, must(b.spec.Attributes())(t))
@@ -77,13 +78,13 @@ func (b *onSQS) reach(endpoint string) {
 	b.env = append(b.env, "AWS_ENDPOINT_URL_SQS="+endpoint)
 }
 
-func (b *onSQS) makeQueue(name string, attributes topology.SQSAttributes) {
+func (b *onSQS) makeQueue(name string, attributes sqstopology.Attributes) {
 	b.t.Helper()
 	must(b.client.CreateQueue(b.t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes.Set()}))(b.t)
 }
 
 // set changes attributes of a queue.
-func (b *onSQS) set(url string, attributes topology.SQSAttributes) {
+func (b *onSQS) set(url string, attributes sqstopology.Attributes) {
 	b.t.Helper()
 	must(b.client.SetQueueAttributes(b.t.Context(), &sqs.SetQueueAttributesInput{QueueUrl: &url, Attributes: attributes}))(b.t)
 }
@@ -157,9 +158,9 @@ func (b *onSQS) golden(name string, r result) {
 func TestSQSVerify(t *testing.T) {
 	b := setupSQS(t, sqstest.Local(t))
 	b.golden("sqs_verify_in_order", b.run("verify", "orders.json").exits(0))
-	b.set(b.m.WorkQueue.URL, topology.SQSAttributes{topology.AttrVisibilityTimeout: "7"})
-	b.set(b.m.DeadLetter.URL, topology.SQSAttributes{
-		topology.AttrRetention: "3600", topology.AttrRedriveAllowPolicy: `{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:us-east-1:000000000000:other"]}`,
+	b.set(b.m.WorkQueue.URL, sqstopology.Attributes{sqstopology.AttrVisibilityTimeout: "7"})
+	b.set(b.m.DeadLetter.URL, sqstopology.Attributes{
+		sqstopology.AttrRetention: "3600", sqstopology.AttrRedriveAllowPolicy: `{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:us-east-1:000000000000:other"]}`,
 	})
 	b.drop(b.m.Parked.URL)
 	b.golden("sqs_verify_findings", b.run("verify", "orders.json").exits(1))
@@ -249,8 +250,8 @@ func TestSQSInspect(t *testing.T) {
 		t.Errorf("after all these looks %d messages can be received", n)
 	}
 	// Where a look can move a message away it is refused.
-	b.makeQueue(b.spec.Topic+"-next", topology.SQSAttributes{})
-	b.set(b.m.DeadLetter.URL, topology.SQSAttributes{topology.AttrRedrivePolicy: fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":100}`, b.spec.ARN(b.spec.Topic+"-next"))})
+	b.makeQueue(b.spec.Topic+"-next", sqstopology.Attributes{})
+	b.set(b.m.DeadLetter.URL, sqstopology.Attributes{sqstopology.AttrRedrivePolicy: fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":100}`, b.spec.ARN(b.spec.Topic+"-next"))})
 	b.run("dlq", "inspect", "orders.json").exits(2).says("after 100 receives", "--accept-loss")
 	b.run("dlq", "replay", "orders.json", "--dry-run").exits(2).says("--accept-loss")
 	b.run("dlq", "inspect", "orders.json", "--accept-loss").exits(0).says("2 shown")
@@ -258,7 +259,7 @@ func TestSQSInspect(t *testing.T) {
 
 // TestSQSInspectInOrder: messages of a group are there in their order after a look, and the group is said to have waited.
 func TestSQSInspectInOrder(t *testing.T) {
-	b := setupSQS(t, sqstest.Faux(t), func(s *topology.SQSSpec) { s.FIFO = true })
+	b := setupSQS(t, sqstest.Faux(t), func(s *sqstopology.Spec) { s.FIFO = true })
 	ids := numbered("m", 8)
 	b.put(b.m.DeadLetter.URL, ids...)
 	b.run("dlq", "inspect", "orders.json", "--limit", "5").exits(0).says("group  ", "8 messages", "nobody received others of its group")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 func TestUnfinishedMigration(t *testing.T) {
@@ -26,7 +27,7 @@ func TestUnfinishedMigration(t *testing.T) {
 // TestStatusOfDelayedRetries: they are only in the total, and need nobody. Before 4.3 nothing is delayed.
 func TestStatusOfDelayedRetries(t *testing.T) {
 	b := setup(t)
-	b.provision(b.spec(func(s *topology.Spec) {
+	b.provision(b.spec(func(s *rmqtopology.Spec) {
 		s.HoldDelays, s.Retry = nil, topology.RetryPolicy{Strategy: topology.BrokerDelayed, MaxRetries: 3, DelayMin: time.Minute, DelayMax: time.Hour}
 	}))
 	b.publish("orders", "one")

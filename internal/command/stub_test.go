@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // stubbedSQS has the manifest of a topic on an SQS whose source has these messages, and whose answer to some requests is
@@ -45,8 +46,8 @@ func stubbedSQS(t *testing.T, otherwise map[string]http.HandlerFunc, bodies ...s
 		_ = json.NewEncoder(w).Encode(map[string]any{"Messages": messages, "Attributes": map[string]string{"ApproximateNumberOfMessages": "1", "QueueArn": "arn"}})
 	}))
 	t.Cleanup(stub.Close)
-	spec := topology.SQSSpec{
-		SQSIdentity:     topology.SQSIdentity{Topic: "orders", Region: "eu-central-1", Account: "123456789012"},
+	spec := sqstopology.Spec{
+		Identity:        sqstopology.Identity{Topic: "orders", Region: "eu-central-1", Account: "123456789012"},
 		DeadLetterQueue: "orders-dlq", Retry: topology.RetryPolicy{MaxRetries: 3, Delays: []time.Duration{time.Minute}}, Endpoint: stub.URL,
 	}
 	b.write("orders.json", must(spec.Manifest())(t).Encode())

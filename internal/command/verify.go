@@ -8,6 +8,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
 
@@ -38,7 +39,7 @@ be a step in CI or gate a deployment.`,
 					return err
 				}
 				if reports[i], err = topic.Verify(cmd.Context()); err != nil {
-					return fmt.Errorf("verifying topic %q %s: %w", m.Topic, shown(topology.All.Location(m)), err)
+					return fmt.Errorf("verifying topic %q %s: %w", m.Topic, shown(brokers.All.Location(m)), err)
 				}
 			}
 			return a.printReports(manifests, reports, all)
@@ -65,7 +66,7 @@ func (a *app) printReports(manifests []topology.Manifest, reports []verify.Repor
 			if i > 0 {
 				a.printf("\n")
 			}
-			a.printReport(topology.All.Location(manifests[i]), r, all)
+			a.printReport(brokers.All.Location(manifests[i]), r, all)
 			notes = append(notes, r.Notes...)
 		}
 		a.printf("%s", a.notes(notes))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // request changes something by the management API.
@@ -82,7 +83,7 @@ func TestVerifyWithoutPermission(t *testing.T) {
 func TestOperator(t *testing.T) {
 	b := setup(t)
 	m := b.provision(b.spec())
-	may, err := topology.Permissions(m, topology.AccessOperator)
+	may, err := rmqtopology.Permissions(m, topology.AccessOperator)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +110,7 @@ func TestOperator(t *testing.T) {
 // TestMessagesThatWaitForATarget: a dead-letter queue that is not there holds messages up in the queue that leads to it.
 func TestMessagesThatWaitForATarget(t *testing.T) {
 	b := setup(t)
-	b.provision(b.spec(func(s *topology.Spec) { s.HoldDelays = []time.Duration{time.Second} }))
+	b.provision(b.spec(func(s *rmqtopology.Spec) { s.HoldDelays = []time.Duration{time.Second} }))
 	b.request("DELETE", "queues", "orders-dlq", nil)
 	b.publish("orders", "one", "two")
 	ch := brokertest.Channel(t, b.broker, b.vhost)
@@ -172,7 +173,7 @@ func TestStatus(t *testing.T) {
 // TestOldest: classic queues tell how old the message at the head is.
 func TestOldest(t *testing.T) {
 	b := setup(t)
-	b.provision(b.spec(func(s *topology.Spec) {
+	b.provision(b.spec(func(s *rmqtopology.Spec) {
 		s.Convention, s.DeadLetterQueue, s.ParkedQueue, s.Retry.Strategy = topology.Shove, "orders-dlq", "", topology.Republish
 	}))
 	b.send("orders-dlq", amqp091.Publishing{MessageId: "old", Timestamp: time.Now().Add(-2 * time.Hour)})

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -75,7 +77,7 @@ func (f *firehose) Close(context.Context) error { return nil }
 // BenchmarkEngine is what the engine itself costs for each message that is
 // acknowledged: no broker and no client library.
 func BenchmarkEngine(b *testing.B) {
-	manifest, err := topology.All.Decode([]byte(benchManifest(b)))
+	manifest, err := brokers.All.Decode([]byte(benchManifest(b)))
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -112,8 +114,8 @@ func BenchmarkEngine(b *testing.B) {
 }
 
 func benchManifest(b testing.TB) string {
-	spec := topology.Spec{
-		Identity: topology.Identity{Topic: "orders"}, DeadLetterQueue: "orders-dlq",
+	spec := rmqtopology.Spec{
+		Identity: rmqtopology.Identity{Topic: "orders"}, DeadLetterQueue: "orders-dlq",
 		Retry: topology.RetryPolicy{MaxRetries: 10, Delays: []time.Duration{time.Second}},
 	}
 	m, err := spec.Manifest()

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -25,7 +26,7 @@ const deathMoved = "max_receives"
 // headers of these names with anything in them.
 func ParseDead(m redeliver.Message, h topology.Headers) redeliver.DeadMessage {
 	d := redeliver.DeadMessage{Message: m}
-	for _, death := range topology.Deaths(m.Headers) {
+	for _, death := range rmqtopology.Deaths(m.Headers) {
 		d.Deaths = append(d.Deaths, redeliver.Death(death))
 	}
 	d.FirstSeen = firstSeen(&m, h.FirstSeen)
@@ -34,12 +35,12 @@ func ParseDead(m redeliver.Message, h topology.Headers) redeliver.DeadMessage {
 	}
 	d.LastError = topology.HeaderText(named(m.Headers, h.Error))
 	d.Reason = d.LastError
-	if len(d.Deaths) > 0 && (d.Reason == "" || d.Deaths[0].Reason != topology.DeathExpired) {
+	if len(d.Deaths) > 0 && (d.Reason == "" || d.Deaths[0].Reason != rmqtopology.DeathExpired) {
 		// A copy carries no history, so the newest death is what brought the message here; unless it expired in a hold
 		// queue, after which a library that keeps the history published it.
 		d.Reason = d.Deaths[0].Reason
 	}
-	origin := topology.OriginOf(m.Headers, h)
+	origin := rmqtopology.OriginOf(m.Headers, h)
 	d.OriginalQueue, d.OriginalExchange, d.OriginalRoutingKey = origin.Queue, origin.Exchange, origin.RoutingKey
 	if source, ok := m.Headers[HeaderDeadLetterSource].(string); ok {
 		d.OriginalQueue, d.OriginalRoutingKey = source[strings.LastIndex(source, ":")+1:], m.RoutingKey

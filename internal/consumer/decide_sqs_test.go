@@ -6,15 +6,17 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // sqsPolicy is that of a standard queue of Amazon SQS.
 func sqsPolicy() Policy {
 	p := testPolicy()
-	m := topology.Manifest{Broker: topology.BrokerSQS, DeadLetter: deadLetter}
-	m.WorkQueue.Attributes = topology.SQSAttributes{topology.AttrRetention: "345600"}
-	p.Capabilities, p.GiveUpAfter = topology.All.Capabilities(m, topology.RoleWork), 0
+	m := topology.Manifest{Broker: sqstopology.Name, DeadLetter: deadLetter}
+	m.WorkQueue.Attributes = sqstopology.Attributes{sqstopology.AttrRetention: "345600"}
+	p.Capabilities, p.GiveUpAfter = brokers.All.Capabilities(m, topology.RoleWork), 0
 	return p
 }
 
@@ -49,7 +51,7 @@ func TestDecideOnSQS(t *testing.T) {
 		},
 		"a tier that does not fit is shorter": {
 			standard,
-			Facts{Held: topology.SQSHoldBound - 90*time.Second, RetryCount: 2, Random: 0.5},
+			Facts{Held: sqstopology.HoldBound - 90*time.Second, RetryCount: 2, Random: 0.5},
 			redeliver.Retry(errBoom),
 			Action{Fate: FateRetried, Verb: VerbRequeue, Delay: 90 * time.Second, After: 90 * time.Second, RetryCount: 3},
 		},
@@ -57,7 +59,7 @@ func TestDecideOnSQS(t *testing.T) {
 		"beyond retention":    {standard, aged(95 * time.Hour), redeliver.DeferFor(time.Hour), expiring},
 		"aged in a backlog":   {standard, aged(96*time.Hour - time.Minute), redeliver.Retry(errBoom), expiring},
 		"fifo, aged":          {fifo, aged(90 * time.Hour), redeliver.RetryAfter(7*time.Hour, errBoom), expiring},
-		"no time left":        {standard, Facts{Held: topology.MaxVisibility}, redeliver.Retry(errBoom), Action{Fate: FateRetried, Verb: VerbRequeue, RetryCount: 1}},
+		"no time left":        {standard, Facts{Held: sqstopology.MaxVisibility}, redeliver.Retry(errBoom), Action{Fate: FateRetried, Verb: VerbRequeue, RetryCount: 1}},
 		"defer":               {standard, Facts{RetryCount: 2, Random: 0.5}, redeliver.Defer(), Action{Fate: FateDeferred, Verb: VerbRequeue, Delay: time.Second, After: time.Second, RetryCount: 2}},
 		"defer counts":        {standard, Facts{RetryCount: 3}, redeliver.Defer(), Action{Fate: FateDeadLettered, Verb: VerbDeadLetter, Cause: CauseExhausted}},
 		"spent":               {standard, Facts{RetryCount: 3}, redeliver.Retry(errBoom), Action{Fate: FateDeadLettered, Verb: VerbDeadLetter, Cause: CauseExhausted}},
@@ -70,7 +72,7 @@ func TestDecideOnSQS(t *testing.T) {
 		"fifo defer is retry": {fifo, half, redeliver.Defer(), Action{Fate: FateRetried, Verb: VerbAgain, Hold: time.Second, Delay: time.Second, RetryCount: 1}},
 		"fifo out of time": {
 			fifo,
-			Facts{Held: topology.SQSHoldBound - time.Second, RetryCount: 1, Random: 0.5},
+			Facts{Held: sqstopology.HoldBound - time.Second, RetryCount: 1, Random: 0.5},
 			redeliver.Retry(errBoom),
 			Action{Fate: FateRetried, Verb: VerbRenew, Hold: time.Second, Delay: time.Second, Early: true, RetryCount: 2},
 		},

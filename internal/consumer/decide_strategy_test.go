@@ -8,13 +8,15 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // ladder makes a policy of the topic "orders" with hold queues of 1s, 1m and 1h.
-func ladder(t *testing.T, strategy topology.Strategy, change ...func(*topology.Spec)) Policy {
+func ladder(t *testing.T, strategy topology.Strategy, change ...func(*rmqtopology.Spec)) Policy {
 	t.Helper()
-	return newPolicy(t, func(s *topology.Spec) {
+	return newPolicy(t, func(s *rmqtopology.Spec) {
 		s.HoldDelays = []time.Duration{time.Second, time.Minute, time.Hour}
 		s.Retry = topology.RetryPolicy{Strategy: strategy, MaxRetries: 5, GiveUpAfter: 24 * time.Hour}
 		for _, f := range change {
@@ -32,7 +34,7 @@ func TestDecideWhereMessagesRepublish(t *testing.T) {
 		dead    = "orders-dlq"
 		parked  = "orders-parked"
 	)
-	withParked := func(s *topology.Spec) { s.ParkedQueue = parked }
+	withParked := func(s *rmqtopology.Spec) { s.ParkedQueue = parked }
 	type row struct {
 		outcome redeliver.Outcome
 		facts   Facts
@@ -97,7 +99,7 @@ func TestDecideWhereMessagesRepublish(t *testing.T) {
 func TestExplicitDelaysAreNeverEarly(t *testing.T) {
 	t.Parallel()
 	for _, strategy := range []topology.Strategy{topology.Republish, topology.Hybrid} {
-		p := ladder(t, strategy, func(s *topology.Spec) { s.JitterShards, s.JitterFactor = 3, 0.5 })
+		p := ladder(t, strategy, func(s *rmqtopology.Spec) { s.JitterShards, s.JitterFactor = 3, 0.5 })
 		for asked := time.Millisecond; asked < 100_000*time.Hour; asked = asked*7/3 + 1 {
 			for _, id := range []string{"", "a", "b", "c", "d"} {
 				a := p.Decide(Facts{MessageID: id}, redeliver.RetryAfter(asked, nil))
@@ -117,7 +119,7 @@ func TestExplicitDelaysAreNeverEarly(t *testing.T) {
 
 func TestShardsSpreadMessages(t *testing.T) {
 	t.Parallel()
-	p := ladder(t, topology.Republish, func(s *topology.Spec) { s.JitterShards, s.JitterFactor = 3, 0.5 })
+	p := ladder(t, topology.Republish, func(s *rmqtopology.Spec) { s.JitterShards, s.JitterFactor = 3, 0.5 })
 	seen := make(map[string]int)
 	for i := range 300 {
 		seen[p.Decide(Facts{MessageID: fmt.Sprint(i)}, redeliver.Retry(nil)).Target.Name]++
@@ -163,9 +165,9 @@ func TestDecideUnpublishedCopies(t *testing.T) {
 func TestDecideUnpublishable(t *testing.T) {
 	t.Parallel()
 	why := fmt.Errorf("%w: too large", ErrUnpublishable)
-	parks := func(s *topology.Spec) { s.ParkedQueue = "orders-parked" }
+	parks := func(s *rmqtopology.Spec) { s.ParkedQueue = "orders-parked" }
 	republish, hybrid := ladder(t, topology.Republish, parks), ladder(t, topology.Hybrid, parks)
-	inPlace := newPolicy(t, func(s *topology.Spec) { s.ParkedQueue, s.Park = "orders-parked", topology.ParkPublish }, redeliver.Config{})
+	inPlace := newPolicy(t, func(s *rmqtopology.Spec) { s.ParkedQueue, s.Park = "orders-parked", topology.ParkPublish }, redeliver.Config{})
 	for name, tt := range map[string]struct {
 		policy  Policy
 		outcome redeliver.Outcome
@@ -194,7 +196,7 @@ func TestDecideUnpublishable(t *testing.T) {
 
 func TestDecideBrokerDelayed(t *testing.T) {
 	t.Parallel()
-	p := newPolicy(t, func(s *topology.Spec) {
+	p := newPolicy(t, func(s *rmqtopology.Spec) {
 		s.Retry = topology.RetryPolicy{Strategy: topology.BrokerDelayed, MaxRetries: 5, DelayMin: time.Second, DelayMax: 3 * time.Second}
 	}, redeliver.Config{})
 	for name, tt := range map[string]struct {
@@ -261,7 +263,7 @@ func TestDecideSequenced(t *testing.T) {
 func TestDecideDead(t *testing.T) {
 	t.Parallel()
 	m := testManifest(t, nil)
-	p := DeadPolicy(m, topology.All.Capabilities(m, topology.RoleDeadLetter))
+	p := DeadPolicy(m, brokers.All.Capabilities(m, topology.RoleDeadLetter))
 	outcomes := []redeliver.Outcome{
 		{},
 		redeliver.Retry(errBoom), redeliver.Retry(errPermanent), redeliver.Reject(errBoom), redeliver.Defer(), redeliver.Park(errBoom),
@@ -308,7 +310,7 @@ func TestCountsFromHeaders(t *testing.T) {
 		"the name comes first": {topology.Shove, map[string]any{"x-shove-retry-count": uint32(2), "x-retry-count": uint32(4)}, 0, 4, 4},
 	} {
 		for strategy, want := range map[topology.Strategy]int{topology.Republish: tt.republish, topology.Hybrid: tt.hybrid} {
-			p := ladder(t, strategy, func(s *topology.Spec) {
+			p := ladder(t, strategy, func(s *rmqtopology.Spec) {
 				s.Convention = tt.convention
 				s.DeadLetterQueue = s.DeadLetterQueueName()
 			})

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -108,9 +109,9 @@ func New(o Options) (*Consumer, error) {
 	if err := o.Config.Validate(); err != nil {
 		return nil, err
 	}
-	policy := NewPolicy(manifest, topology.All.Capabilities(manifest, topology.RoleWork), o.Config)
+	policy := NewPolicy(manifest, brokers.All.Capabilities(manifest, topology.RoleWork), o.Config)
 	if o.Dead {
-		policy = DeadPolicy(manifest, topology.All.Capabilities(manifest, topology.RoleDeadLetter))
+		policy = DeadPolicy(manifest, brokers.All.Capabilities(manifest, topology.RoleDeadLetter))
 	}
 	if err := checkSequence(manifest.Topic, policy, o.Config.Sequence); err != nil {
 		return nil, err

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -22,9 +23,9 @@ import (
 // testing/synctest): time passes only when every goroutine waits, so that an
 // hour takes no time and delays can be compared exactly.
 
-func classic(s *topology.Spec) { s.Convention, s.DeadLetterQueue = topology.Shove, "orders-dlq" }
+func classic(s *rmqtopology.Spec) { s.Convention, s.DeadLetterQueue = topology.Shove, "orders-dlq" }
 
-func parks(s *topology.Spec) { s.ParkedQueue, s.Park = "orders-parked", topology.ParkPublish }
+func parks(s *rmqtopology.Spec) { s.ParkedQueue, s.Park = "orders-parked", topology.ParkPublish }
 
 // attempts is a handler that notes when it was called with which retry count.
 type attempts struct {
@@ -47,12 +48,12 @@ func (a *attempts) handle(_ context.Context, m *redeliver.Message) redeliver.Out
 }
 
 func TestTiersAreWaited(t *testing.T) {
-	ladder := func(s *topology.Spec) {
+	ladder := func(s *rmqtopology.Spec) {
 		s.Retry.Delays = []time.Duration{5 * time.Second, 30 * time.Second, 2 * time.Minute}
 	}
 	fail := func(int, *redeliver.Message) redeliver.Outcome { return redeliver.Retry(errBoom) }
 	tests := map[string]struct {
-		spec    func(*topology.Spec)
+		spec    func(*rmqtopology.Spec)
 		answer  func(int, *redeliver.Message) redeliver.Outcome
 		counts  []int
 		at      []int // when it was called, in seconds
@@ -123,7 +124,7 @@ func TestTiersAreWaited(t *testing.T) {
 			stats: redeliver.Stats{DeadLettered: 1, Handled: 1},
 		},
 		"has no dead-letter queue": {
-			spec:   func(s *topology.Spec) { s.DeadLetterQueue, s.AllowMessageLoss, s.Retry.MaxRetries = "", true, 1 },
+			spec:   func(s *rmqtopology.Spec) { s.DeadLetterQueue, s.AllowMessageLoss, s.Retry.MaxRetries = "", true, 1 },
 			answer: fail,
 			counts: []int{0, 1}, at: []int{0, 5}, verbs: []Verb{VerbRequeue, VerbDeadLetter}, classic: []Verb{VerbDeadLetter},
 			stats: redeliver.Stats{Retried: 1, Discarded: 1, Exhausted: 1, Handled: 2},
@@ -135,7 +136,7 @@ func TestTiersAreWaited(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					a := &attempts{answer: tt.answer}
 					b := newFakeBroker(message("a"))
-					r := run(t, setup{broker: b, handler: a.handle, spec: func(s *topology.Spec) {
+					r := run(t, setup{broker: b, handler: a.handle, spec: func(s *rmqtopology.Spec) {
 						if queue == "classic" {
 							classic(s)
 						}
@@ -187,7 +188,7 @@ func TestLongWaitsAreHandedBack(t *testing.T) {
 			}
 			return redeliver.Ack()
 		}}
-		r := run(t, setup{broker: b, handler: a.handle, spec: func(s *topology.Spec) { s.Retry.Delays = []time.Duration{15 * time.Minute} }})
+		r := run(t, setup{broker: b, handler: a.handle, spec: func(s *rmqtopology.Spec) { s.Retry.Delays = []time.Duration{15 * time.Minute} }})
 		pass(24 * time.Hour)
 		// 15 minutes held, then 7.5 of 15, which is three quarters of the half hour.
 		if want := []time.Duration{0, 15 * time.Minute, 22*time.Minute + 30*time.Second}; !slices.Equal(a.at, want) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -255,7 +256,7 @@ func (p *fakePublisher) Close(context.Context) error {
 
 // setup is what an engine test needs.
 type setup struct {
-	spec      func(*topology.Spec)
+	spec      func(*rmqtopology.Spec)
 	config    redeliver.Config
 	handler   redeliver.HandlerFunc
 	broker    *fakeBroker
@@ -279,7 +280,7 @@ func (r *running) wait() error {
 // newConsumer makes a bound consumer, without jitter.
 func newConsumer(t *testing.T, s setup) (*Consumer, *recorder) {
 	t.Helper()
-	manifest := testManifest(t, func(spec *topology.Spec) {
+	manifest := testManifest(t, func(spec *rmqtopology.Spec) {
 		spec.Retry.Jitter = 0
 		if s.spec != nil {
 			s.spec(spec)

@@ -13,11 +13,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-func sequenced(s *topology.Spec) { s.Sequenced = true }
+func sequenced(s *rmqtopology.Spec) { s.Sequenced = true }
 
 // byKey is the key of a message whose id is "key/number".
 func byKey(m *redeliver.Message) string {
@@ -348,7 +348,7 @@ func TestSequenceOutlivesTheConsumerTimeout(t *testing.T) {
 		calls := make(map[string]int)
 		var done []string
 		s := setup{
-			spec: func(s *topology.Spec) {
+			spec: func(s *rmqtopology.Spec) {
 				sequenced(s)
 				s.Retry.Delays, s.Retry.MaxRetries = []time.Duration{time.Minute, 4 * time.Minute}, 5 // 17 minutes in all
 			},
@@ -505,7 +505,7 @@ func TestSequenceCountsOverRenewals(t *testing.T) {
 	for _, takes := range []time.Duration{2 * time.Minute, 7 * time.Minute, 22 * time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
 			c := run(t, setup{
-				spec: func(s *topology.Spec) {
+				spec: func(s *rmqtopology.Spec) {
 					sequenced(s)
 					s.Retry.Delays, s.Retry.MaxRetries = []time.Duration{time.Minute, 4 * time.Minute}, 5
 				},

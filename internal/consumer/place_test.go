@@ -15,6 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -32,7 +33,7 @@ type torrent struct {
 
 func startTorrent(t *testing.T, cfg redeliver.Config, handle func(c *Consumer, m *redeliver.Message) redeliver.Outcome) *torrent {
 	t.Helper()
-	manifest, err := topology.All.Decode([]byte(benchManifest(t)))
+	manifest, err := brokers.All.Decode([]byte(benchManifest(t)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -251,7 +252,7 @@ func (p *Policy) holdShard(retryCount int, messageID string, noRoom bool) (shard
 	if len(tier) == 0 || p.Delays[k] < p.HoldFrom && !noRoom {
 		return holdShard{}, false
 	}
-	return tier[topology.ShardOf(messageID, len(tier))], true
+	return tier[rmqtopology.ShardOf(messageID, len(tier))], true
 }
 
 // hop is the hold queue in which a message waits next that has to wait for

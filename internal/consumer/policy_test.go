@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-func testManifest(t *testing.T, change func(*topology.Spec)) topology.Manifest {
+func testManifest(t *testing.T, change func(*rmqtopology.Spec)) topology.Manifest {
 	t.Helper()
-	spec := topology.Spec{
-		Identity:        topology.Identity{Topic: "orders"},
+	spec := rmqtopology.Spec{
+		Identity:        rmqtopology.Identity{Topic: "orders"},
 		DeadLetterQueue: "orders-dlq",
 		Retry:           topology.RetryPolicy{MaxRetries: 10, Delays: []time.Duration{time.Second, time.Minute}, Jitter: 0.2},
 	}
@@ -25,16 +27,16 @@ func testManifest(t *testing.T, change func(*topology.Spec)) topology.Manifest {
 	return m
 }
 
-func newPolicy(t *testing.T, change func(*topology.Spec), cfg redeliver.Config) Policy {
+func newPolicy(t *testing.T, change func(*rmqtopology.Spec), cfg redeliver.Config) Policy {
 	t.Helper()
 	m := testManifest(t, change)
-	return NewPolicy(m, topology.All.Capabilities(m, topology.RoleWork), cfg)
+	return NewPolicy(m, brokers.All.Capabilities(m, topology.RoleWork), cfg)
 }
 
 func TestNewPolicy(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
-		spec   func(*topology.Spec)
+		spec   func(*rmqtopology.Spec)
 		config redeliver.Config
 		check  func(Policy) bool
 	}{
@@ -46,24 +48,24 @@ func TestNewPolicy(t *testing.T) {
 		"not raised":  {nil, redeliver.Config{MaxRetries: 30}, func(p Policy) bool { return p.MaxRetries == 10 }},
 		"none at all": {nil, redeliver.Config{MaxRetries: redeliver.NoRetries}, func(p Policy) bool { return p.MaxRetries == 0 }},
 		"no dead-letter queue": {
-			func(s *topology.Spec) { s.DeadLetterQueue, s.AllowMessageLoss = "", true },
+			func(s *rmqtopology.Spec) { s.DeadLetterQueue, s.AllowMessageLoss = "", true },
 			redeliver.Config{},
 			func(p Policy) bool { return p.DeadLetter == nil && len(p.Targets()) == 0 },
 		},
 		"parked queue without publishing": {
-			func(s *topology.Spec) { s.ParkedQueue = "orders-parked" },
+			func(s *rmqtopology.Spec) { s.ParkedQueue = "orders-parked" },
 			redeliver.Config{},
 			func(p Policy) bool { return p.Parked == nil && len(p.Targets()) == 0 },
 		},
 		"parked queue": {
-			func(s *topology.Spec) { s.ParkedQueue, s.Park = "orders-parked", topology.ParkPublish },
+			func(s *rmqtopology.Spec) { s.ParkedQueue, s.Park = "orders-parked", topology.ParkPublish },
 			redeliver.Config{},
 			func(p Policy) bool {
 				return p.Parked.Name == "orders-parked" && p.Parked.Exchange == "orders-retry" && len(p.Targets()) == 1
 			},
 		},
 		"queuey publishes final outcomes": {
-			func(s *topology.Spec) { s.Convention, s.DeadLetterQueue = topology.Queuey, "orders.dead" },
+			func(s *rmqtopology.Spec) { s.Convention, s.DeadLetterQueue = topology.Queuey, "orders.dead" },
 			redeliver.Config{},
 			func(p Policy) bool {
 				return p.PublishFinal && p.Counts == topology.CountsNothing && p.DeadLetter.Name == "orders.dead" && len(p.Targets()) == 1

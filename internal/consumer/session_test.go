@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -193,7 +193,7 @@ func TestNothingIsLost(t *testing.T) {
 						return redeliver.Ack()
 					}
 				}
-				spec := func(s *topology.Spec) {
+				spec := func(s *rmqtopology.Spec) {
 					if queue == "classic" {
 						classic(s)
 					} else {

@@ -3,10 +3,9 @@ package migration
 import (
 	"context"
 	"fmt"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"slices"
 	"strings"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // AstrayError says that messages would not go where they are to go, because somebody has changed bindings that are the
@@ -75,7 +74,7 @@ func (m *run) destinations(ctx context.Context, exchange string) ([]string, erro
 	var to []string
 	for _, b := range bindings {
 		d := queueNamed(b.Destination)
-		if b.DestinationType == topology.BindingToExchange {
+		if b.DestinationType == rmqtopology.BindingToExchange {
 			d = fmt.Sprintf("exchange %q", b.Destination)
 		}
 		if !slices.Contains(to, d) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // TestAstray: a run ends when somebody has the switch or its branch lead elsewhere, before or while messages are moved. When that
@@ -15,7 +15,7 @@ import (
 func TestAstray(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Shared(t)
-	names := topology.Queue{Name: "orders"}.Migrating()
+	names := rmqtopology.Queue{Name: "orders"}.Migrating()
 	for name, tc := range map[string]struct {
 		step Step
 		// moved is how many messages have been moved in the step at least.
@@ -47,7 +47,7 @@ func TestAstray(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			y := newYard(t, b, topology.Classic)
+			y := newYard(t, b, rmqtopology.Classic)
 			y.request(http.MethodPut, "queues/%s/audit", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "classic"}})
 			ids := y.fill(10_000)
 			c := y.client(y.b.ManagementURL(), y.b.Address())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // ByNameError says that queues dead-letter to a queue by its name, through the default exchange, and keep no message that
@@ -35,7 +36,7 @@ func refusef(format string, args ...any) error { return refusal{fmt.Errorf(forma
 
 // sight is where checks read: a run asks the broker anew, and a plan the view that it shares with all other resources.
 type sight interface {
-	QueueBindings(ctx context.Context, vhost, queue string) ([]topology.Binding, error)
+	QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtopology.Binding, error)
 	DeadLetteringByName(ctx context.Context, vhost, queue string) ([]string, error)
 	Depths(ctx context.Context, vhost string, queues []string) ([]rabbitmqadmin.Depth, error)
 }
@@ -86,7 +87,7 @@ func (m *run) checkBound(ctx context.Context) error {
 		return nil
 	}
 	bindings, err := m.sight.QueueBindings(ctx, m.VHost, m.Queue.Name)
-	if err == nil && !slices.ContainsFunc(bindings, func(b topology.Binding) bool { return !b.LeadsHome() }) {
+	if err == nil && !slices.ContainsFunc(bindings, func(b rmqtopology.Binding) bool { return !b.LeadsHome() }) {
 		err = refusal{&ByNameError{Queue: m.Queue.Name}}
 	}
 	return err
@@ -99,7 +100,7 @@ func (m *run) check(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
 		return refusal{err}
 	}
 	for _, args := range []topology.Arguments{live.Arguments, m.Queue.Arguments} {
-		if args[topology.ArgSingleActiveConsumer] == true {
+		if args[rmqtopology.ArgSingleActiveConsumer] == true {
 			return refusef("queue %q hands its messages to one consumer at a time, to keep their order, which moving them would not: it is replaced only while it is empty", m.Queue.Name)
 		}
 	}

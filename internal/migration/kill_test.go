@@ -9,6 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
@@ -30,7 +31,7 @@ const (
 func TestKilledAnywhere(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Shared(t)
-	for _, kind := range []topology.QueueType{topology.Classic, topology.Quorum} {
+	for _, kind := range []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum} {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			total := newKill(t, b, kind, 0).run()
@@ -41,7 +42,7 @@ func TestKilledAnywhere(t *testing.T) {
 				points := map[afterKill][]int{}
 				for after := 1; after <= total+5; after++ {
 					turn := after
-					if kind == topology.Quorum {
+					if kind == rmqtopology.Quorum {
 						turn++
 					}
 					next := afterKill(turn % 3)
@@ -105,7 +106,7 @@ func (k *kill) run() int {
 			want = k.before()
 			again.Queue = want
 		case kept:
-			again.Queue, again.Keep = topology.Queue{Name: want.Name}, true
+			again.Queue, again.Keep = rmqtopology.Queue{Name: want.Name}, true
 		}
 		k.runTo(again)
 		if k.next == kept {

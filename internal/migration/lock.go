@@ -11,7 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 const (
@@ -130,7 +130,7 @@ func (m *run) take(ctx context.Context, conn *amqp.Conn) (*amqp091.Channel, erro
 func (m *run) locked(ctx context.Context) *LockedError {
 	e := &LockedError{Queue: m.Queue.Name, Lock: m.names.Lock}
 	if live, err := m.find(ctx, m.names.Lock); err == nil && live != nil {
-		e.Holder, e.From = topology.Holder(live.Arguments), live.Owner
+		e.Holder, e.From = rmqtopology.Holder(live.Arguments), live.Owner
 	}
 	return e
 }

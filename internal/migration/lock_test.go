@@ -19,13 +19,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // TestTwoAtOnce: of two runs that begin together one refuses, while messages are published, and says who the other is. Every
 // message is there, once.
 func TestTwoAtOnce(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []topology.QueueType{topology.Classic, topology.Quorum} {
+	for _, kind := range []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum} {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel() // one of the two waits for as long as a broker may take to give a dead connection up
 			y := newYard(t, brokertest.Shared(t), kind)
@@ -38,7 +39,7 @@ func TestTwoAtOnce(t *testing.T) {
 			var once, first sync.Once
 			for i := range errs {
 				o := y.options()
-				o.Queue.Arguments[topology.ArgMessageTTL] = int64(3600000 + i)
+				o.Queue.Arguments[rmqtopology.ArgMessageTTL] = int64(3600000 + i)
 				o.Progress = func(p Progress) {
 					if p.Step == StepEmpty {
 						first.Do(func() { <-refused })
@@ -64,7 +65,7 @@ func TestTwoAtOnce(t *testing.T) {
 				t.Errorf("it moved messages: %+v", r)
 			}
 			want := y.after()
-			want.Arguments[topology.ArgMessageTTL] = int64(3600000 + done)
+			want.Arguments[rmqtopology.ArgMessageTTL] = int64(3600000 + done)
 			y.settled(want)
 			y.counted(p)
 		})
@@ -99,7 +100,7 @@ func TestLockLost(t *testing.T) {
 	for _, step := range []Step{StepDivert, StepEmpty, StepReplace, StepReturn, StepRestore} {
 		t.Run(string(step), func(t *testing.T) {
 			t.Parallel()
-			y := newYard(t, brokertest.Shared(t), topology.Classic)
+			y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
 			ids := y.fill(2000)
 			o := y.options()
 			lost := false
@@ -148,7 +149,7 @@ func (y *yard) closeHolder(o Options) {
 // connection, and the next run waits for that.
 func TestLockOfADeadPeer(t *testing.T) {
 	t.Parallel()
-	y := newYard(t, brokertest.Shared(t), topology.Classic)
+	y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
 	ids := y.fill(10)
 	r := newRelay(t, y.b.Address())
 	o := y.options()

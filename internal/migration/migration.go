@@ -10,6 +10,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // Options say what becomes of which queue.
@@ -25,7 +26,7 @@ type Options struct {
 	// Queue is the queue as it is to be: its name, its type and all of its arguments.
 	//
 	// Required.
-	Queue topology.Queue
+	Queue rmqtopology.Queue
 	// Ignore are arguments that may be what they are: the new queue has them as the old one had.
 	Ignore []string
 	// Keep changes nothing: it finishes or undoes what is under way, and Queue need have no more than a name.
@@ -117,7 +118,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 // run is one run.
 type run struct {
 	Options
-	names  topology.Migrating
+	names  rmqtopology.Migrating
 	broker *amqp.Broker
 	sight  sight
 	report Report
@@ -125,9 +126,9 @@ type run struct {
 	// made: this run has replaced the queue.
 	made bool
 	// capacity is that of the queue while messages return to it.
-	capacity topology.Capacity
+	capacity rmqtopology.Capacity
 	// late are bindings that the queue had when it was deleted: they were made at that very moment.
-	late []topology.Binding
+	late []rmqtopology.Binding
 }
 
 // runAlone runs while no other run works on the queue. It stops at once where another one may have begun.
@@ -255,17 +256,17 @@ func (m *run) undone(ctx context.Context, replacing topology.Arguments, cause er
 	case !m.Keep && m.isWanted(live):
 		return nil // the deletion had succeeded, and its answer was lost
 	}
-	undone.Other = topology.Breaking(topology.DiffQueue(m.before(replacing), compared(live)))
+	undone.Other = rmqtopology.Breaking(rmqtopology.DiffQueue(m.before(replacing), compared(live)))
 	return undone
 }
 
 // isWanted reports whether a queue need not be replaced.
 func (m *run) isWanted(live rabbitmqadmin.LiveQueue) bool {
-	return m.Keep || !topology.Breaking(topology.DiffQueue(m.Queue, compared(live)), m.Ignore...)
+	return m.Keep || !rmqtopology.Breaking(rmqtopology.DiffQueue(m.Queue, compared(live)), m.Ignore...)
 }
 
-func compared(live rabbitmqadmin.LiveQueue) topology.LiveQueue {
-	return topology.LiveQueue{
+func compared(live rabbitmqadmin.LiveQueue) rmqtopology.LiveQueue {
+	return rmqtopology.LiveQueue{
 		Name: live.Name, Type: live.Type, Durable: live.Durable, AutoDelete: live.AutoDelete, Exclusive: live.Exclusive, Arguments: live.Arguments,
 	}
 }
@@ -274,7 +275,7 @@ func compared(live rabbitmqadmin.LiveQueue) topology.LiveQueue {
 func argumentsOf(live rabbitmqadmin.LiveQueue) topology.Arguments {
 	args := topology.Arguments{}
 	maps.Copy(args, live.Arguments)
-	args[topology.ArgQueueType] = string(live.Type)
+	args[rmqtopology.ArgQueueType] = string(live.Type)
 	return args
 }
 
@@ -286,7 +287,7 @@ func (m *run) keepIgnored(was topology.Arguments) {
 		if value, ok := was[key]; ok {
 			m.Queue.Arguments[key] = value
 		}
-		if key == topology.ArgQueueType {
+		if key == rmqtopology.ArgQueueType {
 			m.Queue.Type = m.before(was).Type
 		}
 	}
@@ -335,7 +336,7 @@ func (m *run) replace(ctx context.Context, s scene) (undone, err error) {
 const replaceTries = 3
 
 // create makes the queue. made is false where somebody else has made another one of the name.
-func (m *run) create(ctx context.Context, q topology.Queue) (made bool, err error) {
+func (m *run) create(ctx context.Context, q rmqtopology.Queue) (made bool, err error) {
 	outcome, err := m.Client.DeclareQueue(ctx, m.VHost, q)
 	var other *rabbitmqadmin.InequivalentError
 	switch {
@@ -358,13 +359,13 @@ func (m *run) recreate(ctx context.Context, replacing topology.Arguments, refusa
 }
 
 // before is the queue as it was.
-func (m *run) before(replacing topology.Arguments) topology.Queue {
-	kind, _ := replacing[topology.ArgQueueType].(string)
-	return topology.Queue{Name: m.Queue.Name, Type: topology.QueueType(kind), Arguments: replacing}
+func (m *run) before(replacing topology.Arguments) rmqtopology.Queue {
+	kind, _ := replacing[rmqtopology.ArgQueueType].(string)
+	return rmqtopology.Queue{Name: m.Queue.Name, Type: topology.QueueType(kind), Arguments: replacing}
 }
 
 // wantedOr is the queue as it is to be or, where it is to be kept, as it was.
-func (m *run) wantedOr(replacing topology.Arguments) topology.Queue {
+func (m *run) wantedOr(replacing topology.Arguments) rmqtopology.Queue {
 	if m.Keep {
 		return m.before(replacing)
 	}
@@ -375,7 +376,7 @@ func (m *run) wantedOr(replacing topology.Arguments) topology.Queue {
 // through the switch to the migrating queue would be there twice.
 func (m *run) rebindLate(ctx context.Context) error {
 	for _, b := range m.late {
-		b.Destination, b.DestinationType = m.names.Switch, topology.BindingToExchange
+		b.Destination, b.DestinationType = m.names.Switch, rmqtopology.BindingToExchange
 		if err := m.Client.Bind(ctx, m.VHost, b); err != nil && !rabbitmqadmin.IsMissingExchange(err) {
 			return err
 		}

@@ -13,11 +13,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // published is how many messages are published at least, from before a run until after it.
 func published(kind topology.QueueType) int {
-	if kind == topology.Quorum {
+	if kind == rmqtopology.Quorum {
 		return testtier.Size(5_000, 100_000)
 	}
 	return testtier.Size(5_000, 50_000)
@@ -28,7 +29,7 @@ const patience = 15 * time.Minute
 
 // TestNothingIsLostWhileMessagesArePublished counts at both ends: every message that was confirmed is there, once.
 func TestNothingIsLostWhileMessagesArePublished(t *testing.T) {
-	for _, kind := range []topology.QueueType{topology.Classic, topology.Quorum} {
+	for _, kind := range []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum} {
 		for _, consumed := range []bool{false, true} {
 			name := string(kind)
 			if consumed {

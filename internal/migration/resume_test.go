@@ -11,18 +11,18 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // leftover is what a run that was killed has left, made by hand.
 type leftover struct {
 	*yard
 	admin *rabbitmqadmin.Client
-	names topology.Migrating
+	names rmqtopology.Migrating
 }
 
 // left makes the switch, which remembers what the queue was.
-func (y *yard) left(replacing topology.Queue) leftover {
+func (y *yard) left(replacing rmqtopology.Queue) leftover {
 	y.t.Helper()
 	l := leftover{yard: y, admin: y.client(y.b.ManagementURL(), y.b.Address()), names: y.after().Migrating()}
 	must(y.t, l.admin.CreateExchange(y.t.Context(), y.vhost, rabbitmqadmin.LiveExchange{
@@ -38,7 +38,7 @@ func (l leftover) diverted(messages int) []string {
 	must(l.t, l.admin.CreateExchange(ctx, l.vhost, rabbitmqadmin.LiveExchange{Name: l.names.Branch, Type: fanout, Durable: true}))
 	for _, b := range l.bindings {
 		to := b
-		to.Destination, to.DestinationType = l.names.Switch, topology.BindingToExchange
+		to.Destination, to.DestinationType = l.names.Switch, rmqtopology.BindingToExchange
 		must(l.t, errors.Join(l.admin.Bind(ctx, l.vhost, to), l.admin.Unbind(ctx, l.vhost, b)))
 	}
 	must(l.t, l.admin.CreateQueue(ctx, l.vhost, l.names.Queue))
@@ -66,14 +66,14 @@ func TestResumed(t *testing.T) {
 		prepare func(y *yard, o *Options) []string
 		// undone is what the run says; "" where it succeeds.
 		undone string
-		want   func(y *yard) topology.Queue
+		want   func(y *yard) rmqtopology.Queue
 	}{
 		"a probe, and the queue is to be kept": {func(y *yard, o *Options) []string {
 			l := y.left(y.before())
 			probe := y.after()
 			probe.Name = l.names.Queue.Name
 			must(y.t, l.admin.CreateQueue(y.t.Context(), y.vhost, probe))
-			o.Queue, o.Keep = topology.Queue{Name: "orders"}, true
+			o.Queue, o.Keep = rmqtopology.Queue{Name: "orders"}, true
 			return y.fill(10)
 		}, "", (*yard).before},
 		"a probe, and what is wanted was taken back": {func(y *yard, o *Options) []string {
@@ -88,14 +88,14 @@ func TestResumed(t *testing.T) {
 			l := y.left(y.before())
 			ids := l.diverted(10)
 			must(y.t, errors.Join(l.admin.Bind(y.t.Context(), y.vhost, way(l.names.Branch, l.names.Queue.Name)), l.admin.Bind(y.t.Context(), y.vhost, y.bindings[0])))
-			o.Queue, o.Keep = topology.Queue{Name: "orders"}, true
+			o.Queue, o.Keep = rmqtopology.Queue{Name: "orders"}, true
 			return ids
 		}, "", (*yard).before},
 		"no queue, and a limit that would drop what waits": {func(y *yard, o *Options) []string {
 			l := y.left(y.before())
 			ids := l.diverted(20)
 			l.deleted()
-			o.Queue.Arguments[topology.ArgMaxLength] = int64(10)
+			o.Queue.Arguments[rmqtopology.ArgMaxLength] = int64(10)
 			return ids
 		}, "holds 20 messages", (*yard).before},
 		"no queue, and others dead-letter to it by its name": {func(y *yard, _ *Options) []string {
@@ -109,7 +109,7 @@ func TestResumed(t *testing.T) {
 			l := y.left(y.before())
 			ids := l.diverted(20)
 			l.deleted()
-			o.Queue, o.Keep = topology.Queue{Name: "orders"}, true
+			o.Queue, o.Keep = rmqtopology.Queue{Name: "orders"}, true
 			return ids
 		}, "", (*yard).before},
 		"messages that nothing leads to, and the queue was made again as wanted": {func(y *yard, _ *Options) []string {
@@ -124,7 +124,7 @@ func TestResumed(t *testing.T) {
 		}, "", (*yard).after},
 		"a switch that remembers an older queue, and what is wanted is refused": {func(y *yard, o *Options) []string {
 			older := y.before()
-			older.Arguments[topology.ArgMessageTTL] = int64(1)
+			older.Arguments[rmqtopology.ArgMessageTTL] = int64(1)
 			y.left(older)
 			o.Client = y.refusing()
 			return y.fill(10)
@@ -132,7 +132,7 @@ func TestResumed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			y := newYard(t, b, topology.Classic)
+			y := newYard(t, b, rmqtopology.Classic)
 			o := y.options()
 			ids := tc.prepare(y, &o)
 			_, err := Run(t.Context(), o)
@@ -167,7 +167,7 @@ func (y *yard) refusing() *rabbitmqadmin.Client {
 // TestDeletedWithoutAnAnswer: the queue is deleted and nobody learns of it. The way back makes the new one, and says so.
 func TestDeletedWithoutAnAnswer(t *testing.T) {
 	t.Parallel()
-	y := newYard(t, brokertest.Shared(t), topology.Classic)
+	y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
 	ids := y.fill(10)
 	g := newGate(t, y.b, 0, func() {})
 	g.answer = func(w http.ResponseWriter, r *http.Request) bool {
@@ -191,7 +191,7 @@ func TestUnauthorizedIsNoRefusal(t *testing.T) {
 	for _, path := range []string{"/orders-migrating", "/orders"} {
 		t.Run(path, func(t *testing.T) {
 			t.Parallel()
-			y := newYard(t, brokertest.Shared(t), topology.Classic)
+			y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
 			ids := y.fill(10)
 			g := newGate(t, y.b, 0, func() {})
 			g.answer = func(w http.ResponseWriter, r *http.Request) bool {

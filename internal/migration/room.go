@@ -11,7 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // roomWithin is how long a full queue is waited for: consumers that were cancelled are back by then.
@@ -44,7 +44,7 @@ func (m *run) checkFull(ctx context.Context) error {
 	depths, err := m.sight.Depths(ctx, m.VHost, []string{m.Queue.Name})
 	if err == nil && depths[0].Ready >= capacity.Messages {
 		return refusef("with %s = %d it is full, and has no room for what is published while it is migrated: take messages out of it first, or set a higher limit%s",
-			topology.ArgMaxLength, capacity.Messages, m.limitedBy(policies))
+			rmqtopology.ArgMaxLength, capacity.Messages, m.limitedBy(policies))
 	}
 	return err
 }
@@ -53,8 +53,8 @@ func (m *run) checkFull(ctx context.Context) error {
 // that they cannot wait for room.
 func (m *run) checkBytes(ctx context.Context) error {
 	policies, err := m.Client.View().Policies(ctx, m.VHost)
-	if c := m.Queue.PlannedCapacity(policies); err == nil && c.Bytes != topology.Unlimited && !c.Refuses && !m.AllowOverflow {
-		return refusef("with %s = %d%s %w: set %s = \"reject-publish\"", topology.ArgMaxLengthBytes, c.Bytes, m.limitedBy(policies), ErrMayOverflow, topology.ArgOverflow)
+	if c := m.Queue.PlannedCapacity(policies); err == nil && c.Bytes != rmqtopology.Unlimited && !c.Refuses && !m.AllowOverflow {
+		return refusef("with %s = %d%s %w: set %s = \"reject-publish\"", rmqtopology.ArgMaxLengthBytes, c.Bytes, m.limitedBy(policies), ErrMayOverflow, rmqtopology.ArgOverflow)
 	}
 	return err
 }
@@ -63,7 +63,7 @@ func (m *run) checkBytes(ctx context.Context) error {
 var ErrMayOverflow = errors.New("the queue drops its oldest messages if more than that gathers while it is migrated")
 
 // limitedBy names the policies that set limits, which no argument raises; "" where none does.
-func (m *run) limitedBy(policies []topology.Policy) (text string) {
+func (m *run) limitedBy(policies []rmqtopology.Policy) (text string) {
 	for _, e := range m.Queue.PlannedLimits(policies) {
 		text += fmt.Sprintf(" (%s = %s comes from %s)", e.Key, e.Effective, e.Policy)
 	}
@@ -71,12 +71,12 @@ func (m *run) limitedBy(policies []topology.Policy) (text string) {
 }
 
 // waitsFor reports whether messages wait for room in a queue of this capacity.
-func (m *run) waitsFor(c topology.Capacity) bool {
-	return c.Messages != topology.Unlimited && (c.Refuses || !m.AllowOverflow)
+func (m *run) waitsFor(c rmqtopology.Capacity) bool {
+	return c.Messages != rmqtopology.Unlimited && (c.Refuses || !m.AllowOverflow)
 }
 
 // limitTo notes how many messages the queue takes that they return to.
-func (m *run) limitTo(ctx context.Context, q topology.Queue) error {
+func (m *run) limitTo(ctx context.Context, q rmqtopology.Queue) error {
 	policies, err := m.Client.View().Policies(ctx, m.VHost)
 	m.capacity = q.Capacity(policies)
 	return err
@@ -108,13 +108,13 @@ func (m *run) room(ctx context.Context, from string) (int, error) {
 // FullError says that Left messages wait in the migrating queue, because the queue has no room for them.
 type FullError struct {
 	Queue, Migrating string
-	Capacity         topology.Capacity
+	Capacity         rmqtopology.Capacity
 	Left             int64
 }
 
 func (e *FullError) Error() string {
 	return fmt.Sprintf("queue %q is full (%s = %d), and %d messages wait in queue %q for consumers to make room",
-		e.Queue, topology.ArgMaxLength, e.Capacity.Messages, e.Left, e.Migrating)
+		e.Queue, rmqtopology.ArgMaxLength, e.Capacity.Messages, e.Left, e.Migrating)
 }
 
 // depths says what the queue and the migrating queue hold.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // overfull is a run that was killed when the new queue, which holds 10 messages, was there; 35 have come since.
@@ -19,14 +20,14 @@ func overfull(t *testing.T, kind topology.QueueType, overflow string) (y *yard, 
 	ids = l.diverted(35)
 	l.deleted()
 	o = y.options()
-	o.Queue.Arguments[topology.ArgMaxLength], o.Queue.Arguments[topology.ArgOverflow] = int64(10), overflow
+	o.Queue.Arguments[rmqtopology.ArgMaxLength], o.Queue.Arguments[rmqtopology.ArgOverflow] = int64(10), overflow
 	must(t, l.admin.CreateQueue(t.Context(), y.vhost, o.Queue))
 	return y, o, ids
 }
 
 func TestMessagesWaitForRoom(t *testing.T) {
 	t.Parallel()
-	for overflow, kind := range map[string]topology.QueueType{"drop-head": topology.Classic, "reject-publish": topology.Quorum} {
+	for overflow, kind := range map[string]topology.QueueType{"drop-head": rmqtopology.Classic, "reject-publish": rmqtopology.Quorum} {
 		t.Run(overflow, func(t *testing.T) {
 			t.Parallel()
 			y, o, ids := overfull(t, kind, overflow)
@@ -56,7 +57,7 @@ func TestMessagesWaitForRoom(t *testing.T) {
 
 func TestOverflowIsAccepted(t *testing.T) {
 	t.Parallel()
-	y, o, ids := overfull(t, topology.Classic, "drop-head")
+	y, o, ids := overfull(t, rmqtopology.Classic, "drop-head")
 	o.AllowOverflow = true
 	y.runTo(o)
 	y.exactly(y.deliveries(), ids[25:], 0)
@@ -65,10 +66,10 @@ func TestOverflowIsAccepted(t *testing.T) {
 // TestCheckRefusesAFullQueue: a plan says what the run will, and whose limit it is.
 func TestCheckRefusesAFullQueue(t *testing.T) {
 	t.Parallel()
-	y := newYard(t, brokertest.Shared(t), topology.Classic)
+	y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
 	y.fill(3)
 	o := y.options()
-	must(t, o.Client.PutPolicy(t.Context(), y.vhost, topology.Policy{Name: "short", Pattern: "^orders$", ApplyTo: "queues", Definition: topology.Arguments{"max-length": int64(3)}}))
+	must(t, o.Client.PutPolicy(t.Context(), y.vhost, rmqtopology.Policy{Name: "short", Pattern: "^orders$", ApplyTo: "queues", Definition: topology.Arguments{"max-length": int64(3)}}))
 	live, err := o.Client.Queue(t.Context(), y.vhost, o.Queue.Name)
 	must(t, err)
 	err = Check(t.Context(), o, live)

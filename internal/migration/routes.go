@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // lead binds a queue to the switch or its branch, and cut undoes that. Either may be so already.
@@ -17,8 +17,8 @@ func (m *run) cut(ctx context.Context, exchange, queue string) error {
 	return m.Client.Unbind(ctx, m.VHost, way(exchange, queue))
 }
 
-func way(exchange, queue string) topology.Binding {
-	return topology.Binding{Source: exchange, Destination: queue, DestinationType: topology.BindingToQueue}
+func way(exchange, queue string) rmqtopology.Binding {
+	return rmqtopology.Binding{Source: exchange, Destination: queue, DestinationType: rmqtopology.BindingToQueue}
 }
 
 // divert has all that is published to the queue come through the switch, and from there to the queue as before. A message
@@ -33,14 +33,14 @@ func (m *run) divert(ctx context.Context) error {
 		if err := m.lead(ctx, m.names.Switch, m.Queue.Name); err != nil {
 			return err
 		}
-		if err := m.rebind(ctx, bindings, m.names.Switch, topology.BindingToExchange); err != nil {
+		if err := m.rebind(ctx, bindings, m.names.Switch, rmqtopology.BindingToExchange); err != nil {
 			return err
 		}
 	}
 }
 
 // rebind leads what bindings lead somewhere to another place: each is made there before it is removed.
-func (m *run) rebind(ctx context.Context, bindings []topology.Binding, to, kind string) error {
+func (m *run) rebind(ctx context.Context, bindings []rmqtopology.Binding, to, kind string) error {
 	for _, b := range bindings {
 		other := b
 		other.Destination, other.DestinationType = to, kind
@@ -103,7 +103,7 @@ func (m *run) gather(ctx context.Context) error {
 	if err := m.cut(ctx, m.names.Switch, m.names.Queue.Name); err != nil {
 		return err
 	}
-	if err := m.rebind(ctx, bindings, m.names.Switch, topology.BindingToExchange); err != nil {
+	if err := m.rebind(ctx, bindings, m.names.Switch, rmqtopology.BindingToExchange); err != nil {
 		return err
 	}
 	return m.lead(ctx, m.names.Switch, m.names.Queue.Name)
@@ -124,7 +124,7 @@ func (m *run) restore(ctx context.Context) error {
 		if len(entries) == 0 {
 			break
 		}
-		if err := m.rebind(ctx, entries, m.Queue.Name, topology.BindingToQueue); err != nil {
+		if err := m.rebind(ctx, entries, m.Queue.Name, rmqtopology.BindingToQueue); err != nil {
 			return err
 		}
 	}

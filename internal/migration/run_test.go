@@ -13,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // refused checks that a run changes nothing and says why.
@@ -38,35 +39,35 @@ func TestRefused(t *testing.T) {
 		essentials []string
 	}{
 		"the broker refuses the arguments": {func(_ *yard, o *Options) {
-			o.Queue.Arguments[topology.ArgMessageTTL] = "soon"
-		}, []string{"nothing was changed, because the broker refuses the new arguments", topology.ArgMessageTTL}},
+			o.Queue.Arguments[rmqtopology.ArgMessageTTL] = "soon"
+		}, []string{"nothing was changed, because the broker refuses the new arguments", rmqtopology.ArgMessageTTL}},
 		"it is dead-lettered to by its name": {func(y *yard, _ *Options) {
 			y.request(http.MethodPut, "queues/%s/hold", map[string]any{"durable": true, "arguments": map[string]any{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders"}})
 		}, []string{"dead-lettered to by its name", `by ["hold"]`}},
 		"it would drop messages": {func(y *yard, o *Options) {
 			y.fill(3)
-			o.Queue.Arguments[topology.ArgMaxLength] = int64(2)
+			o.Queue.Arguments[rmqtopology.ArgMaxLength] = int64(2)
 		}, []string{"holds 3 messages", "would drop the oldest"}},
 		"it would not take its messages back": {func(y *yard, o *Options) {
 			y.fill(3)
-			o.Queue.Arguments[topology.ArgMaxLength], o.Queue.Arguments[topology.ArgOverflow] = int64(2), "reject-publish"
+			o.Queue.Arguments[rmqtopology.ArgMaxLength], o.Queue.Arguments[rmqtopology.ArgOverflow] = int64(2), "reject-publish"
 		}, []string{"holds 3 messages", "would not take all of them"}},
 		"it would be full": {func(y *yard, o *Options) {
 			y.fill(3)
-			o.Queue.Arguments[topology.ArgMaxLength] = int64(3)
+			o.Queue.Arguments[rmqtopology.ArgMaxLength] = int64(3)
 		}, []string{"x-max-length = 3 it is full"}},
 		"it may drop messages": {func(y *yard, o *Options) {
 			y.fill(3)
-			o.Queue.Arguments[topology.ArgMaxLengthBytes] = int64(1 << 20)
+			o.Queue.Arguments[rmqtopology.ArgMaxLengthBytes] = int64(1 << 20)
 		}, []string{"holds 3 messages", "x-max-length-bytes = 1048576", "may drop the oldest"}},
 		"it may overflow": {func(_ *yard, o *Options) {
-			o.Queue.Arguments[topology.ArgMaxLengthBytes] = int64(1 << 20)
+			o.Queue.Arguments[rmqtopology.ArgMaxLengthBytes] = int64(1 << 20)
 		}, []string{ErrMayOverflow.Error(), "reject-publish"}},
 		"a policy bounds the migrating queue": {func(y *yard, _ *Options) {
 			y.request(http.MethodPut, "policies/%s/short", map[string]any{"pattern": "^orders-", "apply-to": "queues", "definition": map[string]any{"max-length": 10}})
 		}, []string{`"orders-migrating"`, `policy "short"`, "max-length"}},
 		"it keeps an order": {func(_ *yard, o *Options) {
-			o.Queue.Arguments[topology.ArgSingleActiveConsumer] = true
+			o.Queue.Arguments[rmqtopology.ArgSingleActiveConsumer] = true
 		}, []string{"one consumer at a time", "only while it is empty"}},
 		"the migrating queue is somebody's, and empty": {func(y *yard, _ *Options) {
 			y.request(http.MethodPut, "queues/%s/orders-migrating", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "classic"}})
@@ -74,7 +75,7 @@ func TestRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			y := newYard(t, b, topology.Classic)
+			y := newYard(t, b, rmqtopology.Classic)
 			o := y.options()
 			tc.prepare(y, &o)
 			if strings.HasPrefix(name, "the migrating queue") {
@@ -93,7 +94,7 @@ func TestRefused(t *testing.T) {
 
 func TestWithoutAMQP(t *testing.T) {
 	t.Parallel()
-	y := newYard(t, brokertest.Shared(t), topology.Classic)
+	y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
 	o := y.options()
 	o.Client = y.client(y.b.ManagementURL(), "")
 	if _, err := Run(t.Context(), o); !errors.Is(err, ErrNoAMQP) {
@@ -104,7 +105,7 @@ func TestWithoutAMQP(t *testing.T) {
 // TestProgress: at the end of each step all that was moved in it is told.
 func TestProgress(t *testing.T) {
 	t.Parallel()
-	y := newYard(t, brokertest.Shared(t), topology.Classic)
+	y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
 	y.fill(100)
 	o := y.options()
 	last := map[Step]Progress{}
@@ -129,7 +130,7 @@ func TestProgress(t *testing.T) {
 // TestUndone is about a broker that takes the arguments at first, and refuses them when there is no way back any more.
 func TestUndone(t *testing.T) {
 	t.Parallel()
-	y := newYard(t, brokertest.Shared(t), topology.Classic)
+	y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
 	ids := y.fill(100)
 	o := y.options()
 	o.Client = y.refusing()
@@ -146,7 +147,7 @@ func TestUndone(t *testing.T) {
 // undone.
 func TestConsumerThatHolds(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []topology.QueueType{topology.Classic, topology.Quorum} {
+	for _, kind := range []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum} {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			y := newYard(t, brokertest.Shared(t), kind)
@@ -192,13 +193,13 @@ func TestConsumerThatHolds(t *testing.T) {
 // TestBindingsMadeMeanwhile: a binding that is made while the switch is thrown is led through it too.
 func TestBindingsMadeMeanwhile(t *testing.T) {
 	t.Parallel()
-	y := newYard(t, brokertest.Shared(t), topology.Quorum)
+	y := newYard(t, brokertest.Shared(t), rmqtopology.Quorum)
 	y.fill(10)
 	ch := brokertest.Channel(t, y.b, y.vhost)
 	d, _, err := ch.Get("orders", false)
 	must(t, err)
 	o := y.options()
-	late := topology.Binding{Source: "direct", Destination: "orders", DestinationType: topology.BindingToQueue, RoutingKey: "late", Arguments: topology.Arguments{}}
+	late := rmqtopology.Binding{Source: "direct", Destination: "orders", DestinationType: rmqtopology.BindingToQueue, RoutingKey: "late", Arguments: topology.Arguments{}}
 	c := y.client(y.b.ManagementURL(), y.b.Address())
 	bound := false
 	o.Progress = func(p Progress) {
@@ -222,9 +223,9 @@ func TestBindingsMadeOnTheWayBack(t *testing.T) {
 	for name, moved := range map[string]int{"before anything is moved": 0, "while messages are moved": 1} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			y := newYard(t, brokertest.Shared(t), topology.Classic)
+			y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
 			y.fill(10_000)
-			again := y.bindings[slices.IndexFunc(y.bindings, func(b topology.Binding) bool { return b.Source == "topic" })]
+			again := y.bindings[slices.IndexFunc(y.bindings, func(b rmqtopology.Binding) bool { return b.Source == "topic" })]
 			c := y.client(y.b.ManagementURL(), y.b.Address())
 			o := y.options()
 			bound, published := false, 0
@@ -260,20 +261,20 @@ func TestBindingsMadeOnTheWayBack(t *testing.T) {
 func TestIgnoredArgumentsStay(t *testing.T) {
 	t.Parallel()
 	for _, resumed := range []bool{false, true} {
-		y := newYard(t, brokertest.Shared(t), topology.Classic)
+		y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
 		if resumed {
 			l := y.left(y.before())
 			l.diverted(1)
 			l.deleted()
 		}
 		o := y.options()
-		o.Ignore = []string{topology.ArgMessageTTL, topology.ArgMaxLength, topology.ArgMaxPriority}
-		o.Queue.Arguments[topology.ArgMaxPriority] = int64(5)
-		o.Queue.Arguments[topology.ArgOverflow] = "reject-publish"
-		delete(o.Queue.Arguments, topology.ArgMaxLength)
+		o.Ignore = []string{rmqtopology.ArgMessageTTL, rmqtopology.ArgMaxLength, rmqtopology.ArgMaxPriority}
+		o.Queue.Arguments[rmqtopology.ArgMaxPriority] = int64(5)
+		o.Queue.Arguments[rmqtopology.ArgOverflow] = "reject-publish"
+		delete(o.Queue.Arguments, rmqtopology.ArgMaxLength)
 		y.runTo(o)
 		want := y.before()
-		want.Arguments[topology.ArgOverflow] = "reject-publish"
+		want.Arguments[rmqtopology.ArgOverflow] = "reject-publish"
 		y.settled(want)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 const fanout = "fanout"
@@ -32,7 +33,7 @@ func (m *run) look(ctx context.Context) (s scene, err error) {
 	hub, err := m.Client.Exchange(ctx, m.VHost, m.names.Switch)
 	switch {
 	case err == nil:
-		if s.replacing, s.begun = topology.Replacing(hub.Arguments); !s.begun {
+		if s.replacing, s.begun = rmqtopology.Replacing(hub.Arguments); !s.begun {
 			return s, fmt.Errorf("there is an exchange %q, which no migration made, and its name is needed: delete it", m.names.Switch)
 		}
 	case !errors.Is(err, rabbitmqadmin.ErrNotFound):
@@ -65,9 +66,9 @@ func (m *run) find(ctx context.Context, name string) (*rabbitmqadmin.LiveQueue, 
 }
 
 // direct are the queue's bindings, those to the switch and its branch aside.
-func (m *run) direct(ctx context.Context) ([]topology.Binding, error) {
+func (m *run) direct(ctx context.Context) ([]rmqtopology.Binding, error) {
 	all, err := m.Client.QueueBindings(ctx, m.VHost, m.Queue.Name)
-	var out []topology.Binding
+	var out []rmqtopology.Binding
 	for _, b := range all {
 		if b.Source != m.names.Switch && b.Source != m.names.Branch {
 			out = append(out, b)

@@ -16,6 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // yard is a vhost with a queue whose arguments are to change.
@@ -25,21 +26,21 @@ type yard struct {
 	vhost string
 	kind  topology.QueueType
 	// bindings are the queue's before anything happens.
-	bindings []topology.Binding
+	bindings []rmqtopology.Binding
 }
 
 // before and after are the queue "orders" as it is and as it is to be.
-func (y *yard) before() topology.Queue {
-	return y.queue(topology.Arguments{topology.ArgMessageTTL: int64(7200000), topology.ArgMaxLength: int64(1 << 41)})
+func (y *yard) before() rmqtopology.Queue {
+	return y.queue(topology.Arguments{rmqtopology.ArgMessageTTL: int64(7200000), rmqtopology.ArgMaxLength: int64(1 << 41)})
 }
 
-func (y *yard) after() topology.Queue {
-	return y.queue(topology.Arguments{topology.ArgMessageTTL: int64(3600000), topology.ArgMaxLength: int64(1 << 40)})
+func (y *yard) after() rmqtopology.Queue {
+	return y.queue(topology.Arguments{rmqtopology.ArgMessageTTL: int64(3600000), rmqtopology.ArgMaxLength: int64(1 << 40)})
 }
 
-func (y *yard) queue(args topology.Arguments) topology.Queue {
-	args[topology.ArgQueueType] = string(y.kind)
-	return topology.Queue{Name: "orders", Type: y.kind, Arguments: args}
+func (y *yard) queue(args topology.Arguments) rmqtopology.Queue {
+	args[rmqtopology.ArgQueueType] = string(y.kind)
+	return rmqtopology.Queue{Name: "orders", Type: y.kind, Arguments: args}
 }
 
 // newYard makes the queue as before, bound to exchanges of all types.
@@ -58,7 +59,7 @@ func newYard(t *testing.T, b *brokertest.Broker, kind topology.QueueType) *yard 
 			keys = map[string]topology.Arguments{"": {"x-match": "any", "kind": "order", "n": int64(5)}}
 		}
 		for key, args := range keys {
-			must(t, c.Bind(t.Context(), y.vhost, topology.Binding{Source: exchange, Destination: "orders", DestinationType: topology.BindingToQueue, RoutingKey: key, Arguments: args}))
+			must(t, c.Bind(t.Context(), y.vhost, rmqtopology.Binding{Source: exchange, Destination: "orders", DestinationType: rmqtopology.BindingToQueue, RoutingKey: key, Arguments: args}))
 		}
 	}
 	y.bindings = y.bound(c)
@@ -91,7 +92,7 @@ func (y *yard) options() Options {
 	return Options{Client: y.client(y.b.ManagementURL(), y.b.Address()), VHost: y.vhost, Queue: y.after()}
 }
 
-func (y *yard) bound(c *rabbitmqadmin.Client) []topology.Binding {
+func (y *yard) bound(c *rabbitmqadmin.Client) []rmqtopology.Binding {
 	y.t.Helper()
 	got, err := c.QueueBindings(y.t.Context(), y.vhost, "orders")
 	must(y.t, err)
@@ -126,15 +127,15 @@ func (y *yard) fill(n int) []string {
 }
 
 // settled checks that nothing is left of a migration, and that the queue has these arguments and its bindings.
-func (y *yard) settled(want topology.Queue) {
+func (y *yard) settled(want rmqtopology.Queue) {
 	y.t.Helper()
 	c := y.client(y.b.ManagementURL(), y.b.Address())
 	live, err := c.Queue(y.t.Context(), y.vhost, "orders")
 	must(y.t, err)
-	if d := topology.DiffArguments(want.Arguments, live.Arguments); topology.Breaking(d) || live.Type != want.Type {
+	if d := rmqtopology.DiffArguments(want.Arguments, live.Arguments); rmqtopology.Breaking(d) || live.Type != want.Type {
 		y.t.Errorf("the queue is %v of type %s, and is to be %v: %v", live.Arguments, live.Type, want.Arguments, d)
 	}
-	if missing, surplus := topology.DiffBindings(y.bindings, y.bound(c)); len(missing)+len(surplus) > 0 {
+	if missing, surplus := rmqtopology.DiffBindings(y.bindings, y.bound(c)); len(missing)+len(surplus) > 0 {
 		y.t.Errorf("bindings are missing: %v; are there and were not: %v", missing, surplus)
 	}
 	names := want.Migrating()

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
 // Status is the state of a topic at one moment, and its JSON.
@@ -81,7 +82,7 @@ func QueuesOf(m topology.Manifest) []Queue {
 func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 	s := Status{
 		VHost: m.VHost, Topic: m.Topic, Queues: queues, Needs: needs(queues), Unseen: []string{}, Notes: append([]string{}, notes...),
-		Location: topology.All.Location(m), Policy: PolicyText(m),
+		Location: brokers.All.Location(m), Policy: PolicyText(m),
 	}
 	for i := range queues {
 		q := &queues[i]

@@ -16,6 +16,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
@@ -118,7 +120,7 @@ func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, res
 	if m.AcceptLoss.ValueBool() {
 		loss = "What was given back may have been dropped (accept_loss)"
 	}
-	if errors.Is(err, topology.ErrMayLose) {
+	if errors.Is(err, rmqtopology.ErrMayLose) {
 		addError(&resp.Diagnostics, "Could not replay", fmt.Errorf("%w; or set accept_loss", err))
 	} else if err != nil {
 		addError(&resp.Diagnostics, "The replay ended early",
@@ -128,9 +130,9 @@ func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, res
 
 // options are what is moved where.
 func (a *replayAction) options(ctx context.Context, m *replayModel, diags *diag.Diagnostics) (transfer.Options, bool) {
-	manifest, err := topology.All.Decode([]byte(m.Manifest.ValueString()))
+	manifest, err := brokers.All.Decode([]byte(m.Manifest.ValueString()))
 	if err == nil {
-		err = topology.All.Require(manifest, topology.BrokerRabbitMQ)
+		err = brokers.All.Require(manifest, rmqtopology.Name)
 	}
 	if err != nil {
 		diags.AddAttributeError(path.Root("manifest"), "Invalid manifest", sentence(err))
@@ -159,7 +161,7 @@ func (a *replayAction) options(ctx context.Context, m *replayModel, diags *diag.
 		Dial: broker.Dial, Source: from.Name, Limit: int(m.Limit.ValueInt64()), Rate: m.Rate.ValueFloat64(), DryRun: m.DryRun.ValueBool(),
 	}, m.KeepCount.ValueBool())
 	if !m.AcceptLoss.ValueBool() {
-		options = transfer.Guarded(manifest, from.ManifestQueue, options, func(q topology.ManifestQueue) topology.Deliveries {
+		options = transfer.Guarded(manifest, from.ManifestQueue, options, func(q topology.ManifestQueue) rmqtopology.Deliveries {
 			known, err := client.View().Deliveries(ctx, manifest.VHost, q)
 			addError(diags, "Could not read the queue's limits", err)
 			return known

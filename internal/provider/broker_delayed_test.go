@@ -9,6 +9,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // delayed is a topic whose retries the broker delays.
@@ -24,7 +26,7 @@ func TestBrokerDelayed(t *testing.T) {
 		return b.provider + losing(delayed(shortest, longest, viaArguments))
 	}
 	c := b.commandLine(config("1s", "1m"))
-	if !brokertest.HasVersion(b.broker, topology.BrokerDelayedSince) {
+	if !brokertest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
 		// An older broker would take the arguments and do nothing.
 		expect(t, c.planFails(), "Error: The broker cannot carry the topic", "redeliver_rabbitmq_topic.orders",
 			`Retry strategy "broker_delayed" of topic "orders" needs RabbitMQ 4.3 or later and this broker is `+b.broker.Version(), `use "in_place"`, `"republish" or "hybrid" with hold queues`)
@@ -40,7 +42,7 @@ func TestBrokerDelayed(t *testing.T) {
 			t.Errorf("%s is %v, want %v", key, got, value)
 		}
 	}
-	manifest, err := topology.All.Decode([]byte(fmt.Sprint(c.state()["redeliver_rabbitmq_topic.orders"].Values["manifest"])))
+	manifest, err := brokers.All.Decode([]byte(fmt.Sprint(c.state()["redeliver_rabbitmq_topic.orders"].Values["manifest"])))
 	if err != nil || manifest.Retry.Strategy != topology.BrokerDelayed || manifest.Retry.DelayMin.String() != "1s" || manifest.Retry.DelayMax.String() != "1m" {
 		t.Errorf("the manifest's retry policy is %+v, %v", manifest.Retry, err)
 	}
@@ -74,7 +76,7 @@ resource "redeliver_rabbitmq_topic" "first" {
   retry              = { strategy = "broker_delayed", delay_min = "1s", delay_max = "1m" }
 }
 `)
-	if brokertest.HasVersion(b.broker, topology.BrokerDelayedSince) {
+	if brokertest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
 		c.apply()
 		b.mustExist("queues/%s/orders", "queues/%s/first")
 		return
@@ -90,7 +92,7 @@ func TestBrokerDelayedViaPolicy(t *testing.T) {
 	b := setup(t)
 	config := func(shortest, longest string) string { return b.provider + delayed(shortest, longest, "") }
 	c := b.commandLine(config("400ms", "2s"))
-	if !brokertest.HasVersion(b.broker, topology.BrokerDelayedSince) {
+	if !brokertest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
 		expect(t, c.planFails(), "needs RabbitMQ 4.3 or later")
 		return
 	}
@@ -153,7 +155,7 @@ func TestBrokerDelayedThatIsNotKnownYet(t *testing.T) {
 			losing(strings.Replace(delayed("X", "1m", more), `"X"`, "terraform_data.shortest.output", 1))
 	}
 	c := b.commandLine(config("1s", viaArguments))
-	if !brokertest.HasVersion(b.broker, topology.BrokerDelayedSince) {
+	if !brokertest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
 		expect(t, c.applyFails(), "needs RabbitMQ 4.3 or later")
 		b.mustBeGone("queues/%s/orders")
 		return
@@ -171,7 +173,7 @@ func TestBrokerDelayedThatIsNotKnownYet(t *testing.T) {
 	c.apply()
 	c.configure(config("3s", `settings_via = "policy"`))
 	expect(t, c.apply(), "1 added, 1 changed, 1 destroyed")
-	if got := b.policies()[topology.OwnPolicyName("orders")].Definition["delayed-retry-min"]; got != 3000.0 {
+	if got := b.policies()[rmqtopology.OwnPolicyName("orders")].Definition["delayed-retry-min"]; got != 3000.0 {
 		t.Errorf("delayed-retry-min is %v", got)
 	}
 	expect(t, c.plan(), "No changes")

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // queueDataSource is one queue as the broker has it, whoever made it.
@@ -124,7 +124,7 @@ func (m *queueDataModel) fill(ctx context.Context, view *rabbitmqadmin.View, liv
 	if err != nil {
 		return err
 	}
-	queue := topology.Queue{Name: name, Type: live.Type, Arguments: live.Arguments}
+	queue := rmqtopology.Queue{Name: name, Type: live.Type, Arguments: live.Arguments}
 	effects := queue.Effects(policies, live.Policy)
 	arguments := live.Arguments.Canonical()
 	effective := maps.Clone(arguments)

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // dataSource is what the data sources have in common: they read through the view that the run shares.
@@ -78,7 +78,7 @@ func overridesAttribute(text string) schema.Attribute {
 	}
 }
 
-func overridesOf(effects []topology.Effect) types.List {
+func overridesOf(effects []rmqtopology.Effect) types.List {
 	elements := make([]attr.Value, len(effects))
 	for i, e := range effects {
 		elements[i] = types.ObjectValueMust(overrideType.AttrTypes, map[string]attr.Value{

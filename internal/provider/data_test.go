@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // data reads a data source through the protocol.
@@ -148,7 +148,7 @@ check "orders" {
 
 func TestTopologyDataSourceSaysWhatItCannotSee(t *testing.T) {
 	b := setup(t)
-	spec := topology.Spec{Identity: topology.Identity{Topic: "orders", VHost: b.vhost}, DeadLetterQueue: "orders-dlq"}
+	spec := rmqtopology.Spec{Identity: rmqtopology.Identity{Topic: "orders", VHost: b.vhost}, DeadLetterQueue: "orders-dlq"}
 	m, err := spec.Manifest()
 	if err != nil {
 		t.Fatal(err)

@@ -9,7 +9,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
 
@@ -101,9 +102,9 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 	if resp.Diagnostics.Append(req.Config.Get(ctx, &m)...); resp.Diagnostics.HasError() {
 		return
 	}
-	manifest, err := topology.All.Decode([]byte(m.Manifest.ValueString()))
+	manifest, err := brokers.All.Decode([]byte(m.Manifest.ValueString()))
 	if err == nil {
-		err = topology.All.Require(manifest, topology.BrokerRabbitMQ)
+		err = brokers.All.Require(manifest, rmqtopology.Name)
 	}
 	if err != nil {
 		resp.Diagnostics.AddAttributeError(path.Root("manifest"), "Invalid manifest", sentence(err))

@@ -13,6 +13,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // options reads the object that a function takes as its last parameter, field
@@ -63,13 +66,13 @@ func (o *options) flag(name string) bool { return option[bool](o, name, "true or
 // broker is the kind of broker that a function is asked about: RabbitMQ unless told otherwise.
 func (o *options) broker() string {
 	switch kind := o.text("broker"); kind {
-	case "", topology.BrokerRabbitMQ:
-		return topology.BrokerRabbitMQ
-	case topology.BrokerSQS:
-		return topology.BrokerSQS
+	case "", rmqtopology.Name:
+		return rmqtopology.Name
+	case sqstopology.Name:
+		return sqstopology.Name
 	default:
 		if o.err == nil {
-			o.err = fmt.Errorf("option broker: %q is not known; use %q or %q", kind, topology.BrokerRabbitMQ, topology.BrokerSQS)
+			o.err = fmt.Errorf("option broker: %q is not known; use %q or %q", kind, rmqtopology.Name, sqstopology.Name)
 		}
 		return ""
 	}
@@ -163,12 +166,12 @@ func (buildNamesFunction) Run(ctx context.Context, req function.RunRequest, resp
 		return
 	}
 	o := newOptions(raw)
-	if o.broker() == topology.BrokerSQS {
+	if o.broker() == sqstopology.Name {
 		resp.Error = setSQSNames(ctx, topic, convention, &o, &resp.Result)
 		return
 	}
-	spec := topology.Spec{
-		Identity:   topology.Identity{Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.text("consumer_group")},
+	spec := rmqtopology.Spec{
+		Identity:   rmqtopology.Identity{Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.text("consumer_group")},
 		HoldDelays: o.durations("delays"), JitterShards: o.number("jitter_shards"), SequenceShards: o.number("sequence_shards"),
 	}
 	spec.JitterFactor = o.fraction("jitter_factor")
@@ -216,7 +219,7 @@ func (buildNamesFunction) Run(ctx context.Context, req function.RunRequest, resp
 
 // setSQSNames answers with the names of a topic on SQS.
 func setSQSNames(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError {
-	identity := topology.SQSIdentity{Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.text("consumer_group"), FIFO: o.flag("fifo")}
+	identity := sqstopology.Identity{Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.text("consumer_group"), FIFO: o.flag("fifo")}
 	if err := o.finish(); err != nil {
 		return argumentError(2, err)
 	}
@@ -256,7 +259,7 @@ func (buildScheduleFunction) Definition(_ context.Context, _ function.Definition
 		MarkdownDescription: "Computes the delays between attempts: five attempts have four delays. A ladder takes each delay once: wrap the result in `distinct()`.\n\n" +
 			"- `\"fixed\"` takes `{ attempts, delay }`.\n- `\"exponential\"` takes `{ attempts, initial, max }`: the delays double from `initial` up to `max`.\n\n" +
 			"Both take `granularity`, to a multiple of which delays are rounded up, and `broker`: for `\"sqs\"` delays are rounded up to whole seconds, and one over " +
-			"the " + topology.FormatDuration(topology.SQSHoldBound) + " that a message can wait there is refused.",
+			"the " + topology.FormatDuration(sqstopology.HoldBound) + " that a message can wait there is refused.",
 		Parameters: []function.Parameter{
 			function.StringParameter{Name: "kind", MarkdownDescription: "`fixed` or `exponential`."},
 			function.DynamicParameter{Name: "options", MarkdownDescription: "An object: see above."},
@@ -297,8 +300,8 @@ func (buildScheduleFunction) Run(ctx context.Context, req function.RunRequest, r
 	for i, delay := range delays {
 		delays[i] = topology.RoundUp(delay, granularity)
 	}
-	if broker == topology.BrokerSQS {
-		if delays, err = topology.OnSQS(delays); err != nil {
+	if broker == sqstopology.Name {
+		if delays, err = sqstopology.WholeSeconds(delays); err != nil {
 			resp.Error = argumentError(1, err)
 			return
 		}
@@ -337,11 +340,11 @@ func (buildPermissionsFunction) Definition(_ context.Context, _ function.Definit
 }
 
 func (buildPermissionsFunction) Run(ctx context.Context, req function.RunRequest, resp *function.RunResponse) {
-	manifest, role, ok := manifestAndRole(ctx, req, resp, topology.BrokerRabbitMQ, "build_iam_policy")
+	manifest, role, ok := manifestAndRole(ctx, req, resp, rmqtopology.Name, "build_iam_policy")
 	if !ok {
 		return
 	}
-	set, err := topology.Permissions(manifest, role)
+	set, err := rmqtopology.Permissions(manifest, role)
 	if err != nil {
 		resp.Error = argumentError(1, err)
 		return
@@ -359,9 +362,9 @@ func manifestAndRole(ctx context.Context, req function.RunRequest, resp *functio
 	if resp.Error = req.Arguments.Get(ctx, &text, &named); resp.Error != nil {
 		return m, "", false
 	}
-	m, err := topology.All.Decode([]byte(text))
+	m, err := brokers.All.Decode([]byte(text))
 	if err == nil {
-		if err = topology.All.Require(m, broker); err != nil {
+		if err = brokers.All.Require(m, broker); err != nil {
 			err = fmt.Errorf("%w, or use %s", err, other)
 		}
 	}
@@ -405,10 +408,10 @@ func (renderGraphFunction) Run(ctx context.Context, req function.RunRequest, res
 	if resp.Error = req.Arguments.Get(ctx, &text); resp.Error != nil {
 		return
 	}
-	manifest, err := topology.All.Decode([]byte(text))
+	manifest, err := brokers.All.Decode([]byte(text))
 	if err != nil {
 		resp.Error = argumentError(0, err)
 		return
 	}
-	resp.Error = resp.Result.Set(ctx, topology.All.Draw(manifest).Mermaid())
+	resp.Error = resp.Result.Set(ctx, brokers.All.Draw(manifest).Mermaid())
 }

@@ -6,8 +6,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/function"
 	"github.com/hashicorp/terraform-plugin-framework/types"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // buildIAMPolicyFunction computes the least IAM policy of a role on a topic on SQS.
@@ -35,11 +34,11 @@ func (buildIAMPolicyFunction) Definition(_ context.Context, _ function.Definitio
 }
 
 func (buildIAMPolicyFunction) Run(ctx context.Context, req function.RunRequest, resp *function.RunResponse) {
-	manifest, role, ok := manifestAndRole(ctx, req, resp, topology.BrokerSQS, "build_permissions")
+	manifest, role, ok := manifestAndRole(ctx, req, resp, sqstopology.Name, "build_permissions")
 	if !ok {
 		return
 	}
-	document, notes, err := topology.IAMPolicy(manifest, role)
+	document, notes, err := sqstopology.IAMPolicy(manifest, role)
 	if err != nil {
 		resp.Error = argumentError(1, err)
 		return

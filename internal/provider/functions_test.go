@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/statecheck"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // call runs a function as the framework does.
@@ -207,7 +209,7 @@ func TestBuildPermissionsOfAConsumerInPlace(t *testing.T) {
 
 func TestFunctionsOnAManifestOfSQS(t *testing.T) {
 	t.Parallel()
-	spec := topology.SQSSpec{SQSIdentity: topology.SQSIdentity{Topic: "orders", Region: "eu-central-1", Account: "123456789012"}, DeadLetterQueue: "orders-dlq"}
+	spec := sqstopology.Spec{Identity: sqstopology.Identity{Topic: "orders", Region: "eu-central-1", Account: "123456789012"}, DeadLetterQueue: "orders-dlq"}
 	m, err := spec.Manifest()
 	if err != nil {
 		t.Fatal(err)
@@ -220,7 +222,7 @@ func TestFunctionsOnAManifestOfSQS(t *testing.T) {
 	decoded, _, err := dynamicValue(got)
 	policy, _ := decoded.(map[string]any)
 	document, _ := policy["document"].(string)
-	canonical, policyErr := topology.CanonicalPolicy(document)
+	canonical, policyErr := sqstopology.CanonicalPolicy(document)
 	want := `{"Statement":[{"Action":["sqs:ChangeMessageVisibility","sqs:DeleteMessage","sqs:ReceiveMessage"],"Effect":"Allow","Resource":["arn:aws:sqs:eu-central-1:123456789012:orders"],"Sid":"Consume"}],"Version":"2012-10-17"}`
 	if err != nil || policyErr != nil || canonical != want || topology.CanonicalJSON(policy["notes"]) != "[]" {
 		t.Errorf("got %v (%v, %v)\n%s", decoded, err, policyErr, canonical)
@@ -241,7 +243,7 @@ func TestFunctionsOnAManifestOfSQS(t *testing.T) {
 
 func exampleManifest(t *testing.T) string {
 	t.Helper()
-	spec := topology.Spec{Identity: topology.Identity{Topic: "orders"}, DeadLetterQueue: "orders-dlq"}
+	spec := rmqtopology.Spec{Identity: rmqtopology.Identity{Topic: "orders"}, DeadLetterQueue: "orders-dlq"}
 	manifest, err := spec.Manifest()
 	if err != nil {
 		t.Fatal(err)

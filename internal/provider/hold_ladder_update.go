@@ -14,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // waitOutSlack is what a removed tier gets beyond its delay: the broker's
@@ -24,15 +25,15 @@ const waitOutSlack = 30 * time.Second
 type ladderChange struct {
 	// missing are made; replaced differ in arguments and are deleted, then made again; removed are waited out, which takes
 	// removedDelay, and deleted.
-	missing, replaced []topology.Queue
+	missing, replaced []rmqtopology.Queue
 	// kept stay, and get the policies that they are to have.
-	kept         []topology.Queue
+	kept         []rmqtopology.Queue
 	removed      []string
 	removedDelay time.Duration
 }
 
 // change compares what the plan computes with what the state last saw.
-func (plan *holdLadderModel) change(state *holdLadderModel, objects topology.Objects, ignore []string) ladderChange {
+func (plan *holdLadderModel) change(state *holdLadderModel, objects rmqtopology.Objects, ignore []string) ladderChange {
 	var change ladderChange
 	live := ladderArguments(state)
 	kept := map[string]bool{}
@@ -111,7 +112,7 @@ func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequ
 }
 
 // apply carries out a change. Everything that may refuse is asked before anything is touched.
-func (r *holdLadderResource) apply(ctx context.Context, admin *rabbitmqadmin.Client, request createRequest, old topology.Objects, change ladderChange, deleteNonEmpty bool) error {
+func (r *holdLadderResource) apply(ctx context.Context, admin *rabbitmqadmin.Client, request createRequest, old rmqtopology.Objects, change ladderChange, deleteNonEmpty bool) error {
 	request.objects.Queues = change.missing
 	asked := creation{createRequest: request, rt: r.rt, admin: admin}
 	if err := asked.look(ctx); err != nil {
@@ -203,11 +204,11 @@ func longestDelay(arguments, policies map[string]map[string]string, queues []str
 		if err != nil {
 			continue
 		}
-		policy, err := topology.ParsePolicy(policies[name])
+		policy, err := rmqtopology.ParsePolicy(policies[name])
 		if err != nil {
 			continue
 		}
-		if ms, ok := policy.Over(args)[topology.ArgMessageTTL].(int64); ok {
+		if ms, ok := policy.Over(args)[rmqtopology.ArgMessageTTL].(int64); ok {
 			longest = max(longest, time.Duration(ms)*time.Millisecond)
 		}
 	}
@@ -215,8 +216,8 @@ func longestDelay(arguments, policies map[string]map[string]string, queues []str
 }
 
 // ladderRoutes are the bindings that lead to hold queues, whether or not their tiers are among objects.
-func ladderRoutes(objects topology.Objects, queues []string) []topology.Binding {
-	var routes []topology.Binding
+func ladderRoutes(objects rmqtopology.Objects, queues []string) []rmqtopology.Binding {
+	var routes []rmqtopology.Binding
 	var sources []string
 	for _, b := range objects.Bindings {
 		if slices.Contains(sources, b.Source) {
@@ -224,7 +225,7 @@ func ladderRoutes(objects topology.Objects, queues []string) []topology.Binding 
 		}
 		sources = append(sources, b.Source)
 		for _, queue := range queues {
-			routes = append(routes, topology.Binding{Source: b.Source, Destination: queue, DestinationType: topology.BindingToQueue, RoutingKey: queue})
+			routes = append(routes, rmqtopology.Binding{Source: b.Source, Destination: queue, DestinationType: rmqtopology.BindingToQueue, RoutingKey: queue})
 		}
 	}
 	return routes

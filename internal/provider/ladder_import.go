@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // importDelays fills in the tiers of a ladder whose import id says them: where the convention numbers its hold queues, one
@@ -32,7 +33,7 @@ func (r *holdLadderResource) importDelays(ctx context.Context, m *holdLadderMode
 }
 
 // warnOfGap says which hold queues of a topic an import leaves out, because it does not know what is missing before them.
-func warnOfGap(m *holdLadderModel, queues []topology.Queue, refs []topology.HoldRef, diags *diag.Diagnostics) {
+func warnOfGap(m *holdLadderModel, queues []rmqtopology.Queue, refs []rmqtopology.HoldRef, diags *diag.Diagnostics) {
 	id := m.identityOf(m.Topic)
 	left := id.Unrecognised(queues, refs)
 	if len(left) == 0 {
@@ -45,7 +46,7 @@ func warnOfGap(m *holdLadderModel, queues []topology.Queue, refs []topology.Hold
 		}
 	}
 	for _, q := range queues {
-		if ttl, ok := q.Arguments[topology.ArgMessageTTL].(int64); ok && slices.Contains(left, q.Name) {
+		if ttl, ok := q.Arguments[rmqtopology.ArgMessageTTL].(int64); ok && slices.Contains(left, q.Name) {
 			behind = append(behind, time.Duration(ttl)*time.Millisecond)
 		}
 	}

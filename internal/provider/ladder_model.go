@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 type holdLadderModel struct {
@@ -62,7 +63,7 @@ func durations(ctx context.Context, list types.List) (delays []time.Duration, kn
 	return delays, true, nil
 }
 
-func holdRefList(refs []topology.HoldRef) types.List {
+func holdRefList(refs []rmqtopology.HoldRef) types.List {
 	elements := make([]attr.Value, len(refs))
 	for i, ref := range refs {
 		elements[i] = types.ObjectValueMust(holdRefType.AttrTypes, map[string]attr.Value{

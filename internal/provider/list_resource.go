@@ -14,6 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // listResource finds the resources of one type that a vhost has, for terraform query: by the names and arguments that a
@@ -26,7 +27,7 @@ type listResource struct {
 	// description is the documentation's.
 	description string
 	// found are the import ids of what is there.
-	found func(ctx context.Context, admin *rabbitmqadmin.View, like topology.Identity) ([]importID, error)
+	found func(ctx context.Context, admin *rabbitmqadmin.View, like rmqtopology.Identity) ([]importID, error)
 	// byConvention: it is recognised by a convention, and not for what it is.
 	byConvention bool
 }
@@ -54,22 +55,22 @@ type listModel struct {
 
 // listResources are the lists that the provider has.
 func listResources() []func() list.ListResource {
-	byConvention := func(managed managedResource, form identityForm, what string, is func(topology.Recognised) (importID, bool)) func() list.ListResource {
+	byConvention := func(managed managedResource, form identityForm, what string, is func(rmqtopology.Recognised) (importID, bool)) func() list.ListResource {
 		return func() list.ListResource {
 			return &listResource{managed: managed, form: form, description: what, found: recognised(is), byConvention: true}
 		}
 	}
 	return []func() list.ListResource{
 		byConvention(&topicResource{}, topicForm, "The topics of a vhost: work queues that have a dead-letter queue, a parked queue or hold queues beside them as the convention names them, or dead-letter as it has them.",
-			func(r topology.Recognised) (importID, bool) { return idOf(r.Identity, ""), r.WorkQueue }),
+			func(r rmqtopology.Recognised) (importID, bool) { return idOf(r.Identity, ""), r.WorkQueue }),
 		byConvention(&holdLadderResource{}, ladderForm, "The hold ladders of a vhost: the hold queues of each topic, as the convention names them, from which messages go home to it.",
-			func(r topology.Recognised) (importID, bool) { return idOf(r.Identity, ""), r.Ladder }),
+			func(r rmqtopology.Recognised) (importID, bool) { return idOf(r.Identity, ""), r.Ladder }),
 		byConvention(&deadEndResource{role: topology.RoleDeadLetter}, deadEndForm, "The dead-letter queues of a vhost: as the convention names them, or whatever a topic's work queue dead-letters to.",
-			func(r topology.Recognised) (importID, bool) {
+			func(r rmqtopology.Recognised) (importID, bool) {
 				return idOf(r.Identity, unlessDerived(r.DeadLetterQueue, r.DeadLetterQueueName())), r.DeadLetterQueue != ""
 			}),
 		byConvention(&deadEndResource{role: topology.RoleParked}, deadEndForm, "The parked queues of a vhost, as the convention names them.",
-			func(r topology.Recognised) (importID, bool) { return idOf(r.Identity, ""), r.ParkedQueue != "" }),
+			func(r rmqtopology.Recognised) (importID, bool) { return idOf(r.Identity, ""), r.ParkedQueue != "" }),
 		func() list.ListResource {
 			return &listResource{managed: &exchangeResource{}, form: exchangeForm, description: "The exchanges of a vhost, but for RabbitMQ's own.", found: exchanges}
 		},
@@ -77,7 +78,7 @@ func listResources() []func() list.ListResource {
 }
 
 // idOf is the import id of a part of a topic.
-func idOf(id topology.Identity, name string) importID {
+func idOf(id rmqtopology.Identity, name string) importID {
 	part := partModel{Convention: types.StringValue(string(id.Convention)), ConsumerGroup: types.StringValue(id.ConsumerGroup)}
 	params := part.params()
 	params["name"] = name
@@ -92,14 +93,14 @@ func unlessDerived(name, derived string) string {
 }
 
 // recognised finds those parts of topics that is says are there.
-func recognised(is func(topology.Recognised) (importID, bool)) func(context.Context, *rabbitmqadmin.View, topology.Identity) ([]importID, error) {
-	return func(ctx context.Context, admin *rabbitmqadmin.View, like topology.Identity) ([]importID, error) {
+func recognised(is func(rmqtopology.Recognised) (importID, bool)) func(context.Context, *rabbitmqadmin.View, rmqtopology.Identity) ([]importID, error) {
+	return func(ctx context.Context, admin *rabbitmqadmin.View, like rmqtopology.Identity) ([]importID, error) {
 		queues, err := liveQueues(ctx, admin, like.VHost)
 		if err != nil {
 			return nil, err
 		}
 		var out []importID
-		for _, r := range topology.RecogniseTopics(like, queues) {
+		for _, r := range rmqtopology.RecogniseTopics(like, queues) {
 			if id, there := is(r); there {
 				out = append(out, id)
 			}
@@ -109,7 +110,7 @@ func recognised(is func(topology.Recognised) (importID, bool)) func(context.Cont
 }
 
 // exchanges are those of a vhost that anybody made.
-func exchanges(ctx context.Context, admin *rabbitmqadmin.View, like topology.Identity) ([]importID, error) {
+func exchanges(ctx context.Context, admin *rabbitmqadmin.View, like rmqtopology.Identity) ([]importID, error) {
 	all, err := admin.Exchanges(ctx, like.VHost)
 	var out []importID
 	for _, e := range all {

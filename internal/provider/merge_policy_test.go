@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // A policy that changes between a plan and its apply.
@@ -17,7 +17,7 @@ func TestPolicyToMergeChangesAfterThePlan(t *testing.T) {
 	merged := func(length float64) {
 		t.Helper()
 		for _, queue := range []string{"orders", "orders-dlq", "orders-hold-5s"} {
-			if got := b.policies()[topology.OwnPolicyName(queue)].Definition["max-length"]; got != length {
+			if got := b.policies()[rmqtopology.OwnPolicyName(queue)].Definition["max-length"]; got != length {
 				t.Errorf("the policy of %q sets max-length to %v, want %v", queue, got, length)
 			}
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // What on_argument_change can be.
@@ -92,13 +93,13 @@ type migrationPlan struct {
 	plan, state *migrateModel // state is nil where there is none
 	part        *partModel
 	// queue is the queue as it is to be, and shown what the state has of it.
-	queue topology.Queue
+	queue rmqtopology.Queue
 	shown map[string]string
 	// sequenced: the queue keeps an order.
 	sequenced bool
 }
 
-func (m *topicModel) migration(ctx context.Context, state *topicModel, objects topology.Objects) migrationPlan {
+func (m *topicModel) migration(ctx context.Context, state *topicModel, objects rmqtopology.Objects) migrationPlan {
 	p := migrationPlan{plan: &m.migrateModel, part: &m.partModel, queue: objects.Queues[0], sequenced: m.Sequenced.ValueBool()}
 	if state != nil && state.SequenceShards.IsNull() { // shards are never migrated
 		p.state, p.shown = &state.migrateModel, mapOf(ctx, state.Arguments)
@@ -106,7 +107,7 @@ func (m *topicModel) migration(ctx context.Context, state *topicModel, objects t
 	return p
 }
 
-func (m *deadEndModel) migration(ctx context.Context, state *deadEndModel, objects topology.Objects) migrationPlan {
+func (m *deadEndModel) migration(ctx context.Context, state *deadEndModel, objects rmqtopology.Objects) migrationPlan {
 	p := migrationPlan{plan: &m.migrateModel, part: &m.partModel, queue: objects.Queues[0]}
 	if state != nil {
 		p.state, p.shown = &state.migrateModel, mapOf(ctx, state.Arguments)
@@ -134,7 +135,7 @@ func (rt *runtime) planMigration(ctx context.Context, p migrationPlan, resp *res
 	if p.sequenced && p.plan.migrates() {
 		resp.Diagnostics.AddAttributeError(path.Root("on_argument_change"), "A sequenced topic is not migrated",
 			fmt.Sprintf("Queue %q keeps the messages of a key in order, also across shards, which moving them would not. Leave on_argument_change out: the topic is replaced only while it is empty. "+
-				"settings_via = %q has most changes be updates in place.", p.queue.Name, topology.ViaPolicy))
+				"settings_via = %q has most changes be updates in place.", p.queue.Name, rmqtopology.ViaPolicy))
 		return
 	}
 	if p.state == nil {
@@ -241,7 +242,7 @@ func (rt *runtime) migrate(ctx context.Context, p migrationPlan, diags *diag.Dia
 	if err != nil {
 		return err
 	}
-	queues, merge := []topology.Queue{p.queue}, p.part.MergePolicy.ValueBool()
+	queues, merge := []rmqtopology.Queue{p.queue}, p.part.MergePolicy.ValueBool()
 	if _, _, err := differingPolicies(ctx, admin, p.vhost(), merge, queues); err != nil {
 		return err // and not when the messages are elsewhere
 	}
@@ -277,7 +278,7 @@ func tally(vhost, queue string, report migration.Report) string {
 }
 
 // unfinished says of a run that failed what is where and what goes on with it; bound is what bounded it.
-func unfinished(err error, vhost string, queue topology.Queue, report migration.Report, bound string) error {
+func unfinished(err error, vhost string, queue rmqtopology.Queue, report migration.Report, bound string) error {
 	text := tally(vhost, queue.Name, report)
 	var undone *migration.UndoneError
 	if !errors.As(err, &undone) {
@@ -296,7 +297,7 @@ func unfinished(err error, vhost string, queue topology.Queue, report migration.
 }
 
 // removeMigrated deletes queues after their migrations, if any.
-func (rt *runtime) removeMigrated(ctx context.Context, m *migrateModel, request rabbitmqadmin.SafeDelete, exchanges []topology.Exchange) error {
+func (rt *runtime) removeMigrated(ctx context.Context, m *migrateModel, request rabbitmqadmin.SafeDelete, exchanges []rmqtopology.Exchange) error {
 	admin, err := rt.admin()
 	if err != nil {
 		return err
@@ -319,7 +320,7 @@ func (rt *runtime) removeMigrated(ctx context.Context, m *migrateModel, request 
 		case migrating:
 			return fmt.Errorf("queue %q in vhost %q was deleted while another apply began to migrate it, so that messages may be in queue %q. "+
 				"The resource is kept: wait until the other apply has ended, and destroy again, which brings them back first",
-				queue, request.VHost, topology.Queue{Name: queue}.Migrating().Queue.Name)
+				queue, request.VHost, rmqtopology.Queue{Name: queue}.Migrating().Queue.Name)
 		}
 	}
 	return nil
@@ -339,7 +340,7 @@ func (rt *runtime) finishMigration(ctx context.Context, admin *rabbitmqadmin.Cli
 	defer rt.locks.lock(objectKey("queue", vhost, name))()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	queue := topology.Queue{Name: name}
+	queue := rmqtopology.Queue{Name: name}
 	report, err := migration.Run(ctx, migration.Options{Client: admin, VHost: vhost, Queue: queue, Keep: true, AllowOverflow: deleteNonEmpty, Progress: logProgress(ctx, name)})
 	if err != nil {
 		err = fmt.Errorf("an interrupted migration has to be finished before the queue is deleted: %w", err)

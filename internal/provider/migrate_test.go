@@ -17,6 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // migratingOrders is a topic whose queue is migrated, with its dead-letter queue.
@@ -275,7 +276,7 @@ func TestMigrationThatBeginsDuringADelete(t *testing.T) {
 	p := newProxy(t, b.broker, "")
 	c := b.commandLine(b.throughProxy(p) + migratingOrders("delivery_limit = 100"))
 	c.apply()
-	names := topology.Queue{Name: "orders"}.Migrating()
+	names := rmqtopology.Queue{Name: "orders"}.Migrating()
 	arguments := names.SwitchArguments(topology.Arguments{"x-queue-type": "quorum", "x-delivery-limit": 100})
 	var began atomic.Bool
 	p.answer(func(_ http.ResponseWriter, r *http.Request) bool {

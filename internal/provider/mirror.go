@@ -13,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // queueArgumentsType is that of the arguments of one queue among several.
@@ -43,9 +44,9 @@ type broker interface {
 	Queue(ctx context.Context, vhost, name string) (rabbitmqadmin.LiveQueue, error)
 	Queues(ctx context.Context, vhost string) ([]rabbitmqadmin.LiveQueue, error)
 	Exchange(ctx context.Context, vhost, name string) (rabbitmqadmin.LiveExchange, error)
-	QueueBindings(ctx context.Context, vhost, queue string) ([]topology.Binding, error)
-	ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []topology.Binding, err error)
-	Policies(ctx context.Context, vhost string) ([]topology.Policy, error)
+	QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtopology.Binding, error)
+	ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []rmqtopology.Binding, err error)
+	Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error)
 }
 
 var (
@@ -71,7 +72,7 @@ func readArguments(ctx context.Context, admin broker, vhost string, names []stri
 
 // liveQueues are the queues of a vhost, to recognise those of a topic among them. What their own policies set is among
 // their arguments.
-func liveQueues(ctx context.Context, admin broker, vhost string) ([]topology.Queue, error) {
+func liveQueues(ctx context.Context, admin broker, vhost string) ([]rmqtopology.Queue, error) {
 	all, err := admin.Queues(ctx, vhost)
 	if err != nil {
 		return nil, err
@@ -80,10 +81,10 @@ func liveQueues(ctx context.Context, admin broker, vhost string) ([]topology.Que
 	if err != nil {
 		return nil, err
 	}
-	own := topology.OwnPolicies(policies)
-	queues := make([]topology.Queue, len(all))
+	own := rmqtopology.OwnPolicies(policies)
+	queues := make([]rmqtopology.Queue, len(all))
 	for i, q := range all {
-		queues[i] = topology.Queue{Name: q.Name, Arguments: q.Arguments}
+		queues[i] = rmqtopology.Queue{Name: q.Name, Arguments: q.Arguments}
 		if p, ok := own[q.Name]; ok {
 			queues[i].Arguments = p.Over(q.Arguments)
 		}
@@ -96,28 +97,28 @@ func liveQueues(ctx context.Context, admin broker, vhost string) ([]topology.Que
 func mirrorArguments(live rabbitmqadmin.LiveQueue) map[string]string {
 	shown := live.Arguments.Canonical()
 	if live.Type != "" {
-		shown[topology.ArgQueueType] = topology.CanonicalJSON(string(live.Type))
+		shown[rmqtopology.ArgQueueType] = topology.CanonicalJSON(string(live.Type))
 	}
 	if !live.Durable {
-		shown[topology.KeyDurable] = "false"
+		shown[rmqtopology.KeyDurable] = "false"
 	}
 	if live.AutoDelete {
-		shown[topology.KeyAutoDelete] = "true"
+		shown[rmqtopology.KeyAutoDelete] = "true"
 	}
 	if live.Exclusive {
-		shown[topology.KeyExclusive] = "true"
+		shown[rmqtopology.KeyExclusive] = "true"
 	}
 	return shown
 }
 
 // mirrored reads what [mirrorArguments] wrote.
-func mirrored(name string, shown map[string]string) topology.LiveQueue {
-	live := topology.LiveQueue{
-		Name: name, Durable: shown[topology.KeyDurable] != "false",
-		AutoDelete: shown[topology.KeyAutoDelete] == "true", Exclusive: shown[topology.KeyExclusive] == "true",
+func mirrored(name string, shown map[string]string) rmqtopology.LiveQueue {
+	live := rmqtopology.LiveQueue{
+		Name: name, Durable: shown[rmqtopology.KeyDurable] != "false",
+		AutoDelete: shown[rmqtopology.KeyAutoDelete] == "true", Exclusive: shown[rmqtopology.KeyExclusive] == "true",
 	}
 	arguments := maps.Clone(shown)
-	for _, key := range []string{topology.KeyDurable, topology.KeyAutoDelete, topology.KeyExclusive} {
+	for _, key := range []string{rmqtopology.KeyDurable, rmqtopology.KeyAutoDelete, rmqtopology.KeyExclusive} {
 		delete(arguments, key)
 	}
 	parsed, err := topology.ParseCanonical(arguments)
@@ -125,23 +126,23 @@ func mirrored(name string, shown map[string]string) topology.LiveQueue {
 		return live // not written by this provider: everything is missing, and shows as drift
 	}
 	live.Arguments = parsed
-	kind, _ := parsed[topology.ArgQueueType].(string)
+	kind, _ := parsed[rmqtopology.ArgQueueType].(string)
 	live.Type = topology.QueueType(kind)
 	return live
 }
 
 // queueDifferences are the differences between a queue that is computed and what a broker shows that only a new queue
 // can repair; none where there is no queue to compare with.
-func queueDifferences(want topology.Queue, shown map[string]string, ignore []string) []topology.Difference {
+func queueDifferences(want rmqtopology.Queue, shown map[string]string, ignore []string) []topology.Difference {
 	if shown == nil {
 		return nil
 	}
-	return breaking(topology.DiffQueue(want, mirrored(want.Name, shown)), ignore)
+	return breaking(rmqtopology.DiffQueue(want, mirrored(want.Name, shown)), ignore)
 }
 
 // breaking leaves out the differences that need no repair.
 func breaking(differences []topology.Difference, ignore []string) []topology.Difference {
-	return slices.DeleteFunc(differences, func(d topology.Difference) bool { return !topology.Breaking([]topology.Difference{d}, ignore...) })
+	return slices.DeleteFunc(differences, func(d topology.Difference) bool { return !rmqtopology.Breaking([]topology.Difference{d}, ignore...) })
 }
 
 // plannedArguments is what the plan shows: what is computed, with accepted differences left as the broker shows them.
@@ -176,7 +177,7 @@ func describe(differences []topology.Difference) string {
 }
 
 // describeQueue is describe for a queue that may have a policy of its own: what moves there from the arguments does not go away.
-func describeQueue(q topology.Queue, differences []topology.Difference) string {
+func describeQueue(q rmqtopology.Queue, differences []topology.Difference) string {
 	if q.Policy == nil {
 		return describe(differences)
 	}
@@ -198,12 +199,12 @@ func describeQueue(q topology.Queue, differences []topology.Difference) string {
 
 // beyond are the arguments of live queues that the contract does not compute for them, where all of the queues have
 // the same ones: what extra_arguments must have been.
-func beyond(queues []topology.Queue, shown map[string]map[string]string) topology.Arguments {
+func beyond(queues []rmqtopology.Queue, shown map[string]map[string]string) topology.Arguments {
 	var extra topology.Arguments
 	for i, q := range queues {
 		live := mirrored(q.Name, shown[q.Name])
 		own := topology.Arguments{}
-		for _, d := range breaking(topology.DiffQueue(q, live), nil) {
+		for _, d := range breaking(rmqtopology.DiffQueue(q, live), nil) {
 			if value, ok := live.Arguments[d.Key]; ok && d.Want == "" {
 				own[d.Key] = value
 			}
@@ -214,14 +215,14 @@ func beyond(queues []topology.Queue, shown map[string]map[string]string) topolog
 		extra = own
 	}
 	// Where a leader was placed is no difference to messages, and is asked for again with the queue that replaces this one.
-	if locator := sameOfAll(queues, shown, topology.ArgLeaderLocator); locator != nil {
-		extra[topology.ArgLeaderLocator] = locator
+	if locator := sameOfAll(queues, shown, rmqtopology.ArgLeaderLocator); locator != nil {
+		extra[rmqtopology.ArgLeaderLocator] = locator
 	}
 	return extra
 }
 
 // sameOfAll is the value of an argument that all of the live queues have alike; nil where they do not.
-func sameOfAll(queues []topology.Queue, shown map[string]map[string]string, key string) any {
+func sameOfAll(queues []rmqtopology.Queue, shown map[string]map[string]string, key string) any {
 	var same any
 	for i, q := range queues {
 		value := mirrored(q.Name, shown[q.Name]).Arguments[key]
@@ -257,7 +258,7 @@ func mirrorExchange(live rabbitmqadmin.LiveExchange, kind string) string {
 
 // mirrorRoutes reads which of a resource's exchanges and bindings exist. An exchange of another kind shows as what it
 // is.
-func mirrorRoutes(ctx context.Context, admin broker, vhost string, objects topology.Objects) (exchanges []string, bindings []topology.Binding, err error) {
+func mirrorRoutes(ctx context.Context, admin broker, vhost string, objects rmqtopology.Objects) (exchanges []string, bindings []rmqtopology.Binding, err error) {
 	for _, e := range objects.Exchanges {
 		live, err := admin.Exchange(ctx, vhost, e.Name)
 		if errors.Is(err, rabbitmqadmin.ErrNotFound) {
@@ -268,7 +269,7 @@ func mirrorRoutes(ctx context.Context, admin broker, vhost string, objects topol
 		}
 		exchanges = append(exchanges, mirrorExchange(live, e.Type))
 	}
-	have := map[string][]topology.Binding{}
+	have := map[string][]rmqtopology.Binding{}
 	for _, b := range objects.Bindings {
 		key := objectKey(b.DestinationType, vhost, b.Destination)
 		live, read := have[key]
@@ -278,14 +279,14 @@ func mirrorRoutes(ctx context.Context, admin broker, vhost string, objects topol
 			}
 			have[key] = live
 		}
-		bindings = append(bindings, present([]topology.Binding{b}, live)...)
+		bindings = append(bindings, present([]rmqtopology.Binding{b}, live)...)
 	}
 	return exchanges, bindings, nil
 }
 
 // bindingsBeside reads all bindings that lead where b leads; none where that does not exist.
-func bindingsBeside(ctx context.Context, admin broker, vhost string, b topology.Binding) (found []topology.Binding, err error) {
-	if b.DestinationType == topology.BindingToExchange {
+func bindingsBeside(ctx context.Context, admin broker, vhost string, b rmqtopology.Binding) (found []rmqtopology.Binding, err error) {
+	if b.DestinationType == rmqtopology.BindingToExchange {
 		_, found, err = admin.ExchangeBindings(ctx, vhost, b.Destination)
 	} else {
 		found, err = admin.QueueBindings(ctx, vhost, b.Destination)
@@ -297,12 +298,12 @@ func bindingsBeside(ctx context.Context, admin broker, vhost string, b topology.
 }
 
 // present returns those of the bindings that were found.
-func present(bindings, found []topology.Binding) []topology.Binding {
+func present(bindings, found []rmqtopology.Binding) []rmqtopology.Binding {
 	return without(bindings, without(bindings, found))
 }
 
 // without returns the bindings that are not among those left out.
-func without(bindings, out []topology.Binding) []topology.Binding {
-	kept, _ := topology.DiffBindings(bindings, out)
+func without(bindings, out []rmqtopology.Binding) []rmqtopology.Binding {
+	kept, _ := rmqtopology.DiffBindings(bindings, out)
 	return kept
 }

@@ -7,28 +7,29 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
-func quorum(args topology.Arguments) topology.Queue {
+func quorum(args topology.Arguments) rmqtopology.Queue {
 	args = maps.Clone(args)
 	args["x-queue-type"] = "quorum"
-	return topology.Queue{Name: "q", Type: topology.Quorum, Arguments: args}
+	return rmqtopology.Queue{Name: "q", Type: rmqtopology.Quorum, Arguments: args}
 }
 
-func classic(args topology.Arguments) topology.Queue {
+func classic(args topology.Arguments) rmqtopology.Queue {
 	args = maps.Clone(args)
 	args["x-queue-type"] = "classic"
-	return topology.Queue{Name: "q", Type: topology.Classic, Arguments: args}
+	return rmqtopology.Queue{Name: "q", Type: rmqtopology.Classic, Arguments: args}
 }
 
 func TestMirrorShowsWhatNoQueueOfTheContractIs(t *testing.T) {
 	t.Parallel()
-	shown := mirrorArguments(rabbitmqadmin.LiveQueue{Name: "q", Type: topology.Classic, AutoDelete: true, Exclusive: true, Arguments: topology.Arguments{"x-message-ttl": int64(5)}})
+	shown := mirrorArguments(rabbitmqadmin.LiveQueue{Name: "q", Type: rmqtopology.Classic, AutoDelete: true, Exclusive: true, Arguments: topology.Arguments{"x-message-ttl": int64(5)}})
 	want := map[string]string{"x-queue-type": `"classic"`, "x-message-ttl": "5", "durable": "false", "auto_delete": "true", "exclusive": "true"}
 	if !maps.Equal(shown, want) {
 		t.Errorf("shown %v, want %v", shown, want)
 	}
-	if got := mirrored("q", shown); got.Durable || !got.AutoDelete || !got.Exclusive || got.Type != topology.Classic || got.Arguments["x-message-ttl"] != int64(5) {
+	if got := mirrored("q", shown); got.Durable || !got.AutoDelete || !got.Exclusive || got.Type != rmqtopology.Classic || got.Arguments["x-message-ttl"] != int64(5) {
 		t.Errorf("read back as %+v", got)
 	}
 }
@@ -36,7 +37,7 @@ func TestMirrorShowsWhatNoQueueOfTheContractIs(t *testing.T) {
 func TestPlannedArguments(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		want   topology.Queue
+		want   rmqtopology.Queue
 		shown  map[string]string
 		ignore []string
 		// planned is what the plan shows, repaired what it replaces the queue for.
@@ -144,11 +145,11 @@ func TestBeyondIsWhatAllQueuesHaveMore(t *testing.T) {
 		"a": {"x-queue-type": `"classic"`, "x-message-ttl": "1", "x-max-length": "5"},
 		"b": {"x-queue-type": `"classic"`, "x-message-ttl": "7", "x-max-length": "5", "x-queue-mode": `"lazy"`},
 	}
-	if got := topology.CanonicalJSON(beyond([]topology.Queue{a, b}, shown)); got != `{"x-max-length":5}` {
+	if got := topology.CanonicalJSON(beyond([]rmqtopology.Queue{a, b}, shown)); got != `{"x-max-length":5}` {
 		t.Errorf("beyond the contract: %s", got)
 	}
 	shown["b"]["x-max-length"] = "6"
-	if got := beyond([]topology.Queue{a, b}, shown); len(got) > 0 {
+	if got := beyond([]rmqtopology.Queue{a, b}, shown); len(got) > 0 {
 		t.Errorf("no two queues agree, and yet: %v", got)
 	}
 }

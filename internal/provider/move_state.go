@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // The resources of the community provider for RabbitMQ (cyrilgdn/rabbitmq) that a moved block may name as the source.
@@ -102,7 +103,7 @@ func queueOf(role topology.Role) func(communityState) (importID, error) {
 				return importID{}, err
 			}
 		}
-		id, ok := topology.GuessIdentity(role, source.VHost, source.Name, args)
+		id, ok := rmqtopology.GuessIdentity(role, source.VHost, source.Name, args)
 		if !ok {
 			return importID{}, fmt.Errorf("no convention gives a queue of role %q this name, so that its topic is not known", role)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // rollbackTimeout bounds what a failed create does to remove what it made,
@@ -21,7 +22,7 @@ const rollbackTimeout = 60 * time.Second
 // createRequest asks for the objects of one resource.
 type createRequest struct {
 	vhost   string
-	objects topology.Objects
+	objects rmqtopology.Objects
 	// adopt takes over queues that exist already and differ in nothing but ignored arguments.
 	adopt bool
 	// merge: the queues' own policies copy others that match them.
@@ -74,11 +75,11 @@ type creation struct {
 	rt    *runtime
 	admin *rabbitmqadmin.Client
 	// missing are the queues to make; the others are adopted.
-	missing []topology.Queue
+	missing []rmqtopology.Queue
 	// carried are the bindings of deleted queues that the new ones get back.
-	carried []topology.Binding
+	carried []rmqtopology.Binding
 	// made is what was made so far.
-	made topology.Objects
+	made rmqtopology.Objects
 	// policies are what the queues' own policies were that were written.
 	policies []policyBefore
 }
@@ -87,7 +88,7 @@ type creation struct {
 // none the view may say: what came into being since its list was read the declaration finds.
 func (c *creation) look(ctx context.Context) error {
 	live := make([]*rabbitmqadmin.LiveQueue, len(c.objects.Queues))
-	if err := sideBySide(c.objects.Queues, func(i int, q topology.Queue) error {
+	if err := sideBySide(c.objects.Queues, func(i int, q rmqtopology.Queue) error {
 		if _, listed, err := c.admin.View().FindQueue(ctx, c.vhost, q.Name); err != nil || !listed {
 			return err
 		}
@@ -131,7 +132,7 @@ func (c *creation) make(ctx context.Context) error {
 		return err
 	}
 	made := make([]bool, len(c.missing))
-	err = sideBySide(c.missing, func(i int, q topology.Queue) error {
+	err = sideBySide(c.missing, func(i int, q rmqtopology.Queue) error {
 		outcome, err := c.admin.DeclareQueue(ctx, c.vhost, q)
 		if err == nil && outcome == rabbitmqadmin.Existed || inequivalent(err) {
 			// Somebody else made it since [creation.look], or no list has it because its node is down: it is not this resource's to delete.
@@ -155,7 +156,7 @@ func (c *creation) make(ctx context.Context) error {
 		return err
 	}
 	bound := make([]bool, len(c.objects.Bindings))
-	err = sideBySide(c.objects.Bindings, func(i int, b topology.Binding) (err error) {
+	err = sideBySide(c.objects.Bindings, func(i int, b rmqtopology.Binding) (err error) {
 		bound[i], err = c.makeBinding(ctx, b)
 		return err
 	})
@@ -184,15 +185,15 @@ func (c *creation) makeExchanges(ctx context.Context) error {
 }
 
 // makeBinding makes a binding, and reports whether it may be there because of that.
-func (c *creation) makeBinding(ctx context.Context, b topology.Binding) (made bool, err error) {
-	toMade := b.DestinationType != topology.BindingToExchange && slices.ContainsFunc(c.missing, func(q topology.Queue) bool { return q.Name == b.Destination })
+func (c *creation) makeBinding(ctx context.Context, b rmqtopology.Binding) (made bool, err error) {
+	toMade := b.DestinationType != rmqtopology.BindingToExchange && slices.ContainsFunc(c.missing, func(q rmqtopology.Queue) bool { return q.Name == b.Destination })
 	if !toMade {
 		// What leads to an adopted queue already, or to an exchange, was not made here.
 		have, err := bindingsBeside(ctx, c.admin, c.vhost, b)
 		if err != nil {
 			return false, err
 		}
-		if len(present([]topology.Binding{b}, have)) > 0 {
+		if len(present([]rmqtopology.Binding{b}, have)) > 0 {
 			return false, nil
 		}
 	}
@@ -201,7 +202,7 @@ func (c *creation) makeBinding(ctx context.Context, b topology.Binding) (made bo
 
 // giveBack restores the bindings that went with the queue that this one replaces.
 func (c *creation) giveBack(ctx context.Context) error {
-	var lost []topology.Binding
+	var lost []rmqtopology.Binding
 	for len(c.carried) > 0 {
 		err := c.admin.Bind(ctx, c.vhost, c.carried[0])
 		switch {
@@ -235,7 +236,7 @@ func (c *creation) rollback(ctx context.Context) (left []string, err error) {
 	}
 	err = errors.Join(err, restorePolicies(ctx, c.admin, c.vhost, c.policies, left))
 	for _, b := range c.made.Bindings {
-		if len(bindingsTo([]topology.Binding{b}, queueNames(c.made.Queues)...)) == 0 {
+		if len(bindingsTo([]rmqtopology.Binding{b}, queueNames(c.made.Queues)...)) == 0 {
 			err = errors.Join(err, c.admin.Unbind(ctx, c.vhost, b))
 		}
 	}
@@ -259,7 +260,7 @@ func refused(err error) bool {
 
 // remove deletes queues through the client's safe delete and their own policies after them, keeps the bindings that went
 // with them for a replacement, and deletes the exchanges that nothing uses any more.
-func (rt *runtime) remove(ctx context.Context, request rabbitmqadmin.SafeDelete, exchanges []topology.Exchange) error {
+func (rt *runtime) remove(ctx context.Context, request rabbitmqadmin.SafeDelete, exchanges []rmqtopology.Exchange) error {
 	admin, err := rt.admin()
 	if err != nil {
 		return err
@@ -285,7 +286,7 @@ func (rt *runtime) remove(ctx context.Context, request rabbitmqadmin.SafeDelete,
 	for _, q := range result.Deleted {
 		rt.carry(objectKey("queue", request.VHost, q), bindingsTo(foreign, q))
 		if slices.Contains(policies, q) {
-			if failed := admin.DeletePolicy(ctx, request.VHost, topology.OwnPolicyName(q)); failed != nil {
+			if failed := admin.DeletePolicy(ctx, request.VHost, rmqtopology.OwnPolicyName(q)); failed != nil {
 				err = errors.Join(err, fmt.Errorf("queue %q is deleted and its policy is left, which is to be deleted by hand: %w", q, failed))
 			}
 		}
@@ -295,7 +296,7 @@ func (rt *runtime) remove(ctx context.Context, request rabbitmqadmin.SafeDelete,
 	}
 	for _, b := range request.OwnBindings {
 		// Those to queues went with them.
-		if b.DestinationType != topology.BindingToExchange {
+		if b.DestinationType != rmqtopology.BindingToExchange {
 			continue
 		}
 		if err := admin.Unbind(ctx, request.VHost, b); err != nil {
@@ -311,7 +312,7 @@ func (rt *runtime) remove(ctx context.Context, request rabbitmqadmin.SafeDelete,
 }
 
 // existsError says that a queue was there before it was created, why that may be, and how to take it over.
-func (c *creation) existsError(want topology.Queue, live rabbitmqadmin.LiveQueue) error {
+func (c *creation) existsError(want rmqtopology.Queue, live rabbitmqadmin.LiveQueue) error {
 	cause := existsCause
 	if c.rt.wasCreated(objectKey("queue", c.vhost, want.Name)) {
 		cause = "This very apply made it for another resource: two resources have one name. Give one of them another name, or remove it."
@@ -325,7 +326,7 @@ const existsCause = "It may have been made by hand, by an application, or by an 
 	"creates the new queue while the old one of the same name is still there: remove that lifecycle setting, a queue can only be destroyed before it is created."
 
 // compared says how a queue that is there differs from the one that is wanted; arguments is the subject of the sentence.
-func compared(arguments string, want topology.Queue, live rabbitmqadmin.LiveQueue, ignore []string) string {
+func compared(arguments string, want rmqtopology.Queue, live rabbitmqadmin.LiveQueue, ignore []string) string {
 	differences := queueDifferences(want, mirrorArguments(live), ignore)
 	if len(differences) == 0 {
 		return arguments + " are those of the configuration."
@@ -337,7 +338,7 @@ func (req createRequest) importBlock() string {
 	return fmt.Sprintf("  import {\n    to = %s.NAME\n    id = %q\n  }", req.resourceType, req.importID)
 }
 
-func queueNames(queues []topology.Queue) []string {
+func queueNames(queues []rmqtopology.Queue) []string {
 	names := make([]string, len(queues))
 	for i, q := range queues {
 		names[i] = q.Name
@@ -354,8 +355,8 @@ func queueKeys(vhost string, queues []string) []string {
 }
 
 // bindingsTo are those of the bindings that lead to any of queues.
-func bindingsTo(bindings []topology.Binding, queues ...string) []topology.Binding {
-	var out []topology.Binding
+func bindingsTo(bindings []rmqtopology.Binding, queues ...string) []rmqtopology.Binding {
+	var out []rmqtopology.Binding
 	for _, b := range bindings {
 		if slices.Contains(queues, b.Destination) {
 			out = append(out, b)
@@ -365,7 +366,7 @@ func bindingsTo(bindings []topology.Binding, queues ...string) []topology.Bindin
 }
 
 // listBindings writes bindings for people, one a line.
-func listBindings(bindings []topology.Binding) string {
+func listBindings(bindings []rmqtopology.Binding) string {
 	lines := make([]string, len(bindings))
 	for i, b := range bindings {
 		lines[i] = fmt.Sprintf("  exchange %q to queue %q with key %q", b.Source, b.Destination, b.RoutingKey)

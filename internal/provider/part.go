@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // partModel are the attributes that every resource of a topic has: the topic's
@@ -125,8 +126,8 @@ func (m *partModel) settle(rt *runtime) (known bool) {
 }
 
 // identityOf is the identity that state or a finished plan holds.
-func (m *partModel) identityOf(topic types.String) topology.Identity {
-	return topology.Identity{
+func (m *partModel) identityOf(topic types.String) rmqtopology.Identity {
+	return rmqtopology.Identity{
 		Topic: topic.ValueString(), VHost: m.VHost.ValueString(),
 		Convention: topology.Convention(m.Convention.ValueString()), ConsumerGroup: m.ConsumerGroup.ValueString(),
 	}
@@ -152,7 +153,7 @@ func (m *partModel) extra(diags *diag.Diagnostics) (args topology.Arguments, kno
 
 // recogniseExtra fills in extra_arguments of queues that are being imported: what they have beyond the contract, by
 // argument or by their own policy, but for what that copied from another one.
-func (m *partModel) recogniseExtra(queues []topology.Queue, shown map[string]map[string]string, copied topology.Arguments) {
+func (m *partModel) recogniseExtra(queues []rmqtopology.Queue, shown map[string]map[string]string, copied topology.Arguments) {
 	extra := beyond(queues, shown)
 	maps.DeleteFunc(extra, func(key string, value any) bool {
 		from, ok := copied[key]
@@ -173,7 +174,7 @@ func (m *partModel) importPart(text string, params ...string) (id importID, topi
 	if err != nil {
 		return id, topic, err
 	}
-	identity := topology.Identity{Topic: id.segments[1], VHost: id.segments[0], Convention: convention, ConsumerGroup: id.params["consumer_group"]}
+	identity := rmqtopology.Identity{Topic: id.segments[1], VHost: id.segments[0], Convention: convention, ConsumerGroup: id.params["consumer_group"]}
 	if err := identity.Validate(); err != nil {
 		return id, topic, err
 	}
@@ -223,7 +224,7 @@ func stringMap(values map[string]string) types.Map {
 	return types.MapValueMust(types.StringType, elements)
 }
 
-func bindingSet(bindings []topology.Binding) types.Set {
+func bindingSet(bindings []rmqtopology.Binding) types.Set {
 	elements := make([]attr.Value, len(bindings))
 	for i, b := range bindings {
 		elements[i] = types.ObjectValueMust(bindingType.AttrTypes, map[string]attr.Value{
@@ -233,7 +234,7 @@ func bindingSet(bindings []topology.Binding) types.Set {
 	return types.SetValueMust(bindingType, elements)
 }
 
-func exchangeNames(exchanges []topology.Exchange) []string {
+func exchangeNames(exchanges []rmqtopology.Exchange) []string {
 	names := make([]string, len(exchanges))
 	for i, e := range exchanges {
 		names[i] = e.Name

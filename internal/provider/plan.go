@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // planModels reads what a plan is about. plan is nil where the resource is to be destroyed, state where there is none.
@@ -68,7 +68,7 @@ func replaceUnknown(resp *resource.ModifyPlanResponse, values map[string]attr.Va
 // to compare with. Every difference replaces the queue, because RabbitMQ cannot change an argument.
 //
 // What a migration does instead of a replacement [runtime.planMigration] says.
-func planQueue(ctx context.Context, queue topology.Queue, have types.Map, ignore types.Set, migrates bool, resp *resource.ModifyPlanResponse) types.Map {
+func planQueue(ctx context.Context, queue rmqtopology.Queue, have types.Map, ignore types.Set, migrates bool, resp *resource.ModifyPlanResponse) types.Map {
 	shown := mapOf(ctx, have)
 	differences := queueDifferences(queue, shown, stringsOf(ctx, ignore))
 	for _, d := range differences {
@@ -85,7 +85,7 @@ func planQueue(ctx context.Context, queue topology.Queue, have types.Map, ignore
 
 // planShards plans the arguments of the shards of a sequenced topic, of which the state has some. A difference replaces
 // all of them, since keys move while a shard is away; one that is missing is made again in place.
-func planShards(ctx context.Context, queues []topology.Queue, have map[string]map[string]string, ignore types.Set, resp *resource.ModifyPlanResponse) types.Map {
+func planShards(ctx context.Context, queues []rmqtopology.Queue, have map[string]map[string]string, ignore types.Set, resp *resource.ModifyPlanResponse) types.Map {
 	planned := map[string]map[string]string{}
 	var differ []string
 	for _, q := range queues {
@@ -107,7 +107,7 @@ func planShards(ctx context.Context, queues []topology.Queue, have map[string]ma
 }
 
 // lacking says what a broker lacks that a topic needs, and which attribute asks for it.
-func lacking(broker rabbitmqadmin.Broker, spec topology.Spec) (at path.Path, err error) {
+func lacking(broker rabbitmqadmin.Broker, spec rmqtopology.Spec) (at path.Path, err error) {
 	if err := spec.CheckVersion(broker.Version); err != nil {
 		return path.Root("retry").AtName("strategy"), err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // The warnings about the live broker that acknowledge_warnings accepts.
@@ -28,9 +29,9 @@ const (
 type planned struct {
 	vhost      string
 	convention topology.Convention
-	objects    topology.Objects
+	objects    rmqtopology.Objects
 	// spec is a topic's.
-	spec *topology.Spec
+	spec *rmqtopology.Spec
 	// exists: the state has the resource. replacing: this is the create of a replacement.
 	exists, replacing bool
 	// adopt, ignore and acknowledged are as configured.
@@ -109,7 +110,7 @@ func (p planned) checkArguments(ctx context.Context, client *rabbitmqadmin.Clien
 // checkReplicas refuses more replicas than the cluster has nodes. Those that a policy asks for checkPolicies looks at.
 func (p planned) checkReplicas(ctx context.Context, _ *runtime, view *rabbitmqadmin.View, diags *diag.Diagnostics) error {
 	for _, q := range p.objects.Queues {
-		if q.Arguments[topology.ArgQuorumGroupSize] == nil && q.Arguments[topology.ArgQuorumTargetSize] == nil {
+		if q.Arguments[rmqtopology.ArgQuorumGroupSize] == nil && q.Arguments[rmqtopology.ArgQuorumTargetSize] == nil {
 			continue
 		}
 		about, err := view.VHost(ctx, p.vhost)
@@ -257,20 +258,20 @@ func (p planned) checkCycle(ctx context.Context, rt *runtime, view *rabbitmqadmi
 
 // checkDefaultType says where a vhost makes another queue of what applications declare than what is planned.
 func (p planned) checkDefaultType(ctx context.Context, _ *runtime, view *rabbitmqadmin.View, diags *diag.Diagnostics) error {
-	at := slices.IndexFunc(p.objects.Queues, func(q topology.Queue) bool { return q.Type == topology.Classic })
-	if at < 0 || !topology.DeclaresWithoutType(p.convention) || slices.Contains(p.acknowledged, warningDefaultType) {
+	at := slices.IndexFunc(p.objects.Queues, func(q rmqtopology.Queue) bool { return q.Type == rmqtopology.Classic })
+	if at < 0 || !rmqtopology.DeclaresWithoutType(p.convention) || slices.Contains(p.acknowledged, warningDefaultType) {
 		return nil
 	}
 	about, err := view.VHost(ctx, p.vhost)
 	if err != nil {
 		return err
 	}
-	if about.DefaultQueueType != "" && about.DefaultQueueType != topology.Classic {
+	if about.DefaultQueueType != "" && about.DefaultQueueType != rmqtopology.Classic {
 		diags.AddWarning("The vhost's default queue type is not classic",
 			fmt.Sprintf("Vhost %q makes a %s queue of what is declared without a type. Queue %q is classic, and stays so: Terraform writes %s out. "+
 				"An application of the %s convention that declares it without is refused (406 PRECONDITION_FAILED), or makes it a %s queue where it comes first. "+
 				"Set the vhost's default queue type to classic, or have the applications not declare. If they do not, say so with acknowledge_warnings = [%q].",
-				p.vhost, about.DefaultQueueType, p.objects.Queues[at].Name, topology.ArgQueueType, p.convention, about.DefaultQueueType, warningDefaultType))
+				p.vhost, about.DefaultQueueType, p.objects.Queues[at].Name, rmqtopology.ArgQueueType, p.convention, about.DefaultQueueType, warningDefaultType))
 	}
 	return nil
 }

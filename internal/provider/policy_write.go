@@ -8,21 +8,21 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // policyBefore is what a queue's own policy was before it was written; nil where there was none.
 type policyBefore struct {
 	queue string
-	was   *topology.Policy
+	was   *rmqtopology.Policy
 }
 
 // differingPolicies are the queues whose own policies are not what they are to be, and what those are. It refuses where another
 // policy would not let them apply, theirs would displace it, or the user may not write them.
-func differingPolicies(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, merge bool, queues []topology.Queue) (differ []topology.Queue, before []policyBefore, err error) {
+func differingPolicies(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, merge bool, queues []rmqtopology.Queue) (differ []rmqtopology.Queue, before []policyBefore, err error) {
 	policies, err := admin.View().Policies(ctx, vhost)
 	if err != nil {
-		if !slices.ContainsFunc(queues, func(q topology.Queue) bool { return q.Policy != nil }) {
+		if !slices.ContainsFunc(queues, func(q rmqtopology.Queue) bool { return q.Policy != nil }) {
 			return nil, nil, nil // there is none to delete, as far as anybody knows
 		}
 		return nil, nil, err
@@ -31,7 +31,7 @@ func differingPolicies(ctx context.Context, admin *rabbitmqadmin.Client, vhost s
 		if err := refuseOthers(q, policies, "", vhost, merge); err != nil {
 			return nil, nil, err
 		}
-		if own := topology.OwnPolicy(q.Name, policies); !samePolicy(own, q.Policy) {
+		if own := rmqtopology.OwnPolicy(q.Name, policies); !samePolicy(own, q.Policy) {
 			differ = append(differ, q)
 			before = append(before, policyBefore{q.Name, own})
 		}
@@ -44,14 +44,14 @@ func differingPolicies(ctx context.Context, admin *rabbitmqadmin.Client, vhost s
 
 // putPolicies writes the queues' own policies that are not what they are to be, and deletes those that are not to be. before is
 // what was changed so far.
-func (rt *runtime) putPolicies(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, merge bool, queues []topology.Queue) (before []policyBefore, err error) {
+func (rt *runtime) putPolicies(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, merge bool, queues []rmqtopology.Queue) (before []policyBefore, err error) {
 	differ, before, err := differingPolicies(ctx, admin, vhost, merge, queues)
 	if err != nil {
 		return nil, err
 	}
 	for i, q := range differ {
 		if q.Policy == nil {
-			err = admin.DeletePolicy(ctx, vhost, topology.OwnPolicyName(q.Name))
+			err = admin.DeletePolicy(ctx, vhost, rmqtopology.OwnPolicyName(q.Name))
 		} else {
 			err = admin.PutPolicy(ctx, vhost, *q.Policy)
 		}
@@ -63,7 +63,7 @@ func (rt *runtime) putPolicies(ctx context.Context, admin *rabbitmqadmin.Client,
 }
 
 // repairPolicies is putPolicies for queues that are there, and may hold messages that a policy would drop.
-func (rt *runtime) repairPolicies(ctx context.Context, vhost string, merge, deleteNonEmpty bool, queues []topology.Queue) error {
+func (rt *runtime) repairPolicies(ctx context.Context, vhost string, merge, deleteNonEmpty bool, queues []rmqtopology.Queue) error {
 	admin, err := rt.admin()
 	if err != nil {
 		return err
@@ -76,7 +76,7 @@ func (rt *runtime) repairPolicies(ctx context.Context, vhost string, merge, dele
 		case err != nil:
 			return err
 		case loss != "":
-			return fmt.Errorf("policy %q was not written: in vhost %q %s. %s", topology.OwnPolicyName(q.Name), vhost, loss, makeRoom)
+			return fmt.Errorf("policy %q was not written: in vhost %q %s. %s", rmqtopology.OwnPolicyName(q.Name), vhost, loss, makeRoom)
 		}
 	}
 	_, err = rt.putPolicies(ctx, admin, vhost, merge, queues)
@@ -87,9 +87,9 @@ const makeRoom = "Let consumers drain the queue first, set a higher limit, or se
 
 // droppedByPolicy says what the broker drops when a queue's own policy is written or deleted; "" is nothing. Messages are counted only where
 // a limit is lowered.
-func droppedByPolicy(ctx context.Context, view *rabbitmqadmin.View, count func(context.Context, string, []string) ([]rabbitmqadmin.Depth, error), vhost string, q topology.Queue) (string, error) {
+func droppedByPolicy(ctx context.Context, view *rabbitmqadmin.View, count func(context.Context, string, []string) ([]rabbitmqadmin.Depth, error), vhost string, q rmqtopology.Queue) (string, error) {
 	policies, err := view.Policies(ctx, vhost)
-	if q.Policy == nil && topology.OwnPolicy(q.Name, policies) == nil {
+	if q.Policy == nil && rmqtopology.OwnPolicy(q.Name, policies) == nil {
 		return "", nil // there is none to delete, as far as anybody knows
 	}
 	if err != nil {
@@ -109,7 +109,7 @@ func droppedByPolicy(ctx context.Context, view *rabbitmqadmin.View, count func(c
 	}
 	messages := depths[0].Total
 	if depths[0].Exists && !depths[0].Known {
-		messages = topology.Unlimited
+		messages = rmqtopology.Unlimited
 	}
 	if why := after.Shortfall(before, messages); why != "" {
 		return fmt.Sprintf("%s, and %s", depths[0], why), nil
@@ -117,7 +117,7 @@ func droppedByPolicy(ctx context.Context, view *rabbitmqadmin.View, count func(c
 	return "", nil
 }
 
-func samePolicy(a, b *topology.Policy) bool {
+func samePolicy(a, b *rmqtopology.Policy) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
@@ -140,7 +140,7 @@ func restorePolicies(ctx context.Context, admin *rabbitmqadmin.Client, vhost str
 		switch {
 		case slices.Contains(stay, b.queue):
 		case b.was == nil:
-			err = admin.DeletePolicy(ctx, vhost, topology.OwnPolicyName(b.queue))
+			err = admin.DeletePolicy(ctx, vhost, rmqtopology.OwnPolicyName(b.queue))
 		default:
 			err = admin.PutPolicy(ctx, vhost, *b.was)
 		}

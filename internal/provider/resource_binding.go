@@ -16,6 +16,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 const bindingTypeName = TypeName + "_rabbitmq_binding"
@@ -93,9 +94,9 @@ func (r *bindingResource) Configure(_ context.Context, req resource.ConfigureReq
 }
 
 // binding is the model as a binding; known is false while its arguments are not known.
-func (m *bindingResourceModel) binding() (b topology.Binding, known bool, err error) {
+func (m *bindingResourceModel) binding() (b rmqtopology.Binding, known bool, err error) {
 	args, known, err := dynamicArguments(m.Arguments)
-	return topology.Binding{
+	return rmqtopology.Binding{
 		Source: m.Source.ValueString(), Destination: m.Destination.ValueString(), DestinationType: m.DestinationType.ValueString(),
 		RoutingKey: m.RoutingKey.ValueString(), Arguments: args,
 	}, known, err
@@ -144,7 +145,7 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 }
 
 // warnOfExisting says that a binding that is to be created is there.
-func (r *bindingResource) warnOfExisting(ctx context.Context, plan *bindingResourceModel, b topology.Binding, diags *diag.Diagnostics) {
+func (r *bindingResource) warnOfExisting(ctx context.Context, plan *bindingResourceModel, b rmqtopology.Binding, diags *diag.Diagnostics) {
 	view, err := r.rt.view()
 	if err != nil {
 		r.rt.sayUnchecked(diags, err)
@@ -218,21 +219,21 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 
 // atSwitch is where a binding of a queue is as long as the queue is migrated, and after a migration that was interrupted: it
 // returns when that is finished.
-func atSwitch(b topology.Binding) topology.Binding {
-	b.Destination, b.DestinationType = topology.Queue{Name: b.Destination}.Migrating().Switch, topology.BindingToExchange
+func atSwitch(b rmqtopology.Binding) rmqtopology.Binding {
+	b.Destination, b.DestinationType = rmqtopology.Queue{Name: b.Destination}.Migrating().Switch, rmqtopology.BindingToExchange
 	return b
 }
 
 // findBinding reports whether a binding exists, if need be at the switch. [rabbitmqadmin.ErrNotFound] says that its exchange
 // does not.
-func findBinding(ctx context.Context, admin broker, vhost string, b topology.Binding) (bool, error) {
+func findBinding(ctx context.Context, admin broker, vhost string, b rmqtopology.Binding) (bool, error) {
 	source, _, err := admin.ExchangeBindings(ctx, vhost, b.Source)
 	if err != nil {
 		return false, err
 	}
-	missing, _ := topology.DiffBindings([]topology.Binding{b}, source)
-	if len(missing) > 0 && b.DestinationType == topology.BindingToQueue {
-		missing, _ = topology.DiffBindings([]topology.Binding{atSwitch(b)}, source)
+	missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{b}, source)
+	if len(missing) > 0 && b.DestinationType == rmqtopology.BindingToQueue {
+		missing, _ = rmqtopology.DiffBindings([]rmqtopology.Binding{atSwitch(b)}, source)
 	}
 	return len(missing) == 0, nil
 }
@@ -278,7 +279,7 @@ func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest
 	}
 	admin, err := r.rt.admin()
 	if err == nil {
-		var b topology.Binding
+		var b rmqtopology.Binding
 		if b, _, err = state.binding(); err == nil {
 			defer r.rt.locks.lock(objectKey("queue", state.VHost.ValueString(), b.Destination))() // which may be migrating
 			if r.rt.wasAdopted(objectKey("binding", state.VHost.ValueString(), state.ID.ValueString())) {
@@ -286,7 +287,7 @@ func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest
 			}
 			err = admin.Unbind(ctx, state.VHost.ValueString(), b)
 		}
-		if err == nil && b.DestinationType == topology.BindingToQueue {
+		if err == nil && b.DestinationType == rmqtopology.BindingToQueue {
 			err = admin.Unbind(ctx, state.VHost.ValueString(), atSwitch(b))
 		}
 	}
@@ -314,8 +315,8 @@ func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportSt
 		}
 	}
 	b, _, err := m.binding()
-	if err == nil && b.DestinationType != topology.BindingToQueue && b.DestinationType != topology.BindingToExchange {
-		err = fmt.Errorf("import id %q: the destination's type is %q; it is %q or %q", id, b.DestinationType, topology.BindingToQueue, topology.BindingToExchange)
+	if err == nil && b.DestinationType != rmqtopology.BindingToQueue && b.DestinationType != rmqtopology.BindingToExchange {
+		err = fmt.Errorf("import id %q: the destination's type is %q; it is %q or %q", id, b.DestinationType, rmqtopology.BindingToQueue, rmqtopology.BindingToExchange)
 	}
 	if addError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 		return

@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // warningBounded: what is set aside in the queue is meant to be dropped once there is too much of it, or it is too old.
@@ -91,7 +92,7 @@ func (r *deadEndResource) Schema(ctx context.Context, _ resource.SchemaRequest, 
 				MarkdownDescription: nameDescription,
 			},
 			"work_queue_type": schema.StringAttribute{
-				Optional: true, Validators: oneOf([]topology.QueueType{topology.Classic, topology.Quorum}),
+				Optional: true, Validators: oneOf([]topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum}),
 				MarkdownDescription: "The type of the topic's work queue, where the convention leaves it open and this queue follows it (`rabbitkit`). Defaults to the convention's default.",
 			},
 			"acknowledge_warnings": warningsAttribute(warningBounded, warningPolicy, warningDefaultType, warningCycle),
@@ -115,8 +116,8 @@ func (r *deadEndResource) Configure(_ context.Context, req resource.ConfigureReq
 }
 
 // objects computes what the resource owns.
-func (r *deadEndResource) objects(m *deadEndModel, extra topology.Arguments) (topology.Objects, error) {
-	spec := topology.Spec{
+func (r *deadEndResource) objects(m *deadEndModel, extra topology.Arguments) (rmqtopology.Objects, error) {
+	spec := rmqtopology.Spec{
 		Identity: m.identityOf(m.Topic), QueueType: topology.QueueType(m.WorkQueueType.ValueString()),
 		Extra: map[topology.Role]topology.Arguments{r.role: extra},
 	}
@@ -221,18 +222,18 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 
 // warn adds the queue's standing warning unless it is acknowledged. Among its settings are those of a merged policy.
 func (r *deadEndResource) warn(ctx context.Context, m *deadEndModel, settings topology.Arguments, diags *diag.Diagnostics) {
-	dropping := topology.Dropping(topology.Convention(m.Convention.ValueString()), settings)
+	dropping := rmqtopology.Dropping(topology.Convention(m.Convention.ValueString()), settings)
 	if len(dropping) == 0 || slices.Contains(stringsOf(ctx, m.AcknowledgeWarnings), warningBounded) {
 		return
 	}
 	diags.AddAttributeWarning(path.Root("extra_arguments"), "Messages that were set aside can be dropped",
 		fmt.Sprintf("By %s the broker drops messages from the %s %q, for good and without a trace. Leave that out, or give the queue an %s of its own that leads to an archive. "+
 			"If the loss is meant, say so with acknowledge_warnings = [%q].",
-			strings.Join(dropping, " and "), r.noun(), m.Name.ValueString(), topology.ArgDeadLetterExchange, warningBounded))
+			strings.Join(dropping, " and "), r.noun(), m.Name.ValueString(), rmqtopology.ArgDeadLetterExchange, warningBounded))
 }
 
 // fill sets the computed attributes that follow from the configuration alone.
-func (r *deadEndResource) fill(m *deadEndModel, objects topology.Objects) {
+func (r *deadEndResource) fill(m *deadEndModel, objects rmqtopology.Objects) {
 	m.Name = types.StringValue(objects.Queues[0].Name)
 	m.ID = types.StringValue(r.importID(m))
 	m.Exchanges = stringSet(exchangeNames(objects.Exchanges))
@@ -240,11 +241,11 @@ func (r *deadEndResource) fill(m *deadEndModel, objects topology.Objects) {
 }
 
 // finish computes, with everything known, what a plan may have left unknown.
-func (r *deadEndResource) finish(ctx context.Context, plan *deadEndModel, diags *diag.Diagnostics) (topology.Objects, bool) {
+func (r *deadEndResource) finish(ctx context.Context, plan *deadEndModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
 	plan.settleVia(defaultVia())
 	if !plan.settle(r.rt) {
 		addError(diags, "Could not apply the "+r.noun(), errUnknown)
-		return topology.Objects{}, false
+		return rmqtopology.Objects{}, false
 	}
 	if plan.Name.IsUnknown() {
 		plan.Name = types.StringNull()
@@ -349,7 +350,7 @@ func (r *deadEndResource) recognise(ctx context.Context, admin broker, state *de
 		return err
 	}
 	// Where the convention leaves the type open, that of the queue is what was asked for.
-	if kinds := topology.QueueTypes(topology.Convention(state.Convention.ValueString())); live.Type != kinds[0] && slices.Contains(kinds, live.Type) {
+	if kinds := rmqtopology.QueueTypes(topology.Convention(state.Convention.ValueString())); live.Type != kinds[0] && slices.Contains(kinds, live.Type) {
 		state.WorkQueueType = types.StringValue(string(live.Type))
 	}
 	if objects, err := r.objects(state, nil); err == nil {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 const exchangeTypeName = TypeName + "_rabbitmq_exchange"
@@ -200,7 +201,7 @@ func exchangeDifferences(want topology.Arguments, shown map[string]string) []top
 	if err != nil {
 		live = nil // not written by this provider: everything is missing, and shows as drift
 	}
-	return topology.DiffArguments(want, live)
+	return rmqtopology.DiffArguments(want, live)
 }
 
 func (r *exchangeResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {

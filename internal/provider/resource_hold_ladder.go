@@ -22,6 +22,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 const ladderTypeName = TypeName + "_rabbitmq_hold_ladder"
@@ -66,7 +67,7 @@ func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 				MarkdownDescription: "How far the delays of shards spread around the tier's delay: above 0 and below 1. Goes with `jitter_shards`.",
 			},
 			"sequence_shards": schema.Int64Attribute{
-				Optional: true, Validators: []validator.Int64{int64validator.Between(1, topology.MaxSequenceShards)},
+				Optional: true, Validators: []validator.Int64{int64validator.Between(1, rmqtopology.MaxSequenceShards)},
 				MarkdownDescription: "The topic's `sequence_shards`, where it has them (`shove`): every tier has a hold queue for each shard, from which messages go home to it. The Go library needs none of them; applications of the convention do.",
 			},
 			"queues": schema.ListNestedAttribute{
@@ -109,12 +110,12 @@ func (r *holdLadderResource) Configure(_ context.Context, req resource.Configure
 }
 
 // objects computes what the resource owns.
-func (r *holdLadderResource) objects(ctx context.Context, m *holdLadderModel, extra topology.Arguments) (topology.Objects, error) {
+func (r *holdLadderResource) objects(ctx context.Context, m *holdLadderModel, extra topology.Arguments) (rmqtopology.Objects, error) {
 	delays, _, err := durations(ctx, m.Delays)
 	if err != nil {
-		return topology.Objects{}, err
+		return rmqtopology.Objects{}, err
 	}
-	return topology.Spec{
+	return rmqtopology.Spec{
 		Identity: m.identityOf(m.Topic), HoldDelays: delays,
 		JitterShards: int(m.JitterShards.ValueInt64()), JitterFactor: m.JitterFactor.ValueFloat64(), SequenceShards: int(m.SequenceShards.ValueInt64()),
 		Extra: map[topology.Role]topology.Arguments{topology.RoleHold: extra},
@@ -191,7 +192,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 
 // planTiers plans the arguments of every hold queue, and says what happens to those that differ and to those of tiers
 // that are removed. have is what the state has of them.
-func (r *holdLadderResource) planTiers(ctx context.Context, plan *holdLadderModel, objects topology.Objects, have map[string]map[string]string, diags *diag.Diagnostics) types.Map {
+func (r *holdLadderResource) planTiers(ctx context.Context, plan *holdLadderModel, objects rmqtopology.Objects, have map[string]map[string]string, diags *diag.Diagnostics) types.Map {
 	vhost, lose := plan.VHost.ValueString(), plan.DeleteNonEmpty.ValueBool()
 	planned := map[string]map[string]string{}
 	var replaced, removed, differ []string
@@ -227,7 +228,7 @@ func (r *holdLadderResource) planTiers(ctx context.Context, plan *holdLadderMode
 }
 
 // fill sets the computed attributes that follow from the configuration alone.
-func (r *holdLadderResource) fill(m *holdLadderModel, objects topology.Objects) {
+func (r *holdLadderResource) fill(m *holdLadderModel, objects rmqtopology.Objects) {
 	m.ID = types.StringValue(r.importID(m))
 	m.Exchanges = stringSet(exchangeNames(objects.Exchanges))
 	m.Bindings = bindingSet(objects.Bindings)
@@ -235,11 +236,11 @@ func (r *holdLadderResource) fill(m *holdLadderModel, objects topology.Objects) 
 }
 
 // finish computes, with everything known, what a plan may have left unknown.
-func (r *holdLadderResource) finish(ctx context.Context, plan *holdLadderModel, diags *diag.Diagnostics) (topology.Objects, bool) {
+func (r *holdLadderResource) finish(ctx context.Context, plan *holdLadderModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
 	plan.settleVia(defaultVia())
 	if !plan.settle(r.rt) {
 		addError(diags, "Could not apply the hold ladder", errUnknown)
-		return topology.Objects{}, false
+		return rmqtopology.Objects{}, false
 	}
 	extra, _ := plan.extra(diags)
 	objects, err := r.objects(ctx, plan, extra)
@@ -262,7 +263,7 @@ func (r *holdLadderResource) finish(ctx context.Context, plan *holdLadderModel, 
 	return objects, true
 }
 
-func (r *holdLadderResource) createRequest(ctx context.Context, plan *holdLadderModel, objects topology.Objects, diags *diag.Diagnostics) createRequest {
+func (r *holdLadderResource) createRequest(ctx context.Context, plan *holdLadderModel, objects rmqtopology.Objects, diags *diag.Diagnostics) createRequest {
 	return createRequest{
 		vhost: plan.VHost.ValueString(), objects: objects, adopt: plan.AdoptExisting.ValueBool(), merge: plan.MergePolicy.ValueBool(), ignore: stringsOf(ctx, plan.IgnoreArguments),
 		resourceType: ladderTypeName, importID: plan.ID.ValueString(), diags: diags,
@@ -290,7 +291,7 @@ func (r *holdLadderResource) Create(ctx context.Context, req resource.CreateRequ
 		maps.DeleteFunc(owned, notLeft)
 		maps.DeleteFunc(policies, notLeft)
 		plan.Policies = plan.policiesOf(policies)
-		refs := slices.DeleteFunc(objects.HoldRefs(), func(ref topology.HoldRef) bool { return !slices.Contains(left, ref.Name) })
+		refs := slices.DeleteFunc(objects.HoldRefs(), func(ref rmqtopology.HoldRef) bool { return !slices.Contains(left, ref.Name) })
 		plan.Arguments, plan.Queues = argumentsMap(owned), holdRefList(refs)
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
@@ -380,7 +381,7 @@ func (r *holdLadderResource) recognise(ctx context.Context, admin broker, state 
 	case sequenceShards > 0:
 		state.SequenceShards = types.Int64Value(int64(sequenceShards))
 	case shards > 1:
-		state.JitterShards, state.JitterFactor = types.Int64Value(shards), types.Float64Value(topology.JitterFactorOf(refs))
+		state.JitterShards, state.JitterFactor = types.Int64Value(shards), types.Float64Value(rmqtopology.JitterFactorOf(refs))
 	}
 	return true, nil
 }

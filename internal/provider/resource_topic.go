@@ -14,6 +14,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 const topicTypeName = TypeName + "_rabbitmq_topic"
@@ -68,7 +70,7 @@ func topicQueues(ctx context.Context, m *topicModel) []string {
 }
 
 // fill sets the computed attributes that follow from the configuration alone, and returns what the topic owns.
-func (r *topicResource) fill(ctx context.Context, m *topicModel, spec topology.Spec, diags *diag.Diagnostics) (topology.Objects, bool) {
+func (r *topicResource) fill(ctx context.Context, m *topicModel, spec rmqtopology.Spec, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
 	objects, err := spec.BuildWorkQueue()
 	if err != nil {
 		addError(diags, "Invalid topic", err)
@@ -95,18 +97,18 @@ func (r *topicResource) fill(ctx context.Context, m *topicModel, spec topology.S
 }
 
 // finish computes, with everything known, what a plan may have left unknown.
-func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, diags *diag.Diagnostics) (topology.Objects, bool) {
+func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
 	arguments, shards := plan.Arguments, plan.ShardArguments
 	plan.takeConfigured(config)
 	plan.settleVia(plan.defaultVia(ctx))
 	if !plan.settle(r.rt) {
 		addError(diags, "Could not apply the topic", errUnknown)
-		return topology.Objects{}, false
+		return rmqtopology.Objects{}, false
 	}
 	spec, _ := plan.spec(ctx, diags)
 	admin, err := r.rt.admin()
 	if addError(diags, "Could not apply the topic", err); diags.HasError() {
-		return topology.Objects{}, false
+		return rmqtopology.Objects{}, false
 	}
 	objects, ok := r.fill(ctx, plan, spec, diags)
 	if !ok || !check(ctx, admin, spec, true, diags) {
@@ -133,7 +135,7 @@ func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, di
 
 // check refuses what the broker cannot carry. A plan can do without its answer; an apply, which asks again before
 // anything is made, must have it.
-func check(ctx context.Context, admin *rabbitmqadmin.Client, spec topology.Spec, must bool, diags *diag.Diagnostics) bool {
+func check(ctx context.Context, admin *rabbitmqadmin.Client, spec rmqtopology.Spec, must bool, diags *diag.Diagnostics) bool {
 	broker, err := admin.Ping(ctx)
 	if err != nil {
 		if must {
@@ -171,7 +173,7 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 	}
 }
 
-func (r *topicResource) createRequest(ctx context.Context, plan *topicModel, objects topology.Objects, diags *diag.Diagnostics) createRequest {
+func (r *topicResource) createRequest(ctx context.Context, plan *topicModel, objects rmqtopology.Objects, diags *diag.Diagnostics) createRequest {
 	return createRequest{
 		vhost: plan.VHost.ValueString(), objects: objects, adopt: plan.AdoptExisting.ValueBool(), merge: plan.MergePolicy.ValueBool(), ignore: stringsOf(ctx, plan.IgnoreArguments),
 		resourceType: topicTypeName, importID: plan.ID.ValueString(), diags: diags,
@@ -181,7 +183,7 @@ func (r *topicResource) createRequest(ctx context.Context, plan *topicModel, obj
 // checkDeadEnds refuses a topic whose dead-letter or parked queue cannot be reached by the topic's own route: what is
 // sent there would wait unseen in the work queue. A queue's own resource binds it to the exchange of its topic.
 func (r *topicResource) checkDeadEnds(ctx context.Context, manifest string) error {
-	m, err := topology.All.Decode([]byte(manifest))
+	m, err := brokers.All.Decode([]byte(manifest))
 	if err != nil {
 		return err
 	}
@@ -193,7 +195,7 @@ func (r *topicResource) checkDeadEnds(ctx context.Context, manifest string) erro
 		if target == nil || target.Exchange == "" {
 			continue
 		}
-		route := topology.Binding{Source: target.Exchange, Destination: target.Name, DestinationType: topology.BindingToQueue, RoutingKey: target.RoutingKey}
+		route := rmqtopology.Binding{Source: target.Exchange, Destination: target.Name, DestinationType: rmqtopology.BindingToQueue, RoutingKey: target.RoutingKey}
 		if r.rt.wasRouted(m.VHost, route) {
 			continue
 		}
@@ -215,13 +217,13 @@ func (r *topicResource) checkDeadEnds(ctx context.Context, manifest string) erro
 const routeWait = 10 * time.Second
 
 // awaitRoute reports whether a dead end is bound to where the topic sends to it.
-func awaitRoute(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, route topology.Binding) (bool, error) {
+func awaitRoute(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, route rmqtopology.Binding) (bool, error) {
 	for deadline := time.Now().Add(routeWait); ; {
 		found, err := admin.QueueBindings(ctx, vhost, route.Destination)
 		if err != nil && !errors.Is(err, rabbitmqadmin.ErrNotFound) {
 			return false, err
 		}
-		if missing, _ := topology.DiffBindings([]topology.Binding{route}, found); len(missing) == 0 {
+		if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{route}, found); len(missing) == 0 {
 			return true, nil
 		}
 		if time.Now().After(deadline) {
@@ -355,8 +357,8 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 }
 
 // makeMissing makes shards anew that the broker lacks while it has others. A work queue that is missing is a topic that is.
-func (r *topicResource) makeMissing(ctx context.Context, plan *topicModel, objects topology.Objects, shown map[string]map[string]string, diags *diag.Diagnostics) error {
-	objects.Queues = slices.DeleteFunc(slices.Clone(objects.Queues), func(q topology.Queue) bool { return shown[q.Name] != nil })
+func (r *topicResource) makeMissing(ctx context.Context, plan *topicModel, objects rmqtopology.Objects, shown map[string]map[string]string, diags *diag.Diagnostics) error {
+	objects.Queues = slices.DeleteFunc(slices.Clone(objects.Queues), func(q rmqtopology.Queue) bool { return shown[q.Name] != nil })
 	if len(objects.Queues) == 0 {
 		return nil
 	}
@@ -365,7 +367,7 @@ func (r *topicResource) makeMissing(ctx context.Context, plan *topicModel, objec
 }
 
 // dropExchanges deletes the exchanges that the topic needed and needs no more, where nothing else uses them.
-func (r *topicResource) dropExchanges(ctx context.Context, state *topicModel, objects topology.Objects) error {
+func (r *topicResource) dropExchanges(ctx context.Context, state *topicModel, objects rmqtopology.Objects) error {
 	old, err := state.routes(ctx)
 	if err != nil {
 		return err
@@ -385,7 +387,7 @@ func (r *topicResource) dropExchanges(ctx context.Context, state *topicModel, ob
 	return nil
 }
 
-func (r *topicResource) unbind(ctx context.Context, vhost string, bindings []topology.Binding) error {
+func (r *topicResource) unbind(ctx context.Context, vhost string, bindings []rmqtopology.Binding) error {
 	admin, err := r.rt.admin()
 	if err != nil {
 		return err

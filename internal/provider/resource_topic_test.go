@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/tfjsonpath"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
 func TestTopicIsProvisionedWithItsLadderAndDeadEnds(t *testing.T) {
@@ -23,7 +23,7 @@ func TestTopicIsProvisionedWithItsLadderAndDeadEnds(t *testing.T) {
 			Config: config,
 			ConfigPlanChecks: resource.ConfigPlanChecks{PreApply: []plancheck.PlanCheck{
 				plancheck.ExpectKnownValue(topic, tfjsonpath.New("manifest"), knownvalue.StringFunc(func(text string) error {
-					_, err := topology.All.Decode([]byte(text))
+					_, err := brokers.All.Decode([]byte(text))
 					return err
 				})),
 				plancheck.ExpectKnownValue(topic, tfjsonpath.New("arguments").AtMapKey("x-delivery-limit"), knownvalue.StringExact("50")),

@@ -6,11 +6,11 @@ import (
 	"fmt"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // ensureExchange declares an exchange of the contract. Several resources share it, so that finding it is no error.
-func (rt *runtime) ensureExchange(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, e topology.Exchange) (created bool, err error) {
+func (rt *runtime) ensureExchange(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, e rmqtopology.Exchange) (created bool, err error) {
 	defer rt.locks.lock(objectKey("exchange", vhost, e.Name))()
 	if rt.wasCreated(ensuredKey(vhost, e)) {
 		return false, nil
@@ -43,13 +43,13 @@ func (rt *runtime) ensureExchange(ctx context.Context, admin *rabbitmqadmin.Clie
 }
 
 // ensuredKey is for an exchange of the contract that this run made: the other resources of its topic need not look.
-func ensuredKey(vhost string, e topology.Exchange) string {
+func ensuredKey(vhost string, e rmqtopology.Exchange) string {
 	return objectKey(e.Type+" exchange of the contract", vhost, e.Name)
 }
 
 // bind makes a binding. Where one of the resource's own exchanges is gone again (another resource may have removed it
 // as unused at the same moment) it is declared once more.
-func (rt *runtime) bind(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, b topology.Binding, own []topology.Exchange) error {
+func (rt *runtime) bind(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, b rmqtopology.Binding, own []rmqtopology.Exchange) error {
 	err := rt.bindOnce(ctx, admin, vhost, b)
 	if !rabbitmqadmin.IsMissingExchange(err) {
 		return err
@@ -67,24 +67,26 @@ func (rt *runtime) bind(ctx context.Context, admin *rabbitmqadmin.Client, vhost 
 	return err
 }
 
-func (rt *runtime) bindOnce(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, b topology.Binding) error {
+func (rt *runtime) bindOnce(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, b rmqtopology.Binding) error {
 	err := admin.Bind(ctx, vhost, b)
-	if err == nil && b.DestinationType != topology.BindingToExchange {
+	if err == nil && b.DestinationType != rmqtopology.BindingToExchange {
 		rt.noteCreated(routeKey(vhost, b))
 	}
 	return err
 }
 
 // routeKey is for a binding to a queue that this run made.
-func routeKey(vhost string, b topology.Binding) string { return objectKey("binding", vhost, b.Key()) }
+func routeKey(vhost string, b rmqtopology.Binding) string {
+	return objectKey("binding", vhost, b.Key())
+}
 
 // wasRouted reports whether this run made a queue and its binding, so that a topic that needs both need not look.
-func (rt *runtime) wasRouted(vhost string, b topology.Binding) bool {
+func (rt *runtime) wasRouted(vhost string, b rmqtopology.Binding) bool {
 	return rt.wasCreated(objectKey("queue", vhost, b.Destination)) && rt.wasCreated(routeKey(vhost, b))
 }
 
 // repairRoutes declares a resource's exchanges and bindings that are missing.
-func (rt *runtime) repairRoutes(ctx context.Context, vhost string, objects topology.Objects) error {
+func (rt *runtime) repairRoutes(ctx context.Context, vhost string, objects rmqtopology.Objects) error {
 	admin, err := rt.admin()
 	if err != nil {
 		return err
@@ -103,7 +105,7 @@ func (rt *runtime) repairRoutes(ctx context.Context, vhost string, objects topol
 }
 
 // deleteExchange removes an exchange of the contract unless something still uses it, or every topic does.
-func (rt *runtime) deleteExchange(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, e topology.Exchange) error {
+func (rt *runtime) deleteExchange(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, e rmqtopology.Exchange) error {
 	if e.Shared {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // runtime is what every resource of one run shares. It lives as long as the
@@ -54,14 +55,14 @@ type runtime struct {
 	// the very object that its predecessor is then told to destroy.
 	adopted sync.Map
 	// carried are the bindings that went with what this run deleted, by its name: a replacement gets them back.
-	carried map[string][]topology.Binding
+	carried map[string][]rmqtopology.Binding
 }
 
 func newRuntime(convention, consumerGroup types.String) *runtime {
 	rt := &runtime{
-		vhost: types.StringValue(topology.DefaultVHost), convention: convention, consumerGroup: consumerGroup,
+		vhost: types.StringValue(rmqtopology.DefaultVHost), convention: convention, consumerGroup: consumerGroup,
 		seen: map[string]bool{}, circles: map[string]bool{}, plans: map[string]*rabbitmqadmin.Plan{}, created: map[string]bool{},
-		carried: map[string][]topology.Binding{},
+		carried: map[string][]rmqtopology.Binding{},
 	}
 	if convention.IsNull() {
 		rt.convention = types.StringValue(string(topology.Redeliver))
@@ -179,7 +180,7 @@ func (rt *runtime) wasAdopted(key string) bool {
 }
 
 // carry keeps the bindings of something deleted for whatever is created under its name later in this run.
-func (rt *runtime) carry(key string, bindings []topology.Binding) {
+func (rt *runtime) carry(key string, bindings []rmqtopology.Binding) {
 	rt.forgetCreated(key)
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
@@ -189,7 +190,7 @@ func (rt *runtime) carry(key string, bindings []topology.Binding) {
 }
 
 // takeCarried returns the bindings that something created under this name gets back.
-func (rt *runtime) takeCarried(key string) []topology.Binding {
+func (rt *runtime) takeCarried(key string) []rmqtopology.Binding {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	bindings := rt.carried[key]

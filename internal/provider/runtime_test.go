@@ -5,8 +5,7 @@ import (
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 func TestKeyedLocksKeepOneNameApart(t *testing.T) {
@@ -47,7 +46,7 @@ func TestCarriedBindingsAreGivenBackOnce(t *testing.T) {
 	rt := newRuntime(types.StringNull(), types.StringNull())
 	key := objectKey("queue", "/", "orders")
 	rt.noteCreated(key)
-	rt.carry(key, []topology.Binding{{Source: "x"}})
+	rt.carry(key, []rmqtopology.Binding{{Source: "x"}})
 	if rt.wasCreated(key) {
 		t.Error("what was deleted still counts as made by this run")
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 func TestSequencedTopicHasASingleActiveConsumer(t *testing.T) {
@@ -64,7 +64,7 @@ func withPlugin(t *testing.T) *bundle {
 	if os.Getenv("TF_ACC") == "" {
 		t.Skip("no TF_ACC: run make test")
 	}
-	broker := brokertest.Dedicated(t, brokertest.Options{Plugins: []string{topology.ConsistentHashPlugin}})
+	broker := brokertest.Dedicated(t, brokertest.Options{Plugins: []string{rmqtopology.ConsistentHashPlugin}})
 	b := &bundle{t: t, broker: broker, vhost: brokertest.VHost(t, broker)}
 	b.provider = b.block("amqp_endpoints = [" + fmt.Sprintf("%q", b.amqpEndpoint()) + "]")
 	return b

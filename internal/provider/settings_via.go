@@ -17,13 +17,14 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // settingsViaAttributes are those of every resource with queues.
 func settingsViaAttributes(object string) map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"settings_via": schema.StringAttribute{
-			Optional: true, Computed: true, Validators: oneOf(topology.SettingsVias()),
+			Optional: true, Computed: true, Validators: oneOf(rmqtopology.SettingsVias()),
 			MarkdownDescription: "What carries the settings of " + object + " that RabbitMQ lets a policy set (message TTL, dead-letter exchange, key and strategy, length limits, overflow, delivery limit, expiry, consumer timeout, delayed retry): " +
 				"`arguments` of the queue, which nobody can change, so that another value replaces the queue; or a `policy` for each queue that matches it alone, so that another value is an update in place, with whatever is in the queue. " +
 				"A policy takes the user tag `policymaker`, and with every write of one RabbitMQ compares all queues of the vhost with all of its policies (about 0.3 s with 100 of them): use it for some tens of queues in a vhost. " +
@@ -56,7 +57,7 @@ func policiesAttribute(of string) schema.Attribute {
 
 // viaPolicy reports whether the settings of the resource's queues are in policies.
 func (m *partModel) viaPolicy() bool {
-	return m.SettingsVia.ValueString() == string(topology.ViaPolicy)
+	return m.SettingsVia.ValueString() == string(rmqtopology.ViaPolicy)
 }
 
 // planVia fills in settings_via: what is configured, or what the state has, or else the default. Another way than that
@@ -85,11 +86,11 @@ func (m *partModel) settleVia(fallback types.String) {
 }
 
 // defaultVia is the default of what has no strategy.
-func defaultVia() types.String { return types.StringValue(string(topology.ViaArguments)) }
+func defaultVia() types.String { return types.StringValue(string(rmqtopology.ViaArguments)) }
 
 // withPolicies puts the settings of queues where settings_via says, and has their policies copy what merge_policy says.
 // The policies that others made are read for that alone, once in a run.
-func (rt *runtime) withPolicies(ctx context.Context, m *partModel, acknowledged []string, objects topology.Objects, diags *diag.Diagnostics) (topology.Objects, error) {
+func (rt *runtime) withPolicies(ctx context.Context, m *partModel, acknowledged []string, objects rmqtopology.Objects, diags *diag.Diagnostics) (rmqtopology.Objects, error) {
 	if !m.viaPolicy() {
 		return objects, nil
 	}
@@ -148,7 +149,7 @@ func (m *partModel) mergesLater(ctx context.Context, req resource.ModifyPlanRequ
 }
 
 // planPolicies plans the own policies of queues. have is what the state has of them, nil where there is nothing to compare with.
-func (rt *runtime) planPolicies(ctx context.Context, m *partModel, queues []topology.Queue, have map[string]map[string]string, diags *diag.Diagnostics) map[string]map[string]string {
+func (rt *runtime) planPolicies(ctx context.Context, m *partModel, queues []rmqtopology.Queue, have map[string]map[string]string, diags *diag.Diagnostics) map[string]map[string]string {
 	planned := plannedPolicies(queues)
 	var texts []string
 	differ, fresh, delays := "", false, false
@@ -157,12 +158,12 @@ func (rt *runtime) planPolicies(ctx context.Context, m *partModel, queues []topo
 			fresh = fresh || q.Policy != nil
 			continue
 		}
-		if differences := topology.DiffPolicy(q.Policy, have[q.Name]); len(differences) > 0 {
+		if differences := rmqtopology.DiffPolicy(q.Policy, have[q.Name]); len(differences) > 0 {
 			texts = append(texts, fmt.Sprintf("%q:\n%s", q.Name, describe(differences)))
 			rt.warnOfDropped(ctx, m, q, diags)
-			delays = delays || q.Role == topology.RoleHold && topology.DelayChanges(differences)
+			delays = delays || q.Role == topology.RoleHold && rmqtopology.DelayChanges(differences)
 			if differ == "" {
-				differ = topology.OwnPolicyName(q.Name)
+				differ = rmqtopology.OwnPolicyName(q.Name)
 			}
 		}
 	}
@@ -185,7 +186,7 @@ func (rt *runtime) planPolicies(ctx context.Context, m *partModel, queues []topo
 }
 
 // warnOfDropped says where a change of a queue's own policy would drop messages.
-func (rt *runtime) warnOfDropped(ctx context.Context, m *partModel, q topology.Queue, diags *diag.Diagnostics) {
+func (rt *runtime) warnOfDropped(ctx context.Context, m *partModel, q rmqtopology.Queue, diags *diag.Diagnostics) {
 	view, err := rt.view()
 	if err != nil || rt.applying.Load() {
 		return
@@ -236,7 +237,7 @@ func (m *partModel) readPolicies(ctx context.Context, admin broker, queues []str
 }
 
 // plannedPolicies are the own policies that queues are to have, as they show.
-func plannedPolicies(queues []topology.Queue) map[string]map[string]string {
+func plannedPolicies(queues []rmqtopology.Queue) map[string]map[string]string {
 	shown := map[string]map[string]string{}
 	for _, q := range queues {
 		if q.Policy != nil {
@@ -247,10 +248,10 @@ func plannedPolicies(queues []topology.Queue) map[string]map[string]string {
 }
 
 // ownPolicies are those of queues, as they show.
-func ownPolicies(policies []topology.Policy, queues []string) map[string]map[string]string {
+func ownPolicies(policies []rmqtopology.Policy, queues []string) map[string]map[string]string {
 	shown := map[string]map[string]string{}
 	for _, name := range queues {
-		if own := topology.OwnPolicy(name, policies); own != nil {
+		if own := rmqtopology.OwnPolicy(name, policies); own != nil {
 			shown[name] = own.Canonical()
 		}
 	}
@@ -260,7 +261,7 @@ func ownPolicies(policies []topology.Policy, queues []string) map[string]map[str
 // warnOfLeftPolicies says which policies are left of queues that are gone.
 func warnOfLeftPolicies(diags *diag.Diagnostics, vhost string, policies map[string]map[string]string) {
 	for _, queue := range slices.Sorted(maps.Keys(policies)) {
-		name := topology.OwnPolicyName(queue)
+		name := rmqtopology.OwnPolicyName(queue)
 		diags.AddWarning(fmt.Sprintf("Policy %q is left of a queue that is gone", name),
 			fmt.Sprintf("Queue %q in vhost %q is gone and its policy is not. Whatever is created under that name has its settings: apply takes it over where the configuration has the queue; otherwise delete it.", queue, vhost))
 	}
@@ -276,13 +277,13 @@ func (m *partModel) recogniseVia(ctx context.Context, admin broker, shown map[st
 	settings = map[string]map[string]string{}
 	for name, arguments := range shown {
 		settings[name] = arguments
-		own := topology.OwnPolicy(name, policies)
+		own := rmqtopology.OwnPolicy(name, policies)
 		live := mirrored(name, arguments)
-		q := topology.Queue{Name: name, Type: live.Type}
-		if own == nil || len(q.Policies([]topology.Policy{*own}, "")) == 0 {
+		q := rmqtopology.Queue{Name: name, Type: live.Type}
+		if own == nil || len(q.Policies([]rmqtopology.Policy{*own}, "")) == 0 {
 			continue
 		}
-		m.SettingsVia = types.StringValue(string(topology.ViaPolicy))
+		m.SettingsVia = types.StringValue(string(rmqtopology.ViaPolicy))
 		settings[name] = maps.Clone(arguments)
 		maps.Copy(settings[name], own.Over(live.Arguments).Canonical())
 		if others := q.Others(policies, ""); len(others) > 0 && !others[0].MayMatch(q) {
@@ -299,12 +300,12 @@ func ownedPolicies(ctx context.Context, admin *rabbitmqadmin.Client, vhost strin
 	if err != nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(queues), func(q string) bool { return topology.OwnPolicy(q, policies) == nil })
+	return slices.DeleteFunc(slices.Clone(queues), func(q string) bool { return rmqtopology.OwnPolicy(q, policies) == nil })
 }
 
 // refuseOthers refuses a queue's own policy beside another one: only one of them applies. Where its own one applies
 // already, what the other sets is not lost by writing it again.
-func refuseOthers(q topology.Queue, policies []topology.Policy, live, vhost string, merge bool) error {
+func refuseOthers(q rmqtopology.Queue, policies []rmqtopology.Policy, live, vhost string, merge bool) error {
 	if q.Policy == nil || merge {
 		return nil
 	}
@@ -316,12 +317,12 @@ func refuseOthers(q topology.Queue, policies []topology.Policy, live, vhost stri
 }
 
 // applies reports whether the queue's own policy is there and comes before another one, and is to do so.
-func applies(q topology.Queue, policies []topology.Policy, other topology.Policy) bool {
-	own := topology.OwnPolicy(q.Name, policies)
+func applies(q rmqtopology.Queue, policies []rmqtopology.Policy, other rmqtopology.Policy) bool {
+	own := rmqtopology.OwnPolicy(q.Name, policies)
 	return own != nil && min(own.Priority, q.Policy.Priority) > other.Priority
 }
 
-func besideError(q topology.Queue, other topology.Policy, vhost string) error {
+func besideError(q rmqtopology.Queue, other rmqtopology.Policy, vhost string) error {
 	what := "the queue's own would displace what that one sets"
 	if other.Priority >= q.Policy.Priority {
 		what = "that one would displace the queue's own, and with it the queue's settings"
@@ -332,12 +333,12 @@ func besideError(q topology.Queue, other topology.Policy, vhost string) error {
 	}
 	return fmt.Errorf("%s (pattern %q, priority %d, which sets %s) %s queue %q in vhost %q too. RabbitMQ applies only one policy to a queue, and %s: "+
 		"have its pattern not match the queue, or set merge_policy = true, with which the queue's own policy copies it, or settings_via = %q",
-		other, other.Pattern, other.Priority, strings.Join(slices.Sorted(maps.Keys(other.Definition)), ", "), matches, q.Name, vhost, what, topology.ViaArguments)
+		other, other.Pattern, other.Priority, strings.Join(slices.Sorted(maps.Keys(other.Definition)), ", "), matches, q.Name, vhost, what, rmqtopology.ViaArguments)
 }
 
 // checkOthers refuses queues' own policies beside others, or says where they displace them already.
 func (p planned) checkOthers(ctx context.Context, _ *runtime, view *rabbitmqadmin.View, diags *diag.Diagnostics) error {
-	if !slices.ContainsFunc(p.objects.Queues, func(q topology.Queue) bool { return q.Policy != nil }) || p.merge {
+	if !slices.ContainsFunc(p.objects.Queues, func(q rmqtopology.Queue) bool { return q.Policy != nil }) || p.merge {
 		return nil
 	}
 	policies, err := view.Policies(ctx, p.vhost)

@@ -10,7 +10,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 var eachResource = regexp.MustCompile(`(?m)^(resource "redeliver_rabbitmq_\w+" "\w+" \{)`)
@@ -46,7 +47,7 @@ func (b *bundle) policies() map[string]livePolicy {
 // sets checks what a queue's own policy sets, as JSON.
 func (b *bundle) sets(queue, want string) {
 	b.t.Helper()
-	got, err := json.Marshal(b.policies()[topology.OwnPolicyName(queue)].Definition)
+	got, err := json.Marshal(b.policies()[rmqtopology.OwnPolicyName(queue)].Definition)
 	if err != nil || string(got) != want {
 		b.t.Errorf("the policy of %q sets %s (%v), want %s", queue, got, err, want)
 	}
@@ -54,7 +55,7 @@ func (b *bundle) sets(queue, want string) {
 
 func (b *bundle) changePolicy(queue string, change func(definition map[string]any)) {
 	b.t.Helper()
-	name := topology.OwnPolicyName(queue)
+	name := rmqtopology.OwnPolicyName(queue)
 	p := b.policies()[name]
 	change(p.Definition)
 	b.request("PUT", "policies/%s/"+url.PathEscape(name), map[string]any{"pattern": p.Pattern, "apply-to": "queues", "priority": p.Priority, "definition": p.Definition})
@@ -75,7 +76,7 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 	b.sets("orders", `{"dead-letter-exchange":"orders-retry","dead-letter-routing-key":"orders-dlq","dead-letter-strategy":"at-least-once","delivery-limit":50,"overflow":"reject-publish"}`)
 	b.sets("orders-hold-5s", `{"dead-letter-exchange":"","dead-letter-routing-key":"orders","dead-letter-strategy":"at-least-once","message-ttl":5000,"overflow":"reject-publish"}`)
 	b.sets("orders-dlq", `{"delivery-limit":1000000}`)
-	manifest, err := topology.All.Decode([]byte(fmt.Sprint(c.state()["redeliver_rabbitmq_topic.orders"].Values["manifest"])))
+	manifest, err := brokers.All.Decode([]byte(fmt.Sprint(c.state()["redeliver_rabbitmq_topic.orders"].Values["manifest"])))
 	if err != nil || manifest.WorkQueue.Arguments["x-dead-letter-exchange"] != "orders-retry" {
 		t.Errorf("the manifest's arguments are %v, %v", manifest.WorkQueue.Arguments, err)
 	}
@@ -133,8 +134,8 @@ func TestDriftOfPoliciesIsRepaired(t *testing.T) {
 		d["delivery-limit"] = 7
 		d["expires"] = 999_999_999
 	})
-	b.request("DELETE", "policies/%s/"+url.PathEscape(topology.OwnPolicyName("orders-hold-5s")), nil)
-	b.request("PUT", "policies/%s/"+url.PathEscape(topology.OwnPolicyName("orders-dlq")), map[string]any{
+	b.request("DELETE", "policies/%s/"+url.PathEscape(rmqtopology.OwnPolicyName("orders-hold-5s")), nil)
+	b.request("PUT", "policies/%s/"+url.PathEscape(rmqtopology.OwnPolicyName("orders-dlq")), map[string]any{
 		"pattern": "^orders-dlq", "apply-to": "all", "priority": 1, "definition": map[string]any{"delivery-limit": 1000000},
 	})
 	out := c.plan()
@@ -184,7 +185,7 @@ func TestOtherPoliciesBesideAQueuesOwn(t *testing.T) {
 	b.request("PUT", "policies/%s/everything", map[string]any{"pattern": ".*", "apply-to": "queues", "priority": 2000, "definition": map[string]any{"max-length": 6000}})
 	expect(t, c.plan(), "max-length: want 6000, live 5000", `overflow: want absent, live "drop-head"`, "priority: want 2001, live 1000")
 	c.apply()
-	if p := b.policies()[topology.OwnPolicyName("orders")]; p.Priority != 2001 || p.Definition["max-length"] != 6000.0 {
+	if p := b.policies()[rmqtopology.OwnPolicyName("orders")]; p.Priority != 2001 || p.Definition["max-length"] != 6000.0 {
 		t.Errorf("the policy is %+v", p)
 	}
 	expect(t, c.plan(), "No changes")

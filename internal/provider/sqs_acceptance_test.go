@@ -13,7 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // sqsBundle is what one acceptance test on SQS works with: an emulator, a name that no other test has, and the provider
@@ -101,7 +101,7 @@ func (b *sqsBundle) runSQS(steps ...resource.TestStep) {
 func (b *sqsBundle) name(suffix string) string { return b.topic + suffix }
 
 // live are the attributes of a queue; nil where there is none.
-func (b *sqsBundle) live(queue string) topology.SQSAttributes {
+func (b *sqsBundle) live(queue string) sqstopology.Attributes {
 	b.t.Helper()
 	answer, err := b.client.GetQueueAttributes(b.t.Context(), &sqs.GetQueueAttributesInput{
 		QueueUrl: aws.String(b.service.QueueURL(queue)), AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},

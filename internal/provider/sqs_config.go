@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-log/tflog"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // sqsRuntime is what the SQS resources of one run share. Its client is made by the first that needs it: a configuration without
@@ -30,7 +30,7 @@ type sqsRuntime struct {
 	client *sqsadmin.Client
 	err    error
 	// noted are the attributes of queues, by ARN, as this run read or plans them.
-	noted map[string]topology.SQSAttributes
+	noted map[string]sqstopology.Attributes
 
 	// said: why SQS cannot be used was reported. unchecked: that a plan could not ask was said.
 	said, unchecked sync.Once
@@ -85,7 +85,7 @@ func (rt *runtime) configureSQS(ctx context.Context, object types.Object, versio
 type sqsPlace struct {
 	client *sqsadmin.Client
 	// where has region, account and partition; nothing of a topic.
-	where    topology.SQSIdentity
+	where    sqstopology.Identity
 	endpoint string
 }
 
@@ -105,7 +105,7 @@ func (rt *runtime) sqsPlace(ctx context.Context) (sqsPlace, error) {
 	region := rt.sqs.client.Region()
 	return sqsPlace{
 		client: rt.sqs.client, endpoint: rt.sqs.client.Endpoint(),
-		where: topology.SQSIdentity{Region: region, Account: account, Partition: topology.SQSPartition(region)},
+		where: sqstopology.Identity{Region: region, Account: account, Partition: sqstopology.PartitionOf(region)},
 	}, nil
 }
 
@@ -115,7 +115,7 @@ func (p sqsPlace) address(queue string) sqsadmin.Address {
 }
 
 // in is an identity at this place.
-func (p sqsPlace) in(id topology.SQSIdentity) topology.SQSIdentity {
+func (p sqsPlace) in(id sqstopology.Identity) sqstopology.Identity {
 	id.Region, id.Account, id.Partition = p.where.Region, p.where.Account, p.where.Partition
 	return id
 }
@@ -126,7 +126,7 @@ func (p sqsPlace) refuseElsewhere(arn string) error {
 	if arn == "" {
 		return nil // it is being imported
 	}
-	was, queue, err := topology.ParseSQSARN(arn)
+	was, queue, err := sqstopology.ParseARN(arn)
 	switch {
 	case err != nil:
 		return err

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // sqsDeadEndResource is the dead-letter queue or the parked queue of a topic on SQS. The two differ in nothing but their role.
@@ -66,7 +67,7 @@ func (r *sqsDeadEndResource) Schema(ctx context.Context, _ resource.SchemaReques
 	}
 	resp.Schema = schema.Schema{
 		MarkdownDescription: description,
-		Attributes: sqsPartAttributes(ctx, "the "+r.noun(), "convention=...&consumer_group=...&topic=...", topology.MaxRetention, map[string]schema.Attribute{
+		Attributes: sqsPartAttributes(ctx, "the "+r.noun(), "convention=...&consumer_group=...&topic=...", sqstopology.MaxRetention, map[string]schema.Attribute{
 			"topic": schema.StringAttribute{
 				Required: true, MarkdownDescription: "The topic's name. Changing it replaces the queue.",
 			},
@@ -87,15 +88,15 @@ func (r *sqsDeadEndResource) Configure(_ context.Context, req resource.Configure
 }
 
 // spec is what is asked for, but for its settings, at a place that need not be known.
-func (r *sqsDeadEndResource) spec(m *sqsDeadEndModel, place sqsPlace) topology.SQSDeadEnd {
-	return topology.SQSDeadEnd{
-		SQSIdentity: place.in(m.identityOf(m.Topic)), Role: r.role, Name: m.Name.ValueString(), SourceQueue: m.SourceQueue.ValueString(),
+func (r *sqsDeadEndResource) spec(m *sqsDeadEndModel, place sqsPlace) sqstopology.DeadEnd {
+	return sqstopology.DeadEnd{
+		Identity: place.in(m.identityOf(m.Topic)), Role: r.role, Name: m.Name.ValueString(), SourceQueue: m.SourceQueue.ValueString(),
 	}
 }
 
 func (r *sqsDeadEndResource) importID(m *sqsDeadEndModel) string {
 	params := m.params()
-	if topic, role, _, ok := topology.SQSTopicOf(topology.Convention(m.Convention.ValueString()), m.ConsumerGroup.ValueString(), m.Name.ValueString()); !ok || role != r.role || topic != m.Topic.ValueString() {
+	if topic, role, _, ok := sqstopology.TopicOf(topology.Convention(m.Convention.ValueString()), m.ConsumerGroup.ValueString(), m.Name.ValueString()); !ok || role != r.role || topic != m.Topic.ValueString() {
 		params["topic"] = m.Topic.ValueString()
 	}
 	return sqsID(m.ARN, params)
@@ -121,11 +122,11 @@ func (r *sqsDeadEndResource) ModifyPlan(ctx context.Context, req resource.Modify
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	var attributes topology.SQSAttributes
+	var attributes sqstopology.Attributes
 	if known := p.known && allKnown([]attr.Value{plan.Topic, plan.Name, plan.SourceQueue}); known {
 		end := r.spec(plan, p.place)
 		if settled {
-			end.SQSQueueSettings = settings
+			end.QueueSettings = settings
 		}
 		if err := end.Validate(); err != nil {
 			addError(&resp.Diagnostics, "Invalid "+r.noun(), err)
@@ -167,7 +168,7 @@ func (r *sqsDeadEndResource) finish(ctx context.Context, plan *sqsDeadEndModel, 
 		plan.Name = types.StringNull()
 	}
 	end := r.spec(plan, place)
-	end.SQSQueueSettings, _ = plan.settings(ctx, diags)
+	end.QueueSettings, _ = plan.settings(ctx, diags)
 	attributes, err := end.Attributes()
 	if addError(diags, "Invalid "+r.noun(), err); diags.HasError() {
 		return queue, place, false
@@ -257,7 +258,7 @@ func (r *sqsDeadEndResource) ImportState(ctx context.Context, req resource.Impor
 	if addError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 		return
 	}
-	_, queue, err := topology.ParseSQSARN(m.ARN.ValueString())
+	_, queue, err := sqstopology.ParseARN(m.ARN.ValueString())
 	if addError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 		return
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // tag sets tags of a queue by hand.
@@ -73,7 +73,7 @@ resource "redeliver_sqs_topic" "on%s" {
 		}
 		return b.name(d.topic)
 	}
-	want := map[string]topology.SQSAttributes{}
+	want := map[string]sqstopology.Attributes{}
 	for _, d := range cases {
 		want[d.topic] = b.live(queue(d)).Managed()
 		b.set(queue(d), d.changed)
@@ -85,7 +85,7 @@ resource "redeliver_sqs_topic" "on%s" {
 	expect(t, out, fmt.Sprintf("0 to add, %d to change, 0 to destroy", len(cases)))
 	expect(t, c.apply(), fmt.Sprintf("0 added, %d changed, 0 destroyed", len(cases)))
 	for _, d := range cases {
-		if differences := topology.DiffSQSAttributes(want[d.topic], b.live(queue(d))); len(differences) > 0 {
+		if differences := sqstopology.DiffAttributes(want[d.topic], b.live(queue(d))); len(differences) > 0 {
 			t.Errorf("%s: %v", d.attribute, differences)
 		}
 	}
@@ -115,8 +115,8 @@ func TestSQSRemovingUnsets(t *testing.T) {
 	bare := b.config(sqsOrders(""))
 	c.configure(bare)
 	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
-	want := topology.SQSAttributes{"RedrivePolicy": fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":11}`, b.service.QueueARN(b.name("-dlq")))}
-	if differences := topology.DiffSQSAttributes(want, b.live(b.topic)); len(differences) > 0 {
+	want := sqstopology.Attributes{"RedrivePolicy": fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":11}`, b.service.QueueARN(b.name("-dlq")))}
+	if differences := sqstopology.DiffAttributes(want, b.live(b.topic)); len(differences) > 0 {
 		t.Errorf("%v", differences)
 	}
 	if tags := b.tags(b.topic); len(tags) > 0 {

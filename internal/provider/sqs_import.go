@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 var (
@@ -52,7 +53,7 @@ func parseSQSImport(text string, params ...string) (sqsImport, error) {
 	id := sqsImport{queue: head, params: map[string]string{}}
 	switch {
 	case strings.HasPrefix(head, "arn:"):
-		where, queue, err := topology.ParseSQSARN(head)
+		where, queue, err := sqstopology.ParseARN(head)
 		if err != nil {
 			return fail(err.Error())
 		}
@@ -113,12 +114,12 @@ func (m *sqsPartModel) importSQS(ctx context.Context, rt *runtime, text string, 
 			text, place.where.Region, place.where.Account)
 	}
 	arn := place.where.ARN(id.queue)
-	where, _, err := topology.ParseSQSARN(arn)
+	where, _, err := sqstopology.ParseARN(arn)
 	if err != nil {
 		return topic, err
 	}
 	group := id.params["consumer_group"]
-	name, is, _, ok := topology.SQSTopicOf(convention, group, id.queue)
+	name, is, _, ok := sqstopology.TopicOf(convention, group, id.queue)
 	switch given := id.params["topic"]; {
 	case given != "":
 		name = given
@@ -130,7 +131,7 @@ func (m *sqsPartModel) importSQS(ctx context.Context, rt *runtime, text string, 
 	default:
 		return topic, fmt.Errorf("queue %q has no name that the %s convention derives from a topic; say whose it is: %s?topic=TOPIC", id.queue, convention, id.queue)
 	}
-	identity := topology.SQSIdentity{Topic: name, Convention: convention, ConsumerGroup: group, FIFO: where.FIFO}
+	identity := sqstopology.Identity{Topic: name, Convention: convention, ConsumerGroup: group, FIFO: where.FIFO}
 	if err := identity.Validate(role); err != nil {
 		return topic, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // sqsListResource finds the resources of one type that an account has in a region, for terraform query: by the names that a
@@ -65,7 +66,7 @@ func (l *sqsListResource) ListResourceConfigSchema(_ context.Context, _ list.Lis
 	resp.Schema = schema.Schema{MarkdownDescription: l.description, Attributes: map[string]schema.Attribute{
 		"name_prefix": schema.StringAttribute{Optional: true, MarkdownDescription: "What the names of the queues start with. SQS lists at most 1,000 at a time: a prefix saves requests."},
 		"convention": schema.StringAttribute{
-			Optional: true, Validators: oneOf(topology.SQSConventions()),
+			Optional: true, Validators: oneOf(sqstopology.Conventions()),
 			MarkdownDescription: "The naming scheme that is looked for. Defaults to the provider's.",
 		},
 		"consumer_group": schema.StringAttribute{
@@ -114,7 +115,7 @@ func (l *sqsListResource) find(ctx context.Context, config tfsdk.Config, diags *
 	}
 	var found []sqsFound
 	for _, name := range names {
-		topic, role, fifo, ok := topology.SQSTopicOf(topology.Convention(part.Convention.ValueString()), part.ConsumerGroup.ValueString(), name)
+		topic, role, fifo, ok := sqstopology.TopicOf(topology.Convention(part.Convention.ValueString()), part.ConsumerGroup.ValueString(), name)
 		if !ok || role != l.role {
 			continue
 		}

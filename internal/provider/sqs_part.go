@@ -17,6 +17,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // sqsPartModel are the attributes that every queue of a topic on SQS has: the topic's own, its dead-letter queue and its
@@ -79,32 +81,32 @@ func sqsPartAttributes(ctx context.Context, object, params string, retention tim
 			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
 			MarkdownDescription: "A FIFO queue, which keeps the order of a message group; its name gets the suffix `.fifo`. All queues of a topic are of one type. Defaults to `false`. Changing it replaces the resource.",
 		},
-		"visibility_timeout": length("How long a message that was received is not received again, unless its consumer says otherwise. Consumers of this project extend it while a handler runs.", topology.DefaultVisibilityTimeout),
+		"visibility_timeout": length("How long a message that was received is not received again, unless its consumer says otherwise. Consumers of this project extend it while a handler runs.", sqstopology.DefaultVisibilityTimeout),
 		"retention": length("How long SQS keeps a message, from when it was first sent (on a standard queue also in the dead-letter queue); then it is deleted silently. "+
-			"`"+topology.FormatDuration(topology.MinRetention)+"` to `"+topology.FormatDuration(topology.MaxRetention)+"`.", retention),
-		"delay":        length("How long a message that was sent waits before it is received for the first time, at most `"+topology.FormatDuration(topology.MaxQueueDelay)+"`. Defaults to none.", 0),
-		"receive_wait": length("How long a receive that does not say so itself waits for a message, at most `"+topology.FormatDuration(topology.MaxReceiveWait)+"`. Consumers of this project say it. Defaults to not at all.", 0),
+			"`"+topology.FormatDuration(sqstopology.MinRetention)+"` to `"+topology.FormatDuration(sqstopology.MaxRetention)+"`.", retention),
+		"delay":        length("How long a message that was sent waits before it is received for the first time, at most `"+topology.FormatDuration(sqstopology.MaxQueueDelay)+"`. Defaults to none.", 0),
+		"receive_wait": length("How long a receive that does not say so itself waits for a message, at most `"+topology.FormatDuration(sqstopology.MaxReceiveWait)+"`. Consumers of this project say it. Defaults to not at all.", 0),
 		"max_message_size": schema.Int64Attribute{
-			Optional: true, Validators: []validator.Int64{int64validator.Between(topology.MinMessageSize, topology.MaxMessageSize)},
+			Optional: true, Validators: []validator.Int64{int64validator.Between(sqstopology.MinMessageSize, sqstopology.MaxMessageSize)},
 			MarkdownDescription: fmt.Sprintf("The largest message in bytes that SQS takes, `%d` to `%d`. Defaults to AWS's default, which is `%d`, or `%d` in some regions and of older queues: neither is drift.",
-				topology.MinMessageSize, topology.MaxMessageSize, topology.MaxMessageSize, topology.OldMaxMessageSize),
+				sqstopology.MinMessageSize, sqstopology.MaxMessageSize, sqstopology.MaxMessageSize, sqstopology.OldMaxMessageSize),
 		},
 		"encryption": schema.StringAttribute{
-			Optional: true, Validators: oneOf(topology.SSEModes()),
+			Optional: true, Validators: oneOf(sqstopology.SSEModes()),
 			MarkdownDescription: "How messages are encrypted at rest: `sqs` (with keys that SQS manages; the default), `kms` (with `kms_key`, and the default where there is one) or `none`.",
 		},
 		"kms_key": schema.StringAttribute{
 			Optional: true, MarkdownDescription: "The key of `kms` encryption: its id, ARN or alias (`alias/NAME`). Consumers and publishers need permission on it, which `build_iam_policy` names.",
 		},
-		"kms_data_key_reuse": length("How long SQS uses a data key before it asks KMS for another, at most `"+topology.FormatDuration(topology.MaxKMSReuse)+"`.", topology.DefaultKMSReuse),
+		"kms_data_key_reuse": length("How long SQS uses a data key before it asks KMS for another, at most `"+topology.FormatDuration(sqstopology.MaxKMSReuse)+"`.", sqstopology.DefaultKMSReuse),
 		"content_based_deduplication": schema.BoolAttribute{
 			Optional: true, MarkdownDescription: "On a FIFO queue, take the digest of a message's body for its deduplication id. Defaults to `false`.",
 		},
 		"deduplication_scope": schema.StringAttribute{
-			Optional: true, Validators: oneOf(topology.DeduplicationScopes()), MarkdownDescription: "On a FIFO queue, within what messages are deduplicated: `queue` (the default) or `messageGroup`.",
+			Optional: true, Validators: oneOf(sqstopology.DeduplicationScopes()), MarkdownDescription: "On a FIFO queue, within what messages are deduplicated: `queue` (the default) or `messageGroup`.",
 		},
 		"throughput_limit": schema.StringAttribute{
-			Optional: true, Validators: oneOf(topology.ThroughputLimits()),
+			Optional: true, Validators: oneOf(sqstopology.ThroughputLimits()),
 			MarkdownDescription: "On a FIFO queue, what the limit on its throughput counts: `perQueue` (the default) or `perMessageGroupId`, which takes `deduplication_scope = \"messageGroup\"`.",
 		},
 		"policy": schema.StringAttribute{
@@ -157,7 +159,7 @@ func nullSQSPart() sqsPartModel {
 // resolve fills in what the configuration leaves to the provider's defaults. known is false while any of it is not known.
 func (m *sqsPartModel) resolve(rt *runtime, state *sqsPartModel) (known bool) {
 	part := func(m *sqsPartModel) *partModel {
-		return &partModel{VHost: types.StringValue(topology.DefaultVHost), Convention: m.Convention, ConsumerGroup: m.ConsumerGroup}
+		return &partModel{VHost: types.StringValue(rmqtopology.DefaultVHost), Convention: m.Convention, ConsumerGroup: m.ConsumerGroup}
 	}
 	resolved, before := part(m), (*partModel)(nil)
 	if state != nil {
@@ -179,8 +181,8 @@ func (m *sqsPartModel) settle(rt *runtime) (known bool) {
 }
 
 // identityOf is the identity that state or a finished plan holds, but for where it is.
-func (m *sqsPartModel) identityOf(topic types.String) topology.SQSIdentity {
-	return topology.SQSIdentity{
+func (m *sqsPartModel) identityOf(topic types.String) sqstopology.Identity {
+	return sqstopology.Identity{
 		Topic: topic.ValueString(), Convention: topology.Convention(m.Convention.ValueString()), ConsumerGroup: m.ConsumerGroup.ValueString(), FIFO: m.FIFO.ValueBool(),
 	}
 }
@@ -193,7 +195,7 @@ func (m *sqsPartModel) params() map[string]string {
 
 // settings reads the configured settings of the queue, its tags among them. known is false while any of them is not known,
 // but for its access policy and its tags, on which nothing else depends: they are left out then.
-func (m *sqsPartModel) settings(ctx context.Context, diags *diag.Diagnostics) (q topology.SQSQueueSettings, known bool) {
+func (m *sqsPartModel) settings(ctx context.Context, diags *diag.Diagnostics) (q sqstopology.QueueSettings, known bool) {
 	for _, value := range []attr.Value{
 		m.VisibilityTimeout, m.Retention, m.Delay, m.ReceiveWait, m.MaxMessageSize, m.Encryption, m.KMSKey, m.KMSDataKeyReuse,
 		m.ContentBasedDeduplication, m.DeduplicationScope, m.ThroughputLimit,
@@ -202,7 +204,7 @@ func (m *sqsPartModel) settings(ctx context.Context, diags *diag.Diagnostics) (q
 			return q, false
 		}
 	}
-	return topology.SQSQueueSettings{
+	return sqstopology.QueueSettings{
 		VisibilityTimeout: lengthOf(path.Root("visibility_timeout"), m.VisibilityTimeout, "every message would be received again at once", diags),
 		Retention:         lengthOf(path.Root("retention"), m.Retention, "SQS keeps messages a minute at least", diags),
 		Delay:             lengthOf(path.Root("delay"), m.Delay, "", diags),
@@ -232,8 +234,8 @@ func lengthOf(at path.Path, text types.String, noZero string, diags *diag.Diagno
 }
 
 // recogniseSettings fills in the settings of a queue that is being imported: those that are not what they are by default.
-func (m *sqsPartModel) recogniseSettings(live topology.SQSAttributes, role topology.Role) {
-	q := topology.SQSSettingsOf(live, role)
+func (m *sqsPartModel) recogniseSettings(live sqstopology.Attributes, role topology.Role) {
+	q := sqstopology.SettingsOf(live, role)
 	length := func(d time.Duration) types.String {
 		if d == 0 {
 			return types.StringNull()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // sqsPlanning is the plan of one queue on its way.
@@ -67,7 +68,7 @@ func (p *sqsPlanning) findPlace(ctx context.Context) {
 	case !errors.Is(err, errSQSUnknown):
 		p.rt.saySQS(&p.resp.Diagnostics, err)
 	case p.before != nil:
-		where, queue, err := topology.ParseSQSARN(p.before.ARN.ValueString())
+		where, queue, err := sqstopology.ParseARN(p.before.ARN.ValueString())
 		if endpoint, ok := strings.CutSuffix(p.before.URL.ValueString(), "/"+where.Account+"/"+queue); err == nil && ok {
 			p.place, p.placed = sqsPlace{where: where, endpoint: endpoint}, true
 		}
@@ -79,8 +80,8 @@ func sameAccessPolicy(a, b types.String) bool {
 	if a.IsNull() != b.IsNull() || a.IsUnknown() || b.IsUnknown() {
 		return false
 	}
-	one, errOne := topology.CanonicalPolicy(a.ValueString())
-	other, errOther := topology.CanonicalPolicy(b.ValueString())
+	one, errOne := sqstopology.CanonicalPolicy(a.ValueString())
+	other, errOther := sqstopology.CanonicalPolicy(b.ValueString())
 	return errOne == nil && errOther == nil && one == other
 }
 
@@ -97,7 +98,7 @@ func (p *sqsPlanning) nameKnown(name types.String, id func() string) {
 
 // settle plans the queue's attributes: nil are those that are not known yet. Where they are, all of them, it is held against
 // the live account.
-func (p *sqsPlanning) settle(ctx context.Context, name string, attributes topology.SQSAttributes) {
+func (p *sqsPlanning) settle(ctx context.Context, name string, attributes sqstopology.Attributes) {
 	if attributes == nil {
 		p.plan.Attributes = types.MapUnknown(types.StringType)
 		return
@@ -138,8 +139,8 @@ func (p *sqsPlanning) end(ctx context.Context, name string) {
 }
 
 // comparedSQS says how a queue that is there differs from the one that is wanted.
-func comparedSQS(want, live topology.SQSAttributes) string {
-	differences := topology.DiffSQSAttributes(want, live)
+func comparedSQS(want, live sqstopology.Attributes) string {
+	differences := sqstopology.DiffAttributes(want, live)
 	if len(differences) == 0 {
 		return "Its attributes are those of the configuration."
 	}
@@ -201,11 +202,11 @@ func (rt *runtime) warnOfRedriving(ctx context.Context, diags *diag.Diagnostics,
 }
 
 // noteSQS notes what this run read or plans of a queue, for the topics that point at it.
-func (rt *runtime) noteSQS(arn string, attributes topology.SQSAttributes) {
+func (rt *runtime) noteSQS(arn string, attributes sqstopology.Attributes) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	if rt.sqs.noted == nil {
-		rt.sqs.noted = map[string]topology.SQSAttributes{}
+		rt.sqs.noted = map[string]sqstopology.Attributes{}
 	}
 	rt.sqs.noted[arn] = attributes
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // finishSQS computes, with everything known, what a plan may have left unknown of what all queues have in common, and says
@@ -29,7 +29,7 @@ func (rt *runtime) finishSQS(ctx context.Context, plan *sqsPartModel) (sqsPlace,
 }
 
 // finished sets the computed attributes that follow from the configuration alone, and returns the queue as it is to be.
-func (m *sqsPartModel) finished(ctx context.Context, address sqsadmin.Address, attributes topology.SQSAttributes) sqsadmin.Queue {
+func (m *sqsPartModel) finished(ctx context.Context, address sqsadmin.Address, attributes sqstopology.Attributes) sqsadmin.Queue {
 	m.ARN, m.URL = types.StringValue(address.ARN), types.StringValue(address.URL)
 	if m.Attributes.IsUnknown() {
 		m.Attributes = stringMap(attributes.Managed())

@@ -16,6 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 const sqsTopicTypeName = TypeName + "_sqs_topic"
@@ -62,7 +63,7 @@ func (r *sqsTopicResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 	}
 	name := plan.workQueue()
 	p.nameKnown(name, func() string { return r.importID(plan) })
-	var attributes topology.SQSAttributes
+	var attributes sqstopology.Attributes
 	plan.Manifest = types.StringUnknown()
 	switch {
 	case !p.known || !known:
@@ -88,7 +89,7 @@ func (r *sqsTopicResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 }
 
 // fill computes the queue's attributes and the manifest; nil where they cannot be had.
-func (r *sqsTopicResource) fill(m *sqsTopicModel, spec topology.SQSSpec, diags *diag.Diagnostics) topology.SQSAttributes {
+func (r *sqsTopicResource) fill(m *sqsTopicModel, spec sqstopology.Spec, diags *diag.Diagnostics) sqstopology.Attributes {
 	attributes, err := spec.Attributes()
 	if err != nil {
 		addError(diags, "Invalid topic", err)
@@ -104,7 +105,7 @@ func (r *sqsTopicResource) fill(m *sqsTopicModel, spec topology.SQSSpec, diags *
 }
 
 // warn adds the topic's standing warnings that are not acknowledged.
-func (m *sqsTopicModel) warn(ctx context.Context, spec topology.SQSSpec, creating bool, diags *diag.Diagnostics) {
+func (m *sqsTopicModel) warn(ctx context.Context, spec sqstopology.Spec, creating bool, diags *diag.Diagnostics) {
 	acknowledged := stringsOf(ctx, m.AcknowledgeWarnings)
 	for _, w := range spec.Warnings(creating) {
 		if !slices.Contains(acknowledged, w.ID) {
@@ -147,7 +148,7 @@ func (r *sqsTopicResource) finish(ctx context.Context, plan *sqsTopicModel, diag
 // awaitSQSDeadEnds refuses a topic whose dead-letter or parked queue is not there. It waits for one that the same apply makes
 // at the same time, because the configuration spells its name instead of referring to it, or gives a longer retention: the
 // plan may have seen neither.
-func awaitSQSDeadEnds(ctx context.Context, place sqsPlace, spec topology.SQSSpec) error {
+func awaitSQSDeadEnds(ctx context.Context, place sqsPlace, spec sqstopology.Spec) error {
 	for _, queue := range []string{spec.DeadLetterQueue, spec.ParkedQueue} {
 		if queue == "" {
 			continue

@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 type sqsTopicModel struct {
@@ -46,10 +47,10 @@ var sqsRetryAttrTypes = map[string]attr.Type{
 }
 
 func (*sqsTopicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	warnings := append(topology.SQSWarningIDs(), warningForeignDeadEnd)
+	warnings := append(sqstopology.WarningIDs(), warningForeignDeadEnd)
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "A topic on Amazon SQS: one logical stream of one message type, as the queue that applications consume, with its redrive policy. Its `manifest` is what a consumer binds to.",
-		Attributes: sqsPartAttributes(ctx, "the work queue", "convention=...&consumer_group=...", topology.DefaultRetention, map[string]schema.Attribute{
+		Attributes: sqsPartAttributes(ctx, "the work queue", "convention=...&consumer_group=...", sqstopology.DefaultRetention, map[string]schema.Attribute{
 			"name": schema.StringAttribute{
 				Required: true, MarkdownDescription: "The topic's name, which is also its work queue's, but for the suffix of a FIFO queue. Changing it replaces the queue.",
 			},
@@ -62,7 +63,7 @@ func (*sqsTopicResource) Schema(ctx context.Context, _ resource.SchemaRequest, r
 				Optional: true, MarkdownDescription: "The name of the queue for messages that nobody could read: the `name` of a `redeliver_sqs_parked_queue`.",
 			},
 			"dead_letter_via": schema.StringAttribute{
-				Optional: true, Validators: oneOf(topology.DeadLetterVias()),
+				Optional: true, Validators: oneOf(sqstopology.DeadLetterVias()),
 				MarkdownDescription: "How a message that failed for good reaches the dead-letter queue: `redrive` (SQS moves it by the redrive policy, whose `maxReceiveCount` is `max_retries` + 1; the default) or " +
 					"`send` (the consumer sends it there with the reason and then deletes it, which takes permission to send; the redrive policy stays, with room for crashes).",
 			},
@@ -111,7 +112,7 @@ func (*sqsTopicResource) Schema(ctx context.Context, _ resource.SchemaRequest, r
 
 // spec reads the model as what is asked for, at a place that need not be known. known is false while anything that
 // attributes depend on is not known.
-func (m *sqsTopicModel) spec(ctx context.Context, place sqsPlace, diags *diag.Diagnostics) (spec topology.SQSSpec, known bool) {
+func (m *sqsTopicModel) spec(ctx context.Context, place sqsPlace, diags *diag.Diagnostics) (spec sqstopology.Spec, known bool) {
 	settings, known := m.settings(ctx, diags)
 	for _, value := range []attr.Value{m.Name, m.DeadLetterQueue, m.ParkedQueue, m.DeadLetterVia, m.Retry, m.Park, m.HandlerTimeout, m.AllowMessageLoss} {
 		known = known && fullyKnown(value)
@@ -119,10 +120,10 @@ func (m *sqsTopicModel) spec(ctx context.Context, place sqsPlace, diags *diag.Di
 	if !known || diags.HasError() {
 		return spec, false
 	}
-	return topology.SQSSpec{
-		SQSIdentity: place.in(m.identityOf(m.Name)), SQSQueueSettings: settings, Endpoint: place.endpoint,
+	return sqstopology.Spec{
+		Identity: place.in(m.identityOf(m.Name)), QueueSettings: settings, Endpoint: place.endpoint,
 		DeadLetterQueue: m.DeadLetterQueue.ValueString(), ParkedQueue: m.ParkedQueue.ValueString(),
-		DeadLetterVia: topology.DeadLetterVia(m.DeadLetterVia.ValueString()), AllowMessageLoss: m.AllowMessageLoss.ValueBool(),
+		DeadLetterVia: sqstopology.DeadLetterVia(m.DeadLetterVia.ValueString()), AllowMessageLoss: m.AllowMessageLoss.ValueBool(),
 		Park: topology.ParkMode(m.Park.ValueString()), Retry: m.policy(ctx, diags),
 		HandlerTimeout: lengthOf(path.Root("handler_timeout"), m.HandlerTimeout, "no handler is done at once", diags),
 	}, !diags.HasError()
@@ -168,14 +169,14 @@ func (m *sqsTopicModel) workQueue() types.String {
 // recognise fills in what SQS tells about a topic that is being imported. Delays are in no queue: what is chosen is what a
 // message waits that nobody does anything about, so that the configuration which the command line writes down is valid, and
 // says what to look at: cut to what as many retries can wait.
-func (m *sqsTopicModel) recognise(live topology.SQSAttributes) {
+func (m *sqsTopicModel) recognise(live sqstopology.Attributes) {
 	m.recogniseSettings(live, topology.RoleWork)
 	arn, count, ok := live.RedriveTarget()
 	if !ok {
 		m.AllowMessageLoss, m.Retry = types.BoolValue(true), sqsRetried(0, "")
 		return
 	}
-	if _, queue, err := topology.ParseSQSARN(arn); err == nil {
+	if _, queue, err := sqstopology.ParseARN(arn); err == nil {
 		m.DeadLetterQueue = types.StringValue(queue)
 	}
 	m.Retry = sqsRetried(count-1, topology.FormatDuration(live.IdleWait(max(1, count-1), topology.DefaultJitter)))

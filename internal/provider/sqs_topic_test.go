@@ -18,6 +18,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // TestSQSQueues makes topics of every kind: every managed attribute is on the service as it is computed, the manifest is
@@ -27,12 +29,12 @@ func TestSQSQueues(t *testing.T) {
 		config string
 		// queues are the attributes that are not the default's, by what is behind the topic's name. ARN stands for the
 		// start of every ARN.
-		queues map[string]topology.SQSAttributes
+		queues map[string]sqstopology.Attributes
 		final  topology.FinalMode
 	}{
 		"standard": {
 			config: sqsOrders(""),
-			queues: map[string]topology.SQSAttributes{
+			queues: map[string]sqstopology.Attributes{
 				"":        {"RedrivePolicy": `{"deadLetterTargetArn":"ARN-dlq","maxReceiveCount":11}`},
 				"-dlq":    {"MessageRetentionPeriod": "1209600", "RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["ARN"]}`},
 				"-parked": {"MessageRetentionPeriod": "1209600", "RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`},
@@ -41,7 +43,7 @@ func TestSQSQueues(t *testing.T) {
 		},
 		"send": {
 			config: sqsOrders("  dead_letter_via = \"send\"\n"),
-			queues: map[string]topology.SQSAttributes{"": {"RedrivePolicy": `{"deadLetterTargetArn":"ARN-dlq","maxReceiveCount":50}`}},
+			queues: map[string]sqstopology.Attributes{"": {"RedrivePolicy": `{"deadLetterTargetArn":"ARN-dlq","maxReceiveCount":50}`}},
 			final:  topology.FinalPublish,
 		},
 		"fifo": {
@@ -50,7 +52,7 @@ func TestSQSQueues(t *testing.T) {
   deduplication_scope         = "messageGroup"
   throughput_limit            = "perMessageGroupId"
 `), "delete_non_empty", "fifo = true\n  delete_non_empty"),
-			queues: map[string]topology.SQSAttributes{
+			queues: map[string]sqstopology.Attributes{
 				".fifo": {
 					"FifoQueue": "true", "ContentBasedDeduplication": "true", "DeduplicationScope": "messageGroup", "FifoThroughputLimit": "perMessageGroupId",
 					"RedrivePolicy": `{"deadLetterTargetArn":"ARN-dlq.fifo","maxReceiveCount":11}`,
@@ -71,7 +73,7 @@ func TestSQSQueues(t *testing.T) {
   kms_data_key_reuse = "1h"
   handler_timeout    = "90s"
 `),
-			queues: map[string]topology.SQSAttributes{"": {
+			queues: map[string]sqstopology.Attributes{"": {
 				"VisibilityTimeout": "120", "MessageRetentionPeriod": "604800", "DelaySeconds": "10", "ReceiveMessageWaitTimeSeconds": "20", "MaximumMessageSize": "2048",
 				"KmsMasterKeyId": "alias/orders", "KmsDataKeyReusePeriodSeconds": "3600", "SqsManagedSseEnabled": "false",
 				"RedrivePolicy": `{"deadLetterTargetArn":"ARN-dlq","maxReceiveCount":11}`,
@@ -92,7 +94,7 @@ resource "redeliver_sqs_topic" "orders" {
   retry             = { max_retries = 3, delays = ["1m"], jitter = 0, give_up_after = "1h" }
 }
 `, "SHOVE", "convention = \"shove\"\n  consumer_group = \"eu\"\n  delete_non_empty = true"),
-			queues: map[string]topology.SQSAttributes{
+			queues: map[string]sqstopology.Attributes{
 				"":        {"RedrivePolicy": `{"deadLetterTargetArn":"ARN-eu-dlq","maxReceiveCount":4}`},
 				"-eu-dlq": {"MessageRetentionPeriod": "1209600", "SqsManagedSseEnabled": "false", "RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["ARN"]}`},
 			},
@@ -115,14 +117,14 @@ resource "redeliver_sqs_topic" "orders" {
 }
 
 // shows checks the attributes of queues on the service.
-func (b *sqsBundle) shows(queues map[string]topology.SQSAttributes) resource.TestCheckFunc {
+func (b *sqsBundle) shows(queues map[string]sqstopology.Attributes) resource.TestCheckFunc {
 	return func(*terraform.State) error {
 		for suffix, want := range queues {
 			want = maps.Clone(want)
 			for key, value := range want {
 				want[key] = strings.ReplaceAll(value, "ARN", b.service.QueueARN(b.topic))
 			}
-			if differences := topology.DiffSQSAttributes(want, b.live(b.name(suffix))); len(differences) > 0 {
+			if differences := sqstopology.DiffAttributes(want, b.live(b.name(suffix))); len(differences) > 0 {
 				return fmt.Errorf("queue %q: %v", b.name(suffix), differences)
 			}
 		}
@@ -134,7 +136,7 @@ func (b *sqsBundle) shows(queues map[string]topology.SQSAttributes) resource.Tes
 func (b *sqsBundle) manifest(final topology.FinalMode) resource.TestCheckFunc {
 	return func(state *terraform.State) error {
 		topic := state.RootModule().Resources["redeliver_sqs_topic.orders"].Primary.Attributes
-		m, err := topology.All.Decode([]byte(topic["manifest"]))
+		m, err := brokers.All.Decode([]byte(topic["manifest"]))
 		if err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 func (r *topicResource) importID(m *topicModel) string {
@@ -25,7 +26,7 @@ func (r *topicResource) recogniseShards(ctx context.Context, admin broker, state
 	if err != nil {
 		return err
 	}
-	own := slices.ContainsFunc(queues, func(q topology.Queue) bool { return q.Name == id.WorkQueueName() })
+	own := slices.ContainsFunc(queues, func(q rmqtopology.Queue) bool { return q.Name == id.WorkQueueName() })
 	if shards := id.RecogniseShards(queues); shards > 0 && !own {
 		state.Sequenced, state.SequenceShards = types.BoolValue(true), types.Int64Value(int64(shards))
 	}
@@ -41,10 +42,10 @@ func (r *topicResource) recognise(ctx context.Context, admin broker, state *topi
 	}
 	first := slices.Sorted(maps.Keys(shown))[0]
 	live := mirrored(first, shown[first])
-	if slices.Contains(topology.QueueTypes(id.Convention), live.Type) {
+	if slices.Contains(rmqtopology.QueueTypes(id.Convention), live.Type) {
 		state.QueueType = types.StringValue(string(live.Type)) // a type that the convention cannot have shows as drift
 	}
-	if key, ok := live.Arguments[topology.ArgDeadLetterKey].(string); ok && key != "" {
+	if key, ok := live.Arguments[rmqtopology.ArgDeadLetterKey].(string); ok && key != "" {
 		state.DeadLetterQueue = types.StringValue(key)
 	}
 	queues, err := liveQueues(ctx, admin, vhost)
@@ -66,16 +67,16 @@ func (r *topicResource) recognise(ctx context.Context, admin broker, state *topi
 	if err != nil {
 		return err
 	}
-	entry := topology.Binding{Destination: live.Name, DestinationType: topology.BindingToQueue}
+	entry := rmqtopology.Binding{Destination: live.Name, DestinationType: rmqtopology.BindingToQueue}
 	if state.SequenceShards.ValueInt64() > 0 {
-		entry = topology.Binding{Destination: id.SequenceExchangeName(), DestinationType: topology.BindingToExchange}
+		entry = rmqtopology.Binding{Destination: id.SequenceExchangeName(), DestinationType: rmqtopology.BindingToExchange}
 	}
 	bindings, err := bindingsBeside(ctx, admin, vhost, entry)
 	if err != nil {
 		return err
 	}
 	// The resource's bindings have no arguments; one that has some belongs to a binding resource.
-	own := slices.DeleteFunc(without(bindings, home), func(b topology.Binding) bool { return len(b.Arguments) > 0 })
+	own := slices.DeleteFunc(without(bindings, home), func(b rmqtopology.Binding) bool { return len(b.Arguments) > 0 })
 	if len(own) > 0 {
 		state.Bindings = bindingSet(own)
 	}
@@ -85,17 +86,17 @@ func (r *topicResource) recognise(ctx context.Context, admin broker, state *topi
 	}
 	// Arguments that the convention does not have by itself, or has otherwise, were asked for, by the attribute that stands for them.
 	computed := objects.Queues[0].Arguments
-	if limit, ok := live.Arguments[topology.ArgDeliveryLimit].(int64); ok && computed[topology.ArgDeliveryLimit] != limit && live.Type == topology.Quorum && limit > 0 {
+	if limit, ok := live.Arguments[rmqtopology.ArgDeliveryLimit].(int64); ok && computed[rmqtopology.ArgDeliveryLimit] != limit && live.Type == rmqtopology.Quorum && limit > 0 {
 		state.DeliveryLimit = types.Int64Value(limit)
 	}
-	if priority, ok := live.Arguments[topology.ArgMaxPriority].(int64); ok && computed[topology.ArgMaxPriority] != priority {
+	if priority, ok := live.Arguments[rmqtopology.ArgMaxPriority].(int64); ok && computed[rmqtopology.ArgMaxPriority] != priority {
 		state.MaxPriority = types.Int64Value(priority)
 	}
 	r.recogniseArguments(ctx, state, live.Arguments)
 	if objects, err = state.routes(ctx); err != nil {
 		return err
 	}
-	state.recogniseExtra(slices.DeleteFunc(objects.Queues, func(q topology.Queue) bool { return shown[q.Name] == nil }), shown, copied)
+	state.recogniseExtra(slices.DeleteFunc(objects.Queues, func(q rmqtopology.Queue) bool { return shown[q.Name] == nil }), shown, copied)
 	state.recogniseRetry(ctx)
 	return nil
 }
@@ -109,12 +110,12 @@ func (r *topicResource) recogniseArguments(ctx context.Context, state *topicMode
 			*state = tried
 		}
 	}
-	if live[topology.ArgSingleActiveConsumer] == true {
+	if live[rmqtopology.ArgSingleActiveConsumer] == true {
 		try(func(m *topicModel) { m.Sequenced = types.BoolValue(true) })
 	}
-	shortest, hasMin := live[topology.ArgDelayedRetryMin].(int64)
-	longest, hasMax := live[topology.ArgDelayedRetryMax].(int64)
-	if live[topology.ArgDelayedRetryType] == "all" && hasMin && hasMax && shortest > 0 {
+	shortest, hasMin := live[rmqtopology.ArgDelayedRetryMin].(int64)
+	longest, hasMax := live[rmqtopology.ArgDelayedRetryMax].(int64)
+	if live[rmqtopology.ArgDelayedRetryType] == "all" && hasMin && hasMax && shortest > 0 {
 		try(func(m *topicModel) { m.Retry = brokerDelayed(shortest, longest) })
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 type topicModel struct {
@@ -154,16 +155,16 @@ func (m *topicModel) holdRefs(ctx context.Context) []holdRefModel {
 }
 
 // bindings are the topic's own, as its configuration or state has them.
-func (m *topicModel) bindings(ctx context.Context) []topology.Binding {
+func (m *topicModel) bindings(ctx context.Context) []rmqtopology.Binding {
 	var models []bindingModel
 	m.Bindings.ElementsAs(ctx, &models, false)
-	destination, kind := m.Name.ValueString(), topology.BindingToQueue
+	destination, kind := m.Name.ValueString(), rmqtopology.BindingToQueue
 	if m.SequenceShards.ValueInt64() > 0 {
-		destination, kind = m.identityOf(m.Name).SequenceExchangeName(), topology.BindingToExchange
+		destination, kind = m.identityOf(m.Name).SequenceExchangeName(), rmqtopology.BindingToExchange
 	}
-	bindings := make([]topology.Binding, len(models))
+	bindings := make([]rmqtopology.Binding, len(models))
 	for i, b := range models {
-		bindings[i] = topology.Binding{
+		bindings[i] = rmqtopology.Binding{
 			Source: b.Exchange.ValueString(), RoutingKey: b.RoutingKey.ValueString(), Destination: destination, DestinationType: kind,
 		}
 	}
@@ -228,12 +229,12 @@ func (m *topicModel) defaultVia(ctx context.Context) types.String {
 	if r.Strategy.IsUnknown() {
 		return types.StringUnknown()
 	}
-	return types.StringValue(string(topology.DefaultSettingsVia(topology.Strategy(r.Strategy.ValueString()))))
+	return types.StringValue(string(rmqtopology.DefaultSettingsVia(topology.Strategy(r.Strategy.ValueString()))))
 }
 
 // spec reads the model as what is asked for. known is false while anything that names or arguments depend on is not
 // known.
-func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec topology.Spec, known bool) {
+func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rmqtopology.Spec, known bool) {
 	extra, known := m.extra(diags)
 	for _, value := range []attr.Value{m.QueueType, m.DeadLetterQueue, m.ParkedQueue, m.HoldQueues, m.Retry, m.Sequenced, m.SequenceShards, m.Park, m.DeliveryLimit, m.MaxPriority, m.AllowMessageLoss, m.Bindings} {
 		known = known && !value.IsUnknown()
@@ -242,9 +243,9 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec to
 		known = known && fullyKnown(element)
 	}
 	if diags.HasError() || !known || !fullyKnown(m.Retry) {
-		return topology.Spec{}, false
+		return rmqtopology.Spec{}, false
 	}
-	spec = topology.Spec{
+	spec = rmqtopology.Spec{
 		Identity: m.identityOf(m.Name), QueueType: topology.QueueType(m.QueueType.ValueString()),
 		DeadLetterQueue: m.DeadLetterQueue.ValueString(), ParkedQueue: m.ParkedQueue.ValueString(),
 		AllowMessageLoss: m.AllowMessageLoss.ValueBool(), DeliveryLimit: int(m.DeliveryLimit.ValueInt64()),
@@ -252,14 +253,14 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec to
 		Park: topology.ParkMode(m.Park.ValueString()), Bindings: m.bindings(ctx),
 		MaxPriority: m.maxPriority(), Extra: map[topology.Role]topology.Arguments{topology.RoleWork: extra},
 	}
-	var refs []topology.HoldRef
+	var refs []rmqtopology.HoldRef
 	for i, ref := range m.holdRefs(ctx) {
 		delay, err := topology.ParseDuration(ref.Delay.ValueString())
 		if err != nil {
 			diags.AddAttributeError(path.Root("hold_queues").AtListIndex(i), "Invalid hold queue", sentence(err))
 			return spec, true
 		}
-		refs = append(refs, topology.HoldRef{Name: ref.Name.ValueString(), Delay: delay, Shard: int(ref.Shard.ValueInt64())})
+		refs = append(refs, rmqtopology.HoldRef{Name: ref.Name.ValueString(), Delay: delay, Shard: int(ref.Shard.ValueInt64())})
 	}
 	spec, err := spec.WithHoldQueues(refs)
 	if err != nil {
@@ -272,27 +273,27 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec to
 
 // queueSpec reads what the work queue's arguments depend on, and nothing else: they can be planned while a binding, say,
 // is not known yet. known is false while any of that is not known.
-func (m *topicModel) queueSpec(ctx context.Context, diags *diag.Diagnostics) (spec topology.Spec, known bool) {
+func (m *topicModel) queueSpec(ctx context.Context, diags *diag.Diagnostics) (spec rmqtopology.Spec, known bool) {
 	extra, known := m.extra(diags)
 	for _, value := range []attr.Value{m.Name, m.VHost, m.Convention, m.ConsumerGroup, m.QueueType, m.DeadLetterQueue, m.Sequenced, m.SequenceShards, m.DeliveryLimit, m.MaxPriority} {
 		known = known && !value.IsUnknown()
 	}
 	policy, ok := m.queuePolicy(ctx)
 	if diags.HasError() || !known || !ok {
-		return topology.Spec{}, false
+		return rmqtopology.Spec{}, false
 	}
 	kind := topology.QueueType(m.QueueType.ValueString())
-	if kinds := topology.QueueTypes(topology.Convention(m.Convention.ValueString())); kind == "" && len(kinds) > 0 {
+	if kinds := rmqtopology.QueueTypes(topology.Convention(m.Convention.ValueString())); kind == "" && len(kinds) > 0 {
 		kind = kinds[0]
 	}
 	switch {
 	case policy.Strategy == topology.BrokerDelayed:
-	case kind == topology.Classic:
+	case kind == rmqtopology.Classic:
 		policy.MaxRetries = 0 // it has no delivery limit
 	default:
 		policy.Delays = []time.Duration{time.Millisecond} // any will do: none is in an argument of the work queue
 	}
-	return topology.Spec{
+	return rmqtopology.Spec{
 		Identity: m.identityOf(m.Name), QueueType: kind, DeadLetterQueue: m.DeadLetterQueue.ValueString(),
 		Sequenced: m.Sequenced.ValueBool(), SequenceShards: int(m.SequenceShards.ValueInt64()),
 		AllowMessageLoss: true, DeliveryLimit: int(m.DeliveryLimit.ValueInt64()), MaxPriority: m.maxPriority(),
@@ -394,7 +395,7 @@ func (m *topicModel) policy(ctx context.Context, holdDelays []time.Duration, dia
 }
 
 // home are the bindings that the convention itself needs, whether or not the configuration repeats one of them.
-func (m *topicModel) home() ([]topology.Binding, error) {
+func (m *topicModel) home() ([]rmqtopology.Binding, error) {
 	bare := *m
 	bare.Bindings = types.SetNull(bindingType)
 	objects, err := bare.routes(context.Background())
@@ -403,19 +404,19 @@ func (m *topicModel) home() ([]topology.Binding, error) {
 
 // homeBindings shows bindings that the convention needs, each exchange and key once: if every queue that it leads to,
 // such as the shards of a topic, was found to have it.
-func homeBindings(home, found []topology.Binding) types.Set {
-	same := func(a, b topology.Binding) bool { return a.Source == b.Source && a.RoutingKey == b.RoutingKey }
+func homeBindings(home, found []rmqtopology.Binding) types.Set {
+	same := func(a, b rmqtopology.Binding) bool { return a.Source == b.Source && a.RoutingKey == b.RoutingKey }
 	missing := without(home, found)
-	whole := slices.DeleteFunc(slices.Clone(home), func(b topology.Binding) bool {
-		return slices.ContainsFunc(missing, func(m topology.Binding) bool { return same(m, b) })
+	whole := slices.DeleteFunc(slices.Clone(home), func(b rmqtopology.Binding) bool {
+		return slices.ContainsFunc(missing, func(m rmqtopology.Binding) bool { return same(m, b) })
 	})
 	return bindingSet(slices.CompactFunc(whole, same))
 }
 
 // routes computes what the topic owns as far as it does not depend on its retry policy: exchanges, bindings, and most
 // of the queue. What broker_delayed puts into the queue's arguments is there.
-func (m *topicModel) routes(ctx context.Context) (topology.Objects, error) {
-	spec := topology.Spec{
+func (m *topicModel) routes(ctx context.Context) (rmqtopology.Objects, error) {
+	spec := rmqtopology.Spec{
 		Identity: m.identityOf(m.Name), QueueType: topology.QueueType(m.QueueType.ValueString()),
 		DeadLetterQueue: m.DeadLetterQueue.ValueString(), AllowMessageLoss: true, Bindings: m.bindings(ctx),
 		Sequenced: m.Sequenced.ValueBool(), SequenceShards: int(m.SequenceShards.ValueInt64()),

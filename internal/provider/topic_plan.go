@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // refuseDelaysTwice refuses delays beside a ladder, as far as both are known. Those that the ladder has are what the command
@@ -96,7 +97,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 
 // planWorkQueues plans the arguments and the policies of the work queue or of the shards, compared with what the state has
 // of them. unmerged is why it is not known what the policies are to be; nil where it is.
-func (r *topicResource) planWorkQueues(ctx context.Context, plan, state *topicModel, queues []topology.Queue, unmerged error, resp *resource.ModifyPlanResponse) {
+func (r *topicResource) planWorkQueues(ctx context.Context, plan, state *topicModel, queues []rmqtopology.Queue, unmerged error, resp *resource.ModifyPlanResponse) {
 	compared := state != nil && len(resp.RequiresReplace) == 0
 	have, haveShards, havePolicies := types.MapNull(types.StringType), map[string]map[string]string{}, map[string]map[string]string(nil)
 	if compared {
@@ -165,7 +166,7 @@ func (r *topicResource) planArguments(ctx context.Context, plan, state *topicMod
 }
 
 // warn adds the topic's standing warnings that are not acknowledged.
-func (m *topicModel) warn(ctx context.Context, spec topology.Spec, diags *diag.Diagnostics) {
+func (m *topicModel) warn(ctx context.Context, spec rmqtopology.Spec, diags *diag.Diagnostics) {
 	acknowledged := stringsOf(ctx, m.AcknowledgeWarnings)
 	if spec.ParkedQueue != "" && m.Park.ValueString() == string(topology.ParkReject) && !slices.Contains(acknowledged, warningUnusedParkedQueue) {
 		diags.AddAttributeWarning(path.Root("parked_queue"), "Nothing is parked",
@@ -180,7 +181,7 @@ func (m *topicModel) warn(ctx context.Context, spec topology.Spec, diags *diag.D
 				"that is to wait in a hold queue. If the hold queues are for longer delays that handlers ask for, say so with acknowledge_warnings = [%q].",
 				spec.Topic, topology.Hybrid, topology.FormatDuration(holdFrom), topology.FormatDuration(slices.Max(spec.Retry.Delays)), topology.InPlace, warningUnusedHoldQueues))
 	}
-	if m.QueueType.ValueString() == string(topology.Classic) && spec.Retry.MaxRetries > 0 && !slices.Contains(acknowledged, warningClassicInPlace) &&
+	if m.QueueType.ValueString() == string(rmqtopology.Classic) && spec.Retry.MaxRetries > 0 && !slices.Contains(acknowledged, warningClassicInPlace) &&
 		(spec.Retry.Strategy == "" || spec.Retry.Strategy == topology.InPlace) {
 		diags.AddAttributeWarning(path.Root("retry").AtName("strategy"), "Retries in place on a classic queue",
 			fmt.Sprintf("Topic %q waits its retries in the consumer, and its work queue is a classic queue, which counts no deliveries: how often a message was retried is known as long as its delivery lasts. "+

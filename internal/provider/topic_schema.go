@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
@@ -33,7 +34,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				MarkdownDescription: "The topic's name, which is also its work queue's. Changing it replaces the queue.",
 			},
 			"queue_type": schema.StringAttribute{
-				Optional: true, Computed: true, Validators: oneOf([]topology.QueueType{topology.Quorum, topology.Classic}),
+				Optional: true, Computed: true, Validators: oneOf([]topology.QueueType{rmqtopology.Quorum, rmqtopology.Classic}),
 				MarkdownDescription: "The work queue's type: `quorum` or `classic`. Defaults to the convention's; only `rabbitkit` leaves a choice. Changing it replaces the queue (with `on_argument_change = \"migrate\"`: in place).",
 			},
 			"dead_letter_queue": schema.StringAttribute{
@@ -60,7 +61,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				Attributes: map[string]schema.Attribute{
 					"strategy": schema.StringAttribute{
 						Optional: true, Computed: true, Validators: oneOf(topology.Strategies()),
-						MarkdownDescription: "Where a retry waits: `in_place` (in the consumer; the default), `broker_delayed` (in the work queue itself, which RabbitMQ " + topology.BrokerDelayedSince + " and later can delay), " +
+						MarkdownDescription: "Where a retry waits: `in_place` (in the consumer; the default), `broker_delayed` (in the work queue itself, which RabbitMQ " + rmqtopology.BrokerDelayedSince + " and later can delay), " +
 							"`republish` (in a hold queue) or `hybrid` (in place below `hold_from`, in a hold queue at or above). The first two need read permission only, the others publish a copy. " +
 							"Changing to or from `broker_delayed` replaces the queue; in place with `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`.",
 					},
@@ -105,10 +106,10 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 					"Under `acemq` and `rabbitkit` an application that declares the queue itself has to declare the argument too; `queuey` cannot. Defaults to `false`. Changing it replaces the queue.",
 			},
 			"sequence_shards": schema.Int64Attribute{
-				Optional: true, Validators: []validator.Int64{int64validator.Between(1, topology.MaxSequenceShards)},
+				Optional: true, Validators: []validator.Int64{int64validator.Between(1, rmqtopology.MaxSequenceShards)},
 				MarkdownDescription: "How many queues a sequenced topic is spread over under `shove`, which needs it: `orders-seq-0` and so on, bound to the exchange `orders-seq-hash`, which picks one by the hash of the routing key. " +
 					"There is no queue of the topic's own name then. What applications declare has as many (`routing_shards`, 8 unless they say otherwise). " +
-					"Needs RabbitMQ's plugin `" + topology.ConsistentHashPlugin + "`. Changing it replaces the queues, since keys would move from one to another.",
+					"Needs RabbitMQ's plugin `" + rmqtopology.ConsistentHashPlugin + "`. Changing it replaces the queues, since keys would move from one to another.",
 			},
 			"park": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: oneOf([]topology.ParkMode{topology.ParkReject, topology.ParkPublish}),

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // textValidator accepts what check does.
@@ -44,13 +45,13 @@ func durationText() []validator.String { return []validator.String{duration} }
 func nameOf(kind string) []validator.String {
 	return []validator.String{textValidator{
 		"a name that RabbitMQ takes: UTF-8, at most 255 bytes, not starting with amq.", "Invalid name",
-		func(name string) error { return topology.ValidateName(kind, name) },
+		func(name string) error { return rmqtopology.ValidateName(kind, name) },
 	}}
 }
 
 // vhostName accepts what can be a virtual host.
 func vhostName() []validator.String {
-	return []validator.String{textValidator{"the name of a virtual host", "Invalid vhost", topology.ValidateVHost}}
+	return []validator.String{textValidator{"the name of a virtual host", "Invalid vhost", rmqtopology.ValidateVHost}}
 }
 
 // bindingSource refuses the default exchange, to which nothing can be bound.

@@ -10,6 +10,7 @@ import (
 	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // The two kinds of binding, as the API calls them.
@@ -30,17 +31,17 @@ type wireBinding struct {
 	PropertiesKey string `json:"properties_key"`
 }
 
-func (w wireBinding) binding() topology.Binding {
+func (w wireBinding) binding() rmqtopology.Binding {
 	args := w.Arguments
 	if args == nil {
 		args = topology.Arguments{}
 	}
-	return topology.Binding{
+	return rmqtopology.Binding{
 		Source: w.Source, Destination: w.Destination, DestinationType: w.DestinationType, RoutingKey: w.RoutingKey, Arguments: args,
 	}
 }
 
-func bindingObject(b topology.Binding) string {
+func bindingObject(b rmqtopology.Binding) string {
 	text := fmt.Sprintf("binding from %s to %s %q with routing key %q", exchangeObject(b.Source), destinationType(b), b.Destination, b.RoutingKey)
 	if len(b.Arguments) > 0 {
 		text += " and arguments " + topology.CanonicalJSON(b.Arguments)
@@ -48,10 +49,10 @@ func bindingObject(b topology.Binding) string {
 	return text
 }
 
-func destinationType(b topology.Binding) string { return cmp.Or(b.DestinationType, toQueue) }
+func destinationType(b rmqtopology.Binding) string { return cmp.Or(b.DestinationType, toQueue) }
 
 // sameBinding compares by value: source, destination, key and arguments.
-func sameBinding(a, b topology.Binding) bool {
+func sameBinding(a, b rmqtopology.Binding) bool {
 	return a.Source == b.Source && a.Destination == b.Destination && destinationType(a) == destinationType(b) &&
 		a.RoutingKey == b.RoutingKey && sameArguments(a.Arguments, b.Arguments)
 }
@@ -65,14 +66,14 @@ func sameArguments(a, b topology.Arguments) bool {
 
 // bindingsOf turns the API's list into bindings in a fixed order, without those of the default exchange, which every
 // queue has and nobody can remove.
-func bindingsOf(wire []wireBinding) []topology.Binding {
-	out := make([]topology.Binding, 0, len(wire))
+func bindingsOf(wire []wireBinding) []rmqtopology.Binding {
+	out := make([]rmqtopology.Binding, 0, len(wire))
 	for _, w := range wire {
 		if w.Source != "" {
 			out = append(out, w.binding())
 		}
 	}
-	slices.SortFunc(out, func(a, b topology.Binding) int {
+	slices.SortFunc(out, func(a, b rmqtopology.Binding) int {
 		return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.DestinationType, b.DestinationType),
 			cmp.Compare(a.Destination, b.Destination), cmp.Compare(a.RoutingKey, b.RoutingKey),
 			cmp.Compare(topology.CanonicalJSON(a.Arguments), topology.CanonicalJSON(b.Arguments)))
@@ -82,13 +83,13 @@ func bindingsOf(wire []wireBinding) []topology.Binding {
 
 // QueueBindings lists what leads to a queue, without the binding to the default exchange that every queue has. A queue
 // that does not exist has none: RabbitMQ does not say that it is missing.
-func (c *Client) QueueBindings(ctx context.Context, vhost, queue string) ([]topology.Binding, error) {
+func (c *Client) QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtopology.Binding, error) {
 	return c.readBindings(ctx, opRead, "the bindings of "+queueObject(queue), vhost, "queues", vhost, queue, "bindings")
 }
 
 // ExchangeBindings lists the bindings that start at an exchange and those that lead to it. An exchange that does not
 // exist has none: RabbitMQ does not say that it is missing.
-func (c *Client) ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []topology.Binding, err error) {
+func (c *Client) ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []rmqtopology.Binding, err error) {
 	if source, err = c.BindingsFrom(ctx, vhost, exchange); err == nil {
 		destination, err = c.exchangeBindings(ctx, vhost, exchange, toExchange)
 	}
@@ -96,12 +97,12 @@ func (c *Client) ExchangeBindings(ctx context.Context, vhost, exchange string) (
 }
 
 // BindingsFrom lists the bindings that start at an exchange, none where it does not exist.
-func (c *Client) BindingsFrom(ctx context.Context, vhost, exchange string) ([]topology.Binding, error) {
+func (c *Client) BindingsFrom(ctx context.Context, vhost, exchange string) ([]rmqtopology.Binding, error) {
 	return c.exchangeBindings(ctx, vhost, exchange, fromExchange)
 }
 
 // exchangeBindings lists the bindings of which an exchange is this end: fromExchange or toExchange.
-func (c *Client) exchangeBindings(ctx context.Context, vhost, exchange, end string) ([]topology.Binding, error) {
+func (c *Client) exchangeBindings(ctx context.Context, vhost, exchange, end string) ([]rmqtopology.Binding, error) {
 	side := rabbithole.BindingDestination
 	if end == fromExchange {
 		side = rabbithole.BindingSource
@@ -110,18 +111,18 @@ func (c *Client) exchangeBindings(ctx context.Context, vhost, exchange, end stri
 }
 
 // listBindings lists the bindings of a vhost, without those to the default exchange.
-func (c *Client) listBindings(ctx context.Context, vhost string) ([]topology.Binding, error) {
+func (c *Client) listBindings(ctx context.Context, vhost string) ([]rmqtopology.Binding, error) {
 	return c.readBindings(ctx, opList, "the bindings", vhost, "bindings", vhost)
 }
 
-func (c *Client) readBindings(ctx context.Context, op, what, vhost string, path ...string) ([]topology.Binding, error) {
+func (c *Client) readBindings(ctx context.Context, op, what, vhost string, path ...string) ([]rmqtopology.Binding, error) {
 	got, err := get[[]wireBinding](c.newCall(ctx, op, what, vhost), nil, path...)
 	return bindingsOf(got), err
 }
 
 // Bind creates a binding; one that exists with the same key and arguments is fine (RabbitMQ answers 201 both times). A
 // missing exchange or queue is [ErrNotFound]: [Error.MissingExchange] tells which.
-func (c *Client) Bind(ctx context.Context, vhost string, b topology.Binding) error {
+func (c *Client) Bind(ctx context.Context, vhost string, b rmqtopology.Binding) error {
 	if err := checkBinding(vhost, b); err != nil {
 		return err
 	}
@@ -133,20 +134,20 @@ func (c *Client) Bind(ctx context.Context, vhost string, b topology.Binding) err
 	return c.bind(ctx, vhost, b)
 }
 
-func (c *Client) bind(ctx context.Context, vhost string, b topology.Binding) error {
+func (c *Client) bind(ctx context.Context, vhost string, b rmqtopology.Binding) error {
 	x := c.newCall(ctx, opBind, bindingObject(b), vhost)
 	defer c.view.bound(vhost, b)
 	return x.done(x.api().DeclareBinding(vhost, bindingInfo(b)))
 }
 
-func bindingInfo(b topology.Binding) rabbithole.BindingInfo {
+func bindingInfo(b rmqtopology.Binding) rabbithole.BindingInfo {
 	return rabbithole.BindingInfo{
 		Source: b.Source, Destination: b.Destination, DestinationType: destinationType(b), RoutingKey: b.RoutingKey,
 		Arguments: b.Arguments,
 	}
 }
 
-func bindingExchanges(b topology.Binding) []string {
+func bindingExchanges(b rmqtopology.Binding) []string {
 	if destinationType(b) == toExchange {
 		return []string{b.Source, b.Destination}
 	}
@@ -154,7 +155,7 @@ func bindingExchanges(b topology.Binding) []string {
 }
 
 // checkBinding refuses what RabbitMQ takes and its API cannot handle afterwards (measured on 3.10 and 4.3).
-func checkBinding(vhost string, b topology.Binding) error {
+func checkBinding(vhost string, b rmqtopology.Binding) error {
 	var problem string
 	switch kind := destinationType(b); {
 	case kind != toQueue && kind != toExchange:
@@ -173,13 +174,13 @@ func checkBinding(vhost string, b topology.Binding) error {
 
 // Unbind removes the binding that has the same source, destination, routing key and arguments. One that is gone is
 // fine, and so is one whose exchange or queue is gone.
-func (c *Client) Unbind(ctx context.Context, vhost string, b topology.Binding) error {
+func (c *Client) Unbind(ctx context.Context, vhost string, b rmqtopology.Binding) error {
 	_, err := c.unbind(ctx, vhost, b)
 	return err
 }
 
 // unbind is Unbind that also reports whether the binding was there.
-func (c *Client) unbind(ctx context.Context, vhost string, b topology.Binding) (was bool, err error) {
+func (c *Client) unbind(ctx context.Context, vhost string, b rmqtopology.Binding) (was bool, err error) {
 	unlock, err := c.exchanges.bind(ctx, vhost, bindingExchanges(b)...)
 	if err != nil {
 		return false, err
@@ -196,7 +197,7 @@ func (c *Client) unbind(ctx context.Context, vhost string, b topology.Binding) (
 	return true, gone(x.done(x.api().DeleteBinding(vhost, info)))
 }
 
-func (c *Client) findBinding(ctx context.Context, vhost string, b topology.Binding) (wireBinding, bool, error) {
+func (c *Client) findBinding(ctx context.Context, vhost string, b rmqtopology.Binding) (wireBinding, bool, error) {
 	got, err := get[[]wireBinding](c.newCall(ctx, opRead, bindingObject(b), vhost), nil,
 		"bindings", vhost, "e", b.Source, destinationType(b)[:1], b.Destination)
 	for _, w := range got {

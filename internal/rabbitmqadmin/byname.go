@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // DeadLetteringByName are the queues that dead-letter to a queue through the default exchange, by its name, and do not keep
@@ -52,11 +53,11 @@ func deadLetteringByName(ctx context.Context, at reader, vhost, queue string) ([
 
 // keepsUntilRouted: a queue that dead-letters at least once keeps a message that finds no target, and tries again after
 // some minutes. Without overflow = reject-publish the broker takes the strategy and dead-letters at most once.
-func keepsUntilRouted(q LiveQueue, policies []topology.Policy) bool {
+func keepsUntilRouted(q LiveQueue, policies []rmqtopology.Policy) bool {
 	applies := q.Arguments.Canonical()
-	for _, e := range (topology.Queue{Name: q.Name, Type: q.Type, Arguments: q.Arguments}).Effects(policies, q.Policy) {
+	for _, e := range (rmqtopology.Queue{Name: q.Name, Type: q.Type, Arguments: q.Arguments}).Effects(policies, q.Policy) {
 		applies[e.Key] = e.Effective
 	}
-	return q.Type == topology.Quorum && applies[topology.ArgDeadLetterStrategy] == topology.CanonicalJSON("at-least-once") &&
-		applies[topology.ArgOverflow] == topology.CanonicalJSON("reject-publish")
+	return q.Type == rmqtopology.Quorum && applies[rmqtopology.ArgDeadLetterStrategy] == topology.CanonicalJSON("at-least-once") &&
+		applies[rmqtopology.ArgOverflow] == topology.CanonicalJSON("reject-publish")
 }

@@ -9,8 +9,7 @@ import (
 	"strings"
 
 	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // Outcome is what a declaration did.
@@ -39,7 +38,7 @@ func (o Outcome) String() string {
 }
 
 // CreateQueue is [Client.DeclareQueue] for those who need not know whether the queue was there before.
-func (c *Client) CreateQueue(ctx context.Context, vhost string, q topology.Queue) error {
+func (c *Client) CreateQueue(ctx context.Context, vhost string, q rmqtopology.Queue) error {
 	_, err := c.DeclareQueue(ctx, vhost, q)
 	return err
 }
@@ -48,7 +47,7 @@ func (c *Client) CreateQueue(ctx context.Context, vhost string, q topology.Queue
 // is an [*InequivalentError]; that it does not differ there proves little: RabbitMQ does not compare every argument.
 //
 // One that this client has deleted is made again a second after that at the earliest: see recreate.go.
-func (c *Client) DeclareQueue(ctx context.Context, vhost string, q topology.Queue) (Outcome, error) {
+func (c *Client) DeclareQueue(ctx context.Context, vhost string, q rmqtopology.Queue) (Outcome, error) {
 	x := c.newCall(ctx, opCreate, queueObject(q.Name), vhost)
 	if err := checkName(x.object, vhost, q.Name); err != nil {
 		return Unknown, err

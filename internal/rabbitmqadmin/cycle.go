@@ -2,28 +2,27 @@ package rabbitmqadmin
 
 import (
 	"context"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"slices"
 	"sync"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Plan is what is about to exist in a vhost, beside or in the place of what does. Its methods may be called from several
 // goroutines.
 type Plan struct {
 	mu        sync.Mutex
-	queues    map[string]topology.Queue
-	exchanges map[string]string             // types
-	bindings  map[string][]topology.Binding // by source
+	queues    map[string]rmqtopology.Queue
+	exchanges map[string]string                // types
+	bindings  map[string][]rmqtopology.Binding // by source
 }
 
 // NewPlan returns a plan without anything in it.
 func NewPlan() *Plan {
-	return &Plan{queues: map[string]topology.Queue{}, exchanges: map[string]string{}, bindings: map[string][]topology.Binding{}}
+	return &Plan{queues: map[string]rmqtopology.Queue{}, exchanges: map[string]string{}, bindings: map[string][]rmqtopology.Binding{}}
 }
 
 // Add plans objects.
-func (p *Plan) Add(objects topology.Objects) {
+func (p *Plan) Add(objects rmqtopology.Objects) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, q := range objects.Queues {
@@ -37,7 +36,7 @@ func (p *Plan) Add(objects topology.Objects) {
 	}
 }
 
-func (p *Plan) queue(name string) (topology.Queue, bool) {
+func (p *Plan) queue(name string) (rmqtopology.Queue, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	q, ok := p.queues[name]
@@ -45,7 +44,7 @@ func (p *Plan) queue(name string) (topology.Queue, bool) {
 }
 
 // exchange is the type of a planned exchange and its planned bindings.
-func (p *Plan) exchange(name string) (kind string, bindings []topology.Binding) {
+func (p *Plan) exchange(name string) (kind string, bindings []rmqtopology.Binding) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.exchanges[name], slices.Clone(p.bindings[name])
@@ -99,14 +98,14 @@ func (w *cycleWalk) routeOf(ctx context.Context, name string) (route deadLetterR
 		if live, found, err = w.v.FindQueue(ctx, w.vhost, name); err != nil || !found {
 			return route, false, err
 		}
-		q = topology.Queue{Name: name, Type: live.Type, Arguments: live.Arguments}
+		q = rmqtopology.Queue{Name: name, Type: live.Type, Arguments: live.Arguments}
 	}
 	policies, err := w.v.Policies(ctx, w.vhost)
 	if err != nil {
 		return route, false, err
 	}
-	exchange, dead := live.Arguments[topology.ArgDeadLetterExchange].(string)
-	key, hasKey := live.Arguments[topology.ArgDeadLetterKey].(string)
+	exchange, dead := live.Arguments[rmqtopology.ArgDeadLetterExchange].(string)
+	key, hasKey := live.Arguments[rmqtopology.ArgDeadLetterKey].(string)
 	for _, p := range q.Policies(policies, live.Policy) {
 		if set, ok := p.Definition[policyDeadLetterExchange].(string); ok && !dead {
 			exchange, dead = set, true

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // Depth is how many messages a queue holds.
@@ -31,7 +32,7 @@ type counts struct {
 
 // exact reports whether the counts were taken when they were asked for. A classic queue's process is asked; a quorum
 // queue's counts are those of its last tick.
-func (c counts) exact() bool { return c.present && c.kind == topology.Classic }
+func (c counts) exact() bool { return c.present && c.kind == rmqtopology.Classic }
 
 // readCounts reads the names and counts of a vhost's queues, as fresh as the API has them. It asks for "queue totals"
 // without statistics. The statistics themselves are older: they collect every 5 s what queues report every 5 s, so that

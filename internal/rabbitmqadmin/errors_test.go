@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"net/http"
 	"strings"
 	"sync"
 	"testing"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 func TestUnauthorized(t *testing.T) {
@@ -30,7 +29,7 @@ func TestUnauthorized(t *testing.T) {
 			t.Parallel()
 			f := fake(t, func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusUnauthorized, body) })
 			c, _ := newClient(t, nil, f.URL)
-			_, err := c.DeclareQueue(t.Context(), "v", topology.Queue{Name: "q"})
+			_, err := c.DeclareQueue(t.Context(), "v", rmqtopology.Queue{Name: "q"})
 			if !errors.Is(err, ErrUnauthorized) || errors.Is(err, ErrCredentials) != tc.credentials || errors.Is(err, ErrPermission) != tc.permission {
 				t.Errorf("kinds of %v", err)
 			}
@@ -51,7 +50,7 @@ func TestInequivalent(t *testing.T) {
 	})
 	c, _ := newClient(t, nil, f.URL)
 	var e *InequivalentError
-	if _, err := c.DeclareQueue(t.Context(), "v", topology.Queue{Name: "q"}); !errors.As(err, &e) || e.Queue != "q" || e.Reason != reason {
+	if _, err := c.DeclareQueue(t.Context(), "v", rmqtopology.Queue{Name: "q"}); !errors.As(err, &e) || e.Queue != "q" || e.Reason != reason {
 		t.Errorf("queue: %v", err)
 	}
 	if err := c.CreateExchange(t.Context(), "v", LiveExchange{Name: "e", Type: "direct"}); !errors.As(err, &e) || e.Exchange != "e" {
@@ -115,7 +114,7 @@ func TestSecretsAreNowhere(t *testing.T) {
 			cfg.Logf = func(_ context.Context, msg string, fields map[string]any) { say(fmt.Sprint(msg, fields)) }
 		}, f.URL)
 		_, ping := c.Ping(t.Context())
-		_, declared := c.DeclareQueue(t.Context(), "v", topology.Queue{Name: "q"})
+		_, declared := c.DeclareQueue(t.Context(), "v", rmqtopology.Queue{Name: "q"})
 		_, deleted := c.SafeDelete(t.Context(), SafeDelete{VHost: "v", Queues: []string{"q"}})
 		for _, err := range []error{ping, declared, deleted, second(c.Queue(t.Context(), "v", "q"))} {
 			if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 const (
@@ -129,11 +130,11 @@ func must(t *testing.T, err error) {
 // makeQueue creates a queue with the arguments and what its type needs.
 func makeQueue(t *testing.T, c *Client, vhost, name string, kind topology.QueueType, args topology.Arguments) {
 	t.Helper()
-	all := topology.Arguments{topology.ArgQueueType: string(kind)}
+	all := topology.Arguments{rmqtopology.ArgQueueType: string(kind)}
 	for key, value := range args {
 		all[key] = value
 	}
-	must(t, c.CreateQueue(t.Context(), vhost, topology.Queue{Name: name, Type: kind, Arguments: all}))
+	must(t, c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: name, Type: kind, Arguments: all}))
 }
 
 func makeExchange(t *testing.T, c *Client, vhost, name, kind string) {
@@ -141,11 +142,11 @@ func makeExchange(t *testing.T, c *Client, vhost, name, kind string) {
 	must(t, c.CreateExchange(t.Context(), vhost, LiveExchange{Name: name, Type: kind, Durable: true}))
 }
 
-func bindingTo(source, queue, key string) topology.Binding {
-	return topology.Binding{Source: source, Destination: queue, DestinationType: toQueue, RoutingKey: key}
+func bindingTo(source, queue, key string) rmqtopology.Binding {
+	return rmqtopology.Binding{Source: source, Destination: queue, DestinationType: toQueue, RoutingKey: key}
 }
 
-func bind(t *testing.T, c *Client, vhost string, bindings ...topology.Binding) {
+func bind(t *testing.T, c *Client, vhost string, bindings ...rmqtopology.Binding) {
 	t.Helper()
 	for _, b := range bindings {
 		must(t, c.Bind(t.Context(), vhost, b))

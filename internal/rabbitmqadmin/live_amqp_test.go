@@ -13,7 +13,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 func TestLiveExactDepths(t *testing.T) {
@@ -44,7 +44,7 @@ func TestLiveAMQPConnectionIsReplaced(t *testing.T) {
 		cfg.UserAgent = agent
 		cfg.MaxRetries = -1
 	})
-	makeQueue(t, c, vhost, "q", topology.Classic, nil)
+	makeQueue(t, c, vhost, "q", rmqtopology.Classic, nil)
 	must(t, second(c.amqp.depths(t.Context(), vhost, []string{"q"})))
 	name := ""
 	brokertest.WaitFor(t, func() (bool, string) {
@@ -92,11 +92,11 @@ func TestLiveSafeDeleteFailsHalfway(t *testing.T) {
 	t.Parallel()
 	c, b, vhost := live(t, nil)
 	makeExchange(t, c, vhost, "e", "direct")
-	makeQueue(t, c, vhost, "first", topology.Quorum, nil)
-	makeQueue(t, c, vhost, "third", topology.Quorum, nil)
+	makeQueue(t, c, vhost, "first", rmqtopology.Quorum, nil)
+	makeQueue(t, c, vhost, "third", rmqtopology.Quorum, nil)
 	_, err := brokertest.Channel(t, b, vhost).QueueDeclare("exclusive", false, false, true, false, nil)
 	must(t, err)
-	own := []topology.Binding{bindingTo("e", "first", "k"), bindingTo("e", "third", "k")}
+	own := []rmqtopology.Binding{bindingTo("e", "first", "k"), bindingTo("e", "third", "k")}
 	bind(t, c, vhost, own...)
 	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"first", "exclusive", "third"}, OwnBindings: own})
 	var e *Error

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // allScopes are those of a token that may do what the provider does.
@@ -34,7 +35,7 @@ func TestLiveToken(t *testing.T) {
 	}
 
 	c := as(issuer.Token("terraform", soon, allScopes...))
-	makeQueue(t, c, vhost, "q", topology.Quorum, nil)
+	makeQueue(t, c, vhost, "q", rmqtopology.Quorum, nil)
 	got, err := c.amqp.depths(t.Context(), vhost, []string{"q"})
 	if err != nil || !got["q"].exists {
 		t.Fatalf("%+v %v", got, err)
@@ -54,7 +55,7 @@ func TestLiveToken(t *testing.T) {
 		"another vhost":  {issuer.Token("terraform", soon, "tag:management", "read:elsewhere/*"), ErrVHostUnreadable, "the access token's user"},
 		"read only":      {issuer.Token("terraform", soon, "tag:management", "read:*/*"), ErrPermission, "a scope like rabbitmq.configure:VHOST/NAME"},
 	} {
-		err := as(tc.token).CreateQueue(t.Context(), vhost, topology.Queue{Name: "other", Type: topology.Classic, Arguments: topology.Arguments{topology.ArgQueueType: "classic"}})
+		err := as(tc.token).CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: "other", Type: rmqtopology.Classic, Arguments: topology.Arguments{rmqtopology.ArgQueueType: "classic"}})
 		if !errors.Is(err, tc.is) || !strings.Contains(err.Error(), tc.says) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -85,7 +86,7 @@ func TestLiveTokenIsRenewed(t *testing.T) {
 			return string(text), err
 		}
 	})
-	makeQueue(t, c, vhost, "q", topology.Classic, nil)
+	makeQueue(t, c, vhost, "q", rmqtopology.Classic, nil)
 	_, err := c.amqp.depths(t.Context(), vhost, []string{"q"})
 	must(t, err)
 	brokertest.WaitFor(t, func() (bool, string) {
@@ -130,7 +131,7 @@ func TestLiveExternal(t *testing.T) {
 	b, ca := secured(t, "ssl_options", "listeners.ssl.1 = {secure_ip}:{secure_port}")
 	vhost := brokertest.VHost(t, b)
 	c := liveClient(t, b, nil)
-	makeQueue(t, c, vhost, "q", topology.Quorum, nil)
+	makeQueue(t, c, vhost, "q", rmqtopology.Quorum, nil)
 	as := func(config *tls.Config, endpoint string) error {
 		c := liveClient(t, b, func(cfg *Config) {
 			cfg.AMQPEndpoints, cfg.TLS, cfg.External = []string{"amqps://" + endpoint}, config, true

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // awkward are names that any layer in between may get wrong.
@@ -26,10 +27,10 @@ func TestLiveNamesRoundTrip(t *testing.T) {
 	for _, name := range awkward {
 		t.Run(name, func(t *testing.T) {
 			exchange := name + "-x"
-			if outcome, err := c.DeclareQueue(ctx, vhost, topology.Queue{Name: name}); err != nil || outcome != Created {
+			if outcome, err := c.DeclareQueue(ctx, vhost, rmqtopology.Queue{Name: name}); err != nil || outcome != Created {
 				t.Fatalf("creating: %v, %v", outcome, err)
 			}
-			if outcome, err := c.DeclareQueue(ctx, vhost, topology.Queue{Name: name}); err != nil || outcome != Existed {
+			if outcome, err := c.DeclareQueue(ctx, vhost, rmqtopology.Queue{Name: name}); err != nil || outcome != Existed {
 				t.Fatalf("creating again: %v, %v", outcome, err)
 			}
 			q, err := c.Queue(ctx, vhost, name)
@@ -41,18 +42,18 @@ func TestLiveNamesRoundTrip(t *testing.T) {
 			if err != nil || e.Name != exchange || e.Type != "direct" || !e.Durable || e.Internal {
 				t.Fatalf("reading the exchange: %+v, %v", e, err)
 			}
-			b := topology.Binding{Source: exchange, Destination: name, DestinationType: "queue", RoutingKey: name, Arguments: topology.Arguments{}}
-			e2e := topology.Binding{Source: exchange, Destination: "plain-exchange", DestinationType: "exchange", RoutingKey: name, Arguments: topology.Arguments{"x": name}}
+			b := rmqtopology.Binding{Source: exchange, Destination: name, DestinationType: "queue", RoutingKey: name, Arguments: topology.Arguments{}}
+			e2e := rmqtopology.Binding{Source: exchange, Destination: "plain-exchange", DestinationType: "exchange", RoutingKey: name, Arguments: topology.Arguments{"x": name}}
 			bind(t, c, vhost, b, b, e2e)
 			bindings, err := c.QueueBindings(ctx, vhost, name)
-			if err != nil || !reflect.DeepEqual(bindings, []topology.Binding{b}) {
+			if err != nil || !reflect.DeepEqual(bindings, []rmqtopology.Binding{b}) {
 				t.Fatalf("bindings of the queue: %+v, %v", bindings, err)
 			}
 			from, to, err := c.ExchangeBindings(ctx, vhost, exchange)
-			if err != nil || !reflect.DeepEqual(from, []topology.Binding{e2e, b}) || len(to) != 0 {
+			if err != nil || !reflect.DeepEqual(from, []rmqtopology.Binding{e2e, b}) || len(to) != 0 {
 				t.Fatalf("bindings of the exchange: %+v, %+v, %v", from, to, err)
 			}
-			if _, to, err = c.ExchangeBindings(ctx, vhost, "plain-exchange"); err != nil || !reflect.DeepEqual(to, []topology.Binding{e2e}) {
+			if _, to, err = c.ExchangeBindings(ctx, vhost, "plain-exchange"); err != nil || !reflect.DeepEqual(to, []rmqtopology.Binding{e2e}) {
 				t.Fatalf("bindings to the exchange: %+v, %v", to, err)
 			}
 			for range 2 { // the second time they are gone already
@@ -79,7 +80,7 @@ func TestLiveNamesRoundTrip(t *testing.T) {
 func TestLineBreaksInNamesAreRefused(t *testing.T) {
 	t.Parallel()
 	c, _ := newClient(t, nil, "http://localhost:1")
-	if _, err := c.DeclareQueue(t.Context(), "v", topology.Queue{Name: "a\n"}); err == nil {
+	if _, err := c.DeclareQueue(t.Context(), "v", rmqtopology.Queue{Name: "a\n"}); err == nil {
 		t.Error("a queue is not refused")
 	}
 	if err := c.CreateExchange(t.Context(), "v", LiveExchange{Name: "a\rb", Type: "direct"}); err == nil {
@@ -108,7 +109,7 @@ func TestLiveVHostNamesRoundTrip(t *testing.T) {
 			})
 			permissions := map[string]string{"configure": ".*", "write": ".*", "read": ".*"}
 			brokertest.Request(t, b, http.MethodPut, "/api/permissions/"+url.PathEscape(vhost)+"/"+b.Username(), permissions)
-			must(t, c.CreateQueue(t.Context(), vhost, topology.Queue{Name: "q"}))
+			must(t, c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: "q"}))
 			queues, err := c.Queues(t.Context(), vhost)
 			if err != nil || len(queues) != 1 || queues[0].Name != "q" || queues[0].VHost != vhost {
 				t.Fatalf("listing: %+v, %v", queues, err)
@@ -130,7 +131,7 @@ func TestLiveArgumentsKeepTheirTypes(t *testing.T) {
 		"x-list": []any{int64(1), "1", true, []any{}}, "x-table": map[string]any{"a": map[string]any{"b": int64(1)}, "ü": "€"},
 		"x-odd key/%": "v",
 	}
-	must(t, c.CreateQueue(t.Context(), vhost, topology.Queue{Name: "q", Arguments: args}))
+	must(t, c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: "q", Arguments: args}))
 	q, err := c.Queue(t.Context(), vhost, "q")
 	must(t, err)
 	if got, want := topology.CanonicalJSON(q.Arguments), topology.CanonicalJSON(args); got != want {
@@ -147,11 +148,11 @@ func TestLiveArgumentsKeepTheirTypes(t *testing.T) {
 	if got, want := topology.CanonicalJSON(e.Arguments), topology.CanonicalJSON(args); got != want || !e.Internal {
 		t.Errorf("exchange arguments (internal %v)\n got %s\nwant %s", e.Internal, got, want)
 	}
-	b := topology.Binding{Source: "e", Destination: "q", DestinationType: "queue", Arguments: args}
+	b := rmqtopology.Binding{Source: "e", Destination: "q", DestinationType: "queue", Arguments: args}
 	other := b
 	other.Arguments = topology.Arguments{"x-string": int64(5000)}
 	bind(t, c, vhost, b, other)
-	must(t, c.Unbind(t.Context(), vhost, topology.Binding{Source: "e", Destination: "q", Arguments: topology.Arguments{"x-string": "5000"}})) // neither
+	must(t, c.Unbind(t.Context(), vhost, rmqtopology.Binding{Source: "e", Destination: "q", Arguments: topology.Arguments{"x-string": "5000"}})) // neither
 	bindings, err := c.QueueBindings(t.Context(), vhost, "q")
 	must(t, err)
 	if len(bindings) != 2 {
@@ -159,14 +160,14 @@ func TestLiveArgumentsKeepTheirTypes(t *testing.T) {
 	}
 	must(t, c.Unbind(t.Context(), vhost, b))
 	bindings, err = c.QueueBindings(t.Context(), vhost, "q")
-	if err != nil || !reflect.DeepEqual(bindings, []topology.Binding{other}) {
+	if err != nil || !reflect.DeepEqual(bindings, []rmqtopology.Binding{other}) {
 		t.Fatalf("bindings after one was removed: %+v, %v", bindings, err)
 	}
 }
 
 func TestBindRefusesWhatTheAPICannotHandle(t *testing.T) {
 	t.Parallel()
-	for name, b := range map[string]topology.Binding{
+	for name, b := range map[string]rmqtopology.Binding{
 		"default exchange":     {Destination: "q", RoutingKey: "q"},
 		"tilde with arguments": {Source: "e", Destination: "q", RoutingKey: "a~b", Arguments: topology.Arguments{"x": int64(1)}},
 		"one dot":              {Source: "e", Destination: "q", RoutingKey: "."},

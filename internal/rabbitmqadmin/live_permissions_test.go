@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 func as(t *testing.T, b *brokertest.Broker, user, password string) *Client {
@@ -18,7 +18,7 @@ func TestLivePermissions(t *testing.T) {
 	t.Parallel()
 	admin, b, vhost := live(t, nil)
 	other := brokertest.VHost(t, b)
-	makeQueue(t, admin, vhost, "q", topology.Quorum, nil)
+	makeQueue(t, admin, vhost, "q", rmqtopology.Quorum, nil)
 	makeExchange(t, admin, vhost, "e", "direct")
 
 	t.Run("wrong password", func(t *testing.T) {
@@ -43,7 +43,7 @@ func TestLivePermissions(t *testing.T) {
 		_, deletion := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q", "missing"}})
 		for what, err := range map[string]error{
 			"queue": queue, "missing": missing, "list": list, "bindings": bindings, "safe delete": deletion,
-			"create": c.CreateQueue(t.Context(), vhost, topology.Queue{Name: "q"}), "delete": c.DeleteQueue(t.Context(), vhost, "missing"),
+			"create": c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: "q"}), "delete": c.DeleteQueue(t.Context(), vhost, "missing"),
 			"bind": c.Bind(t.Context(), vhost, bindingTo("e", "q", "k")), "unbind": c.Unbind(t.Context(), vhost, bindingTo("e", "q", "k")),
 		} {
 			if !errors.Is(err, ErrVHostUnreadable) || errors.Is(err, ErrNotFound) {
@@ -55,23 +55,23 @@ func TestLivePermissions(t *testing.T) {
 		if _, err := admin.Queue(t.Context(), "no such vhost", "q"); !errors.Is(err, ErrVHostUnreadable) || errors.Is(err, ErrNotFound) {
 			t.Error(err)
 		}
-		if err := admin.CreateQueue(t.Context(), "no such vhost", topology.Queue{Name: "q"}); !errors.Is(err, ErrVHostUnreadable) {
+		if err := admin.CreateQueue(t.Context(), "no such vhost", rmqtopology.Queue{Name: "q"}); !errors.Is(err, ErrVHostUnreadable) {
 			t.Error(err)
 		}
 	})
 	t.Run("no permission on the object", func(t *testing.T) {
 		user, password := brokertest.User(t, b, vhost, "^mine", "^mine", "^mine", "management")
 		c := as(t, b, user, password)
-		if q, err := c.Queue(t.Context(), vhost, "q"); err != nil || q.Type != topology.Quorum {
+		if q, err := c.Queue(t.Context(), vhost, "q"); err != nil || q.Type != rmqtopology.Quorum {
 			t.Errorf("reading takes no permission on the queue: %v", err)
 		}
 		if _, err := c.Queue(t.Context(), vhost, "missing"); !errors.Is(err, ErrNotFound) {
 			t.Errorf("reading what is missing: %v", err)
 		}
-		must(t, c.CreateQueue(t.Context(), vhost, topology.Queue{Name: "mine"}))
+		must(t, c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: "mine"}))
 		for what, err := range map[string]error{
-			"create":             c.CreateQueue(t.Context(), vhost, topology.Queue{Name: "theirs"}),
-			"create with target": c.CreateQueue(t.Context(), vhost, topology.Queue{Name: "mine2", Arguments: deadLettersTo("theirs")}),
+			"create":             c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: "theirs"}),
+			"create with target": c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: "mine2", Arguments: deadLettersTo("theirs")}),
 			"declare exchange":   c.CreateExchange(t.Context(), vhost, LiveExchange{Name: "theirs", Type: "direct", Durable: true}),
 			"bind":               c.Bind(t.Context(), vhost, bindingTo("e", "q", "k")),
 			"delete":             c.DeleteQueue(t.Context(), vhost, "q"),
@@ -114,7 +114,7 @@ func TestLiveWrongPrefix(t *testing.T) {
 		c := liveClient(t, b, func(cfg *Config) { cfg.Endpoints = []string{b.ManagementURL() + prefix} })
 		for what, err := range map[string]error{
 			"ping": second(c.Ping(t.Context())), "queue": second(c.Queue(t.Context(), vhost, "q")), "delete": c.DeleteQueue(t.Context(), vhost, "q"),
-			"list": second(c.Queues(t.Context(), vhost)), "create": c.CreateQueue(t.Context(), vhost, topology.Queue{Name: "q"}),
+			"list": second(c.Queues(t.Context(), vhost)), "create": c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: "q"}),
 		} {
 			if err == nil || errors.Is(err, ErrNotFound) || !strings.Contains(err.Error(), "path") {
 				t.Errorf("%s: %v", what, err)

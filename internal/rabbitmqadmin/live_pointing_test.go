@@ -9,12 +9,13 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 func deadLettersTo(exchange string, key ...string) topology.Arguments {
-	args := topology.Arguments{topology.ArgDeadLetterExchange: exchange}
+	args := topology.Arguments{rmqtopology.ArgDeadLetterExchange: exchange}
 	if len(key) > 0 {
-		args[topology.ArgDeadLetterKey] = key[0]
+		args[rmqtopology.ArgDeadLetterKey] = key[0]
 	}
 	return args
 }
@@ -26,11 +27,11 @@ func TestLivePointingAt(t *testing.T) {
 		makeExchange(t, c, vhost, name, kind)
 	}
 	must(t, c.CreateExchange(t.Context(), vhost, LiveExchange{Name: "falls-through", Type: "direct", Durable: true, Arguments: topology.Arguments{"alternate-exchange": "fanout"}}))
-	makeQueue(t, c, vhost, "dlq", topology.Classic, deadLettersTo("", "dlq")) // pointing at itself is nobody's business
+	makeQueue(t, c, vhost, "dlq", rmqtopology.Classic, deadLettersTo("", "dlq")) // pointing at itself is nobody's business
 	bind(t, c, vhost, bindingTo("direct", "dlq", "hit"), bindingTo("topic", "dlq", "a.*.#"), bindingTo("fanout", "dlq", ""), bindingTo("headers", "dlq", "whatever"),
-		topology.Binding{Source: "front", Destination: "direct", DestinationType: "exchange", RoutingKey: "hit"},
-		topology.Binding{Source: "front", Destination: "direct", DestinationType: "exchange", RoutingKey: "miss"},
-		topology.Binding{Source: "direct", Destination: "front", DestinationType: "exchange", RoutingKey: "circle"})
+		rmqtopology.Binding{Source: "front", Destination: "direct", DestinationType: "exchange", RoutingKey: "hit"},
+		rmqtopology.Binding{Source: "front", Destination: "direct", DestinationType: "exchange", RoutingKey: "miss"},
+		rmqtopology.Binding{Source: "direct", Destination: "front", DestinationType: "exchange", RoutingKey: "circle"})
 	sources := map[string]struct {
 		args   topology.Arguments
 		points bool
@@ -59,7 +60,7 @@ func TestLivePointingAt(t *testing.T) {
 	}
 	var want []string
 	for name, source := range sources {
-		makeQueue(t, c, vhost, name, topology.Classic, source.args)
+		makeQueue(t, c, vhost, name, rmqtopology.Classic, source.args)
 		if source.points {
 			want = append(want, name)
 		}
@@ -108,19 +109,19 @@ func TestLiveDeleteExchangeIfUnused(t *testing.T) {
 	}
 	makeExchange(t, c, vhost, "e", "direct")
 	makeExchange(t, c, vhost, "other", "direct")
-	makeQueue(t, c, vhost, "q", topology.Classic, nil)
+	makeQueue(t, c, vhost, "q", rmqtopology.Classic, nil)
 
 	from := bindingTo("e", "q", "k")
 	bind(t, c, vhost, from)
 	try(false, `to queue "q" with routing key "k"`)
 	must(t, c.Unbind(t.Context(), vhost, from))
 
-	to := topology.Binding{Source: "other", Destination: "e", DestinationType: "exchange", RoutingKey: "k"}
+	to := rmqtopology.Binding{Source: "other", Destination: "e", DestinationType: "exchange", RoutingKey: "k"}
 	bind(t, c, vhost, to)
 	try(false, `from exchange "other" to exchange "e"`)
 	must(t, c.Unbind(t.Context(), vhost, to))
 
-	makeQueue(t, c, vhost, "source", topology.Quorum, deadLettersTo("e", "k"))
+	makeQueue(t, c, vhost, "source", rmqtopology.Quorum, deadLettersTo("e", "k"))
 	try(false, `queue "source", whose x-dead-letter-exchange`)
 	must(t, c.DeleteQueue(t.Context(), vhost, "source"))
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // What is said of a pattern that Go cannot read is what the broker does, or that it is not known.
@@ -20,21 +21,21 @@ func TestLivePatternsThatGoCannotRead(t *testing.T) {
 	c, _, vhost := live(t, nil)
 	names := []string{"orders", "orders-migrating", "amqx.x", "shop-a1", "ORDERS"}
 	for _, name := range names {
-		makeQueue(t, c, vhost, name, topology.Classic, nil)
+		makeQueue(t, c, vhost, name, rmqtopology.Classic, nil)
 	}
 	for pattern, unread := range map[string]bool{
 		`^(?!amqx\.).*`: false, `^(?!amqx\.|shop)`: false, `(?<!s)$`: false, `(?<=orders)-`: false, `^(?>orders)$`: false, `(?i)^(?=ORD)`: false,
 		`^(.)\1`: false, `(?!x)^\w+$`: false, `^(?!\d)[[:alpha:]]+$`: false, `^(?P<n>o)(?!x)`: false, `(?!x)^\S\s?$`: false,
 		`^o++rders(?!-)`: true, `^(o(?1)?)`: true,
 	} {
-		p := topology.Policy{Name: "p", Pattern: pattern, ApplyTo: "queues", Definition: topology.Arguments{"max-length": int64(5)}}
+		p := rmqtopology.Policy{Name: "p", Pattern: pattern, ApplyTo: "queues", Definition: topology.Arguments{"max-length": int64(5)}}
 		must(t, c.PutPolicy(t.Context(), vhost, p))
 		policies, err := c.Policies(t.Context(), vhost)
 		must(t, err)
 		queues, err := c.Queues(t.Context(), vhost)
 		must(t, err)
 		for _, live := range queues {
-			q := topology.Queue{Name: live.Name, Type: live.Type}
+			q := rmqtopology.Queue{Name: live.Name, Type: live.Type}
 			applies, known := len(q.Policies(policies, "")) > 0, !policies[0].MayMatch(q)
 			if known == unread || known && applies != (live.Policy == "p") {
 				t.Errorf("%q on %q: applies %t, known %t; the broker says %q", pattern, live.Name, applies, known, live.Policy)
@@ -46,8 +47,8 @@ func TestLivePatternsThatGoCannotRead(t *testing.T) {
 func TestLivePolicies(t *testing.T) {
 	t.Parallel()
 	c, b, vhost := live(t, nil)
-	for _, name := range []string{"orders", "a.b", "ü-漢", "a\tb", "(x)+", "a b", "a/b", strings.Repeat("x", topology.MaxNameBytes), "^a", `a\b`, "[z]", "\x7fx", `a"b`, "a$"} {
-		q := topology.Queue{Name: name, Type: topology.Quorum, Arguments: topology.Arguments{topology.ArgQueueType: "quorum", topology.ArgMaxLength: int64(5), topology.ArgDeliveryLimit: int64(7)}}.ViaPolicy()
+	for _, name := range []string{"orders", "a.b", "ü-漢", "a\tb", "(x)+", "a b", "a/b", strings.Repeat("x", rmqtopology.MaxNameBytes), "^a", `a\b`, "[z]", "\x7fx", `a"b`, "a$"} {
+		q := rmqtopology.Queue{Name: name, Type: rmqtopology.Quorum, Arguments: topology.Arguments{rmqtopology.ArgQueueType: "quorum", rmqtopology.ArgMaxLength: int64(5), rmqtopology.ArgDeliveryLimit: int64(7)}}.ViaPolicy()
 		must(t, c.PutPolicy(t.Context(), vhost, *q.Policy))
 		must(t, c.CreateQueue(t.Context(), vhost, q))
 		// What the broker says applies is the policy, whatever characters are in the name.
@@ -59,7 +60,7 @@ func TestLivePolicies(t *testing.T) {
 		}
 		policies, err := c.Policies(t.Context(), vhost)
 		must(t, err)
-		if own := topology.OwnPolicy(name, policies); own == nil || !maps.Equal(own.Canonical(), q.Policy.Canonical()) || len(q.Policies(policies, "")) != 1 {
+		if own := rmqtopology.OwnPolicy(name, policies); own == nil || !maps.Equal(own.Canonical(), q.Policy.Canonical()) || len(q.Policies(policies, "")) != 1 {
 			t.Errorf("the policy of %q is %+v", name, own)
 		}
 		must(t, c.DeleteQueue(t.Context(), vhost, name))
@@ -69,11 +70,11 @@ func TestLivePolicies(t *testing.T) {
 	if left, err := c.Policies(t.Context(), vhost); err != nil || len(left) > 0 {
 		t.Errorf("left are %v, %v", left, err)
 	}
-	invalid := topology.Policy{Name: "p", Pattern: "a", ApplyTo: "queues", Definition: topology.Arguments{"message-ttl": "soon"}}
+	invalid := rmqtopology.Policy{Name: "p", Pattern: "a", ApplyTo: "queues", Definition: topology.Arguments{"message-ttl": "soon"}}
 	if err := c.PutPolicy(t.Context(), vhost, invalid); err == nil || !strings.Contains(err.Error(), `cannot create policy "p"`) || !strings.Contains(err.Error(), "is not a valid message TTL") {
 		t.Error(err)
 	}
-	if err := c.PutPolicy(t.Context(), vhost, topology.Policy{Name: "op", Operator: true}); err == nil {
+	if err := c.PutPolicy(t.Context(), vhost, rmqtopology.Policy{Name: "op", Operator: true}); err == nil {
 		t.Error("an operator policy is made as a policy")
 	}
 
@@ -83,7 +84,7 @@ func TestLivePolicies(t *testing.T) {
 		if got, err := u.MayWritePolicies(t.Context()); err != nil || got != may {
 			t.Errorf("%s: %v, %v", tag, got, err)
 		}
-		p := topology.Policy{Name: "p", Pattern: "a", ApplyTo: "queues", Definition: topology.Arguments{"max-length": int64(1)}}
+		p := rmqtopology.Policy{Name: "p", Pattern: "a", ApplyTo: "queues", Definition: topology.Arguments{"max-length": int64(1)}}
 		for what, err := range map[string]error{"put": u.PutPolicy(t.Context(), vhost, p), "delete": u.DeletePolicy(t.Context(), vhost, "p")} {
 			if may != (err == nil) || !may && (!errors.Is(err, ErrPermission) || !strings.Contains(err.Error(), `takes the user tag "policymaker"`)) {
 				t.Errorf("%s as %s: %v", what, tag, err)
@@ -96,8 +97,8 @@ func TestLivePolicies(t *testing.T) {
 func TestLivePoliciesOfAView(t *testing.T) {
 	t.Parallel()
 	c, _, vhost := live(t, nil)
-	policy := func(name string, length int64) topology.Policy {
-		return topology.Policy{Name: name, Pattern: "^" + name + "$", ApplyTo: "queues", Definition: topology.Arguments{"max-length": length}}
+	policy := func(name string, length int64) rmqtopology.Policy {
+		return rmqtopology.Policy{Name: name, Pattern: "^" + name + "$", ApplyTo: "queues", Definition: topology.Arguments{"max-length": length}}
 	}
 	known := func(want ...string) {
 		t.Helper()
@@ -130,7 +131,7 @@ func TestLivePoliciesOfAView(t *testing.T) {
 		t.Errorf("it took %d requests", n)
 	}
 	// After a write that failed it is read again.
-	if err := c.PutPolicy(t.Context(), vhost, topology.Policy{Name: "c", Pattern: "c", ApplyTo: "queues", Definition: topology.Arguments{"made-up": int64(1)}}); err == nil {
+	if err := c.PutPolicy(t.Context(), vhost, rmqtopology.Policy{Name: "c", Pattern: "c", ApplyTo: "queues", Definition: topology.Arguments{"made-up": int64(1)}}); err == nil {
 		t.Error("a policy that the broker does not know is made")
 	}
 	before = c.Requests()
@@ -144,18 +145,18 @@ func TestLivePoliciesOfAView(t *testing.T) {
 func TestLiveDeadLetterRoutesOfOwnPolicies(t *testing.T) {
 	t.Parallel()
 	c, _, vhost := live(t, nil)
-	hold := topology.Queue{Name: "orders-hold-5s", Type: topology.Quorum, Arguments: topology.Arguments{
-		topology.ArgQueueType: "quorum", topology.ArgMessageTTL: int64(5000), topology.ArgDeadLetterExchange: "", topology.ArgDeadLetterKey: "orders",
+	hold := rmqtopology.Queue{Name: "orders-hold-5s", Type: rmqtopology.Quorum, Arguments: topology.Arguments{
+		rmqtopology.ArgQueueType: "quorum", rmqtopology.ArgMessageTTL: int64(5000), rmqtopology.ArgDeadLetterExchange: "", rmqtopology.ArgDeadLetterKey: "orders",
 	}}.ViaPolicy()
-	work := topology.Queue{Name: "orders", Type: topology.Quorum, Arguments: topology.Arguments{
-		topology.ArgQueueType: "quorum", topology.ArgDeadLetterExchange: "", topology.ArgDeadLetterKey: "orders-hold-5s",
+	work := rmqtopology.Queue{Name: "orders", Type: rmqtopology.Quorum, Arguments: topology.Arguments{
+		rmqtopology.ArgQueueType: "quorum", rmqtopology.ArgDeadLetterExchange: "", rmqtopology.ArgDeadLetterKey: "orders-hold-5s",
 	}}.ViaPolicy()
 	plan := NewPlan()
-	plan.Add(topology.Objects{Queues: []topology.Queue{hold, work}})
+	plan.Add(rmqtopology.Objects{Queues: []rmqtopology.Queue{hold, work}})
 	if cycle, err := c.View().DeadLetterCycle(t.Context(), vhost, "orders", plan); err != nil || !slices.Equal(cycle, []string{"orders", "orders-hold-5s"}) {
 		t.Errorf("planned, the circle is %q, %v", cycle, err)
 	}
-	for _, q := range []topology.Queue{hold, work} {
+	for _, q := range []rmqtopology.Queue{hold, work} {
 		must(t, c.PutPolicy(t.Context(), vhost, *q.Policy))
 		must(t, c.CreateQueue(t.Context(), vhost, q))
 	}
@@ -176,15 +177,15 @@ func TestLiveDeadLetterRoutesOfOwnPolicies(t *testing.T) {
 // wait for it.
 func TestLiveDelayThatChangesUnderMessages(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []topology.QueueType{topology.Classic, topology.Quorum} {
+	for _, kind := range []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum} {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			c, b, vhost := live(t, nil)
-			makeQueue(t, c, vhost, "home", topology.Classic, nil)
+			makeQueue(t, c, vhost, "home", rmqtopology.Classic, nil)
 			hold := func(ttl int64) {
 				t.Helper()
-				q := topology.Queue{Name: "hold", Type: kind, Arguments: topology.Arguments{
-					topology.ArgQueueType: string(kind), topology.ArgMessageTTL: ttl, topology.ArgDeadLetterExchange: "", topology.ArgDeadLetterKey: "home",
+				q := rmqtopology.Queue{Name: "hold", Type: kind, Arguments: topology.Arguments{
+					rmqtopology.ArgQueueType: string(kind), rmqtopology.ArgMessageTTL: ttl, rmqtopology.ArgDeadLetterExchange: "", rmqtopology.ArgDeadLetterKey: "home",
 				}}.ViaPolicy()
 				must(t, c.PutPolicy(t.Context(), vhost, *q.Policy))
 				must(t, c.CreateQueue(t.Context(), vhost, q))

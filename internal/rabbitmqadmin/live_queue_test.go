@@ -19,6 +19,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 func TestLivePing(t *testing.T) {
@@ -35,10 +36,10 @@ func TestLiveQueue(t *testing.T) {
 	t.Parallel()
 	c, b, vhost := live(t, nil)
 	for _, kind := range bothTypes {
-		makeQueue(t, c, vhost, string(kind), kind, topology.Arguments{topology.ArgMessageTTL: int64(3_600_000)})
+		makeQueue(t, c, vhost, string(kind), kind, topology.Arguments{rmqtopology.ArgMessageTTL: int64(3_600_000)})
 		q, err := c.Queue(t.Context(), vhost, string(kind))
 		must(t, err)
-		if q.Type != kind || !q.Durable || q.AutoDelete || q.Exclusive || q.Arguments[topology.ArgMessageTTL] != int64(3_600_000) {
+		if q.Type != kind || !q.Durable || q.AutoDelete || q.Exclusive || q.Arguments[rmqtopology.ArgMessageTTL] != int64(3_600_000) {
 			t.Errorf("%+v", q)
 		}
 		brokertest.Publish(t, b, vhost, "", string(kind), amqp091.Publishing{}, amqp091.Publishing{})
@@ -57,7 +58,7 @@ func TestLiveQueue(t *testing.T) {
 		t.Errorf("%+v, %v", q, err)
 	}
 	var e *InequivalentError
-	_, err = c.DeclareQueue(t.Context(), vhost, topology.Queue{Name: "quorum", Arguments: topology.Arguments{topology.ArgQueueType: "quorum", topology.ArgMessageTTL: int64(1)}})
+	_, err = c.DeclareQueue(t.Context(), vhost, rmqtopology.Queue{Name: "quorum", Arguments: topology.Arguments{rmqtopology.ArgQueueType: "quorum", rmqtopology.ArgMessageTTL: int64(1)}})
 	if !errors.As(err, &e) || !strings.Contains(e.Reason, "x-message-ttl") {
 		t.Errorf("another TTL: %v", err)
 	}
@@ -72,7 +73,7 @@ func TestLiveQueue(t *testing.T) {
 func TestLiveListsThatAreNotPaged(t *testing.T) {
 	t.Parallel()
 	c, b, vhost := live(t, nil)
-	makeQueue(t, c, vhost, "q", topology.Classic, nil)
+	makeQueue(t, c, vhost, "q", rmqtopology.Classic, nil)
 	for i := range 3 {
 		bind(t, c, vhost, bindingTo("amq.direct", "q", fmt.Sprint(i)))
 	}
@@ -176,7 +177,7 @@ func TestLiveManyQueues(t *testing.T) {
 	for range 8 {
 		wg.Go(func() {
 			for name := range names {
-				if err := c.CreateQueue(t.Context(), vhost, topology.Queue{Name: name, Arguments: topology.Arguments{topology.ArgQueueType: "classic"}}); err != nil {
+				if err := c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: name, Arguments: topology.Arguments{rmqtopology.ArgQueueType: "classic"}}); err != nil {
 					t.Error(err)
 				}
 			}
@@ -202,7 +203,7 @@ func TestLiveManyQueues(t *testing.T) {
 		if len(got) != n || len(seen) != n || requests.Load() != want {
 			t.Errorf("%s: %d queues, %d names, %d requests (want %d)", what, len(got), len(seen), requests.Load(), want)
 		}
-		if q := seen["q-0000"]; q.Policy != "some" || q.Arguments[topology.ArgQueueType] != "classic" || q.Messages != nil || q.VHost != vhost {
+		if q := seen["q-0000"]; q.Policy != "some" || q.Arguments[rmqtopology.ArgQueueType] != "classic" || q.Messages != nil || q.VHost != vhost {
 			t.Errorf("%s: %+v", what, q)
 		}
 	}
@@ -225,7 +226,7 @@ func TestLiveDelayedRetries(t *testing.T) {
 	if !brokertest.HasVersion(b, "4.3") {
 		t.Skip("delayed retries came with 4.3")
 	}
-	makeQueue(t, c, vhost, "q", topology.Quorum, topology.Arguments{"x-delayed-retry-type": "all", "x-delayed-retry-min": int64(600_000), "x-delayed-retry-max": int64(600_000)})
+	makeQueue(t, c, vhost, "q", rmqtopology.Quorum, topology.Arguments{"x-delayed-retry-type": "all", "x-delayed-retry-min": int64(600_000), "x-delayed-retry-max": int64(600_000)})
 	brokertest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
 	d, ok, err := brokertest.Channel(t, b, vhost).Get("q", false)
 	if err != nil || !ok {
@@ -250,7 +251,7 @@ func TestLiveCountsAreRecent(t *testing.T) {
 	queues := make([]string, 6)
 	for i := range queues {
 		queues[i] = fmt.Sprint("q", i)
-		makeQueue(t, c, vhost, queues[i], topology.Quorum, nil)
+		makeQueue(t, c, vhost, queues[i], rmqtopology.Quorum, nil)
 	}
 	for _, queue := range queues {
 		waitKnown(t, c, vhost, queue)

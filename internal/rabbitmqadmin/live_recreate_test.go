@@ -7,6 +7,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // TestLiveRecreateTellsConsumers: a consumer whose queue is deleted and made again at once learns of it, and does not wait for
@@ -22,7 +23,7 @@ func TestLiveRecreateTellsConsumers(t *testing.T) {
 		brokertest.Publish(t, b, vhost, "", name, amqp091.Publishing{})
 		<-deliveries // it consumes
 		must(t, c.DeleteQueue(t.Context(), vhost, name))
-		makeQueue(t, c, vhost, name, kind, topology.Arguments{topology.ArgMessageTTL: int64(3_600_000)})
+		makeQueue(t, c, vhost, name, kind, topology.Arguments{rmqtopology.ArgMessageTTL: int64(3_600_000)})
 		brokertest.WaitFor(t, func() (bool, string) {
 			select {
 			case _, more := <-deliveries:

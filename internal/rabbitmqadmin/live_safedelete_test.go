@@ -16,9 +16,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
-var bothTypes = []topology.QueueType{topology.Classic, topology.Quorum}
+var bothTypes = []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum}
 
 // withAMQP configures exact depths.
 func withAMQP(t *testing.T, b *brokertest.Broker) func(*Config) {
@@ -50,7 +51,7 @@ func exists(t *testing.T, c *Client, vhost, queue string) bool {
 	return err == nil
 }
 
-func wantBindings(t *testing.T, c *Client, vhost, queue string, want ...topology.Binding) {
+func wantBindings(t *testing.T, c *Client, vhost, queue string, want ...rmqtopology.Binding) {
 	t.Helper()
 	got, err := c.QueueBindings(t.Context(), vhost, queue)
 	must(t, err)
@@ -80,9 +81,9 @@ func TestLiveSafeDeleteEmpty(t *testing.T) {
 	bothWays(t, func(t *testing.T, c *Client, _ *brokertest.Broker, vhost string) {
 		makeExchange(t, c, vhost, "own", "direct")
 		makeExchange(t, c, vhost, "foreign", "topic")
-		makeQueue(t, c, vhost, "classic", topology.Classic, nil)
-		makeQueue(t, c, vhost, "quorum", topology.Quorum, nil)
-		makeQueue(t, c, vhost, "kept", topology.Quorum, nil)
+		makeQueue(t, c, vhost, "classic", rmqtopology.Classic, nil)
+		makeQueue(t, c, vhost, "quorum", rmqtopology.Quorum, nil)
+		makeQueue(t, c, vhost, "kept", rmqtopology.Quorum, nil)
 		own1, own2 := bindingTo("own", "classic", "k"), bindingTo("own", "quorum", "k")
 		foreign := bindingTo("foreign", "classic", "a.#")
 		foreign.Arguments = topology.Arguments{"x": int64(5)}
@@ -90,13 +91,13 @@ func TestLiveSafeDeleteEmpty(t *testing.T) {
 		bind(t, c, vhost, own1, own2, foreign, keptOwn)
 		result, err := c.SafeDelete(t.Context(), SafeDelete{
 			VHost: vhost, Queues: []string{"quorum", "classic", "gone before"}, AlsoEmpty: []string{"kept", "gone too"}, NotPointedAt: true,
-			OwnBindings: []topology.Binding{own1, own2, keptOwn, bindingTo("own", "classic", "never made")},
+			OwnBindings: []rmqtopology.Binding{own1, own2, keptOwn, bindingTo("own", "classic", "never made")},
 		})
 		must(t, err)
 		if !slices.Equal(result.Deleted, []string{"quorum", "classic", "gone before"}) {
 			t.Errorf("deleted %v", result.Deleted)
 		}
-		if want := []topology.Binding{own2, foreign, own1}; !slices.EqualFunc(result.Bindings, want, sameBinding) {
+		if want := []rmqtopology.Binding{own2, foreign, own1}; !slices.EqualFunc(result.Bindings, want, sameBinding) {
 			t.Errorf("bindings\n got %+v\nwant %+v", result.Bindings, want)
 		}
 		if exists(t, c, vhost, "classic") || exists(t, c, vhost, "quorum") || !exists(t, c, vhost, "kept") {
@@ -139,7 +140,7 @@ func deleteJustPublished(t *testing.T, c *Client, b *brokertest.Broker, vhost st
 			bind(t, c, vhost, own, foreign)
 			waitKnown(t, c, vhost, queue)
 			brokertest.Publish(t, b, vhost, exchange, "own", amqp091.Publishing{Body: []byte("precious")})
-			result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}, OwnBindings: []topology.Binding{own}})
+			result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}, OwnBindings: []rmqtopology.Binding{own}})
 			e := wantRefused(t, result, err, queue)
 			if d := e.Depths[0]; d.Total != 1 || d.Ready != 1 || !d.Known || !d.Exists {
 				t.Errorf("depth %+v", d)
@@ -149,7 +150,7 @@ func deleteJustPublished(t *testing.T, c *Client, b *brokertest.Broker, vhost st
 				t.Errorf("%d messages are left", len(got))
 			}
 			// Drained a moment ago: old counts that still say 1 are no refusal.
-			result, err = c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}, OwnBindings: []topology.Binding{own}})
+			result, err = c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}, OwnBindings: []rmqtopology.Binding{own}})
 			if err != nil || len(result.Deleted) != 1 {
 				t.Errorf("after draining: %+v, %v", result, err)
 			}
@@ -198,9 +199,9 @@ func deleteUnacknowledged(t *testing.T, c *Client, b *brokertest.Broker, vhost s
 func TestLiveSafeDeleteWaitingToBeDeadLettered(t *testing.T) {
 	bothWays(t, func(t *testing.T, c *Client, b *brokertest.Broker, vhost string) {
 		makeExchange(t, c, vhost, "dlx", "direct")
-		makeQueue(t, c, vhost, "q", topology.Quorum, topology.Arguments{
-			topology.ArgDeadLetterExchange: "dlx", topology.ArgDeadLetterKey: "nowhere",
-			topology.ArgDeadLetterStrategy: "at-least-once", topology.ArgOverflow: "reject-publish",
+		makeQueue(t, c, vhost, "q", rmqtopology.Quorum, topology.Arguments{
+			rmqtopology.ArgDeadLetterExchange: "dlx", rmqtopology.ArgDeadLetterKey: "nowhere",
+			rmqtopology.ArgDeadLetterStrategy: "at-least-once", rmqtopology.ArgOverflow: "reject-publish",
 		})
 		brokertest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
 		ch := brokertest.Channel(t, b, vhost)
@@ -226,12 +227,12 @@ func TestLiveSafeDeleteWaitingToBeDeadLettered(t *testing.T) {
 func TestLiveSafeDeleteAlsoEmpty(t *testing.T) {
 	bothWays(t, func(t *testing.T, c *Client, b *brokertest.Broker, vhost string) {
 		makeExchange(t, c, vhost, "e", "direct")
-		makeQueue(t, c, vhost, "work", topology.Quorum, nil)
-		makeQueue(t, c, vhost, "hold", topology.Quorum, topology.Arguments{topology.ArgMessageTTL: int64(3_600_000)})
+		makeQueue(t, c, vhost, "work", rmqtopology.Quorum, nil)
+		makeQueue(t, c, vhost, "hold", rmqtopology.Quorum, topology.Arguments{rmqtopology.ArgMessageTTL: int64(3_600_000)})
 		own := bindingTo("e", "work", "k")
 		bind(t, c, vhost, own)
 		brokertest.Publish(t, b, vhost, "", "hold", amqp091.Publishing{})
-		result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"work"}, AlsoEmpty: []string{"hold"}, OwnBindings: []topology.Binding{own}})
+		result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"work"}, AlsoEmpty: []string{"hold"}, OwnBindings: []rmqtopology.Binding{own}})
 		_ = wantRefused(t, result, err, "hold")
 		wantBindings(t, c, vhost, "work", own)
 	})
@@ -241,15 +242,15 @@ func TestLiveSafeDeleteNonEmpty(t *testing.T) {
 	t.Parallel()
 	c, b, vhost := live(t, nil)
 	makeExchange(t, c, vhost, "e", "direct")
-	makeQueue(t, c, vhost, "q", topology.Quorum, nil)
-	makeQueue(t, c, vhost, "source", topology.Classic, topology.Arguments{topology.ArgDeadLetterExchange: "", topology.ArgDeadLetterKey: "q"})
+	makeQueue(t, c, vhost, "q", rmqtopology.Quorum, nil)
+	makeQueue(t, c, vhost, "source", rmqtopology.Classic, topology.Arguments{rmqtopology.ArgDeadLetterExchange: "", rmqtopology.ArgDeadLetterKey: "q"})
 	own := bindingTo("e", "q", "k")
 	bind(t, c, vhost, own)
 	brokertest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
 	start := time.Now()
-	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}, OwnBindings: []topology.Binding{own}, NotPointedAt: true, DeleteNonEmpty: true})
+	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}, OwnBindings: []rmqtopology.Binding{own}, NotPointedAt: true, DeleteNonEmpty: true})
 	must(t, err)
-	if !slices.EqualFunc(result.Bindings, []topology.Binding{own}, sameBinding) || exists(t, c, vhost, "q") || time.Since(start) > 3*time.Second {
+	if !slices.EqualFunc(result.Bindings, []rmqtopology.Binding{own}, sameBinding) || exists(t, c, vhost, "q") || time.Since(start) > 3*time.Second {
 		t.Errorf("after %s: %+v", time.Since(start), result)
 	}
 }
@@ -258,11 +259,11 @@ func TestLiveSafeDeletePointedAt(t *testing.T) {
 	t.Parallel()
 	c, _, vhost := live(t, nil)
 	makeExchange(t, c, vhost, "e", "direct")
-	makeQueue(t, c, vhost, "dlq", topology.Quorum, nil)
-	makeQueue(t, c, vhost, "work", topology.Quorum, topology.Arguments{topology.ArgDeadLetterExchange: "e", topology.ArgDeadLetterKey: "dlq"})
+	makeQueue(t, c, vhost, "dlq", rmqtopology.Quorum, nil)
+	makeQueue(t, c, vhost, "work", rmqtopology.Quorum, topology.Arguments{rmqtopology.ArgDeadLetterExchange: "e", rmqtopology.ArgDeadLetterKey: "dlq"})
 	own := bindingTo("e", "dlq", "dlq")
 	bind(t, c, vhost, own)
-	request := SafeDelete{VHost: vhost, Queues: []string{"dlq"}, OwnBindings: []topology.Binding{own}, NotPointedAt: true}
+	request := SafeDelete{VHost: vhost, Queues: []string{"dlq"}, OwnBindings: []rmqtopology.Binding{own}, NotPointedAt: true}
 	result, err := c.SafeDelete(t.Context(), request)
 	var e *PointedAtError
 	if !errors.As(err, &e) || e.Queue != "dlq" || !slices.Equal(e.By, []string{"work"}) || len(result.Deleted) != 0 {
@@ -279,7 +280,7 @@ func TestLiveSafeDeletePointedAt(t *testing.T) {
 func TestLiveFreshQueue(t *testing.T) {
 	t.Parallel()
 	c, _, vhost := live(t, nil)
-	makeQueue(t, c, vhost, "q", topology.Quorum, nil)
+	makeQueue(t, c, vhost, "q", rmqtopology.Quorum, nil)
 	now, err := c.DepthsNow(t.Context(), vhost, []string{"q", "none"})
 	if want := []Depth{{Queue: "q", Exists: true}, {Queue: "none", Known: true}}; err != nil || !reflect.DeepEqual(now, want) {
 		t.Fatalf("at once: %+v, %v", now, err)
@@ -288,7 +289,7 @@ func TestLiveFreshQueue(t *testing.T) {
 	if want := []Depth{{Queue: "q", Exists: true, Known: true}, {Queue: "none", Known: true}}; err != nil || !reflect.DeepEqual(waited, want) {
 		t.Fatalf("after waiting: %+v, %v", waited, err)
 	}
-	makeQueue(t, c, vhost, "fresh", topology.Quorum, nil)
+	makeQueue(t, c, vhost, "fresh", rmqtopology.Quorum, nil)
 	c.unknownWait = 0
 	c.cfg.StatisticsInterval = time.Millisecond
 	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"fresh"}})
@@ -301,14 +302,14 @@ func TestLiveSafeDeleteRestoresAfterCancellation(t *testing.T) {
 	t.Parallel()
 	c, _, vhost := live(t, nil)
 	makeExchange(t, c, vhost, "e", "direct")
-	makeQueue(t, c, vhost, "q", topology.Quorum, nil)
+	makeQueue(t, c, vhost, "q", rmqtopology.Quorum, nil)
 	own := bindingTo("e", "q", "k")
 	bind(t, c, vhost, own)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	done := make(chan error, 1)
 	go func() {
-		_, err := c.SafeDelete(ctx, SafeDelete{VHost: vhost, Queues: []string{"q"}, OwnBindings: []topology.Binding{own}})
+		_, err := c.SafeDelete(ctx, SafeDelete{VHost: vhost, Queues: []string{"q"}, OwnBindings: []rmqtopology.Binding{own}})
 		done <- err
 	}()
 	brokertest.WaitFor(t, func() (bool, string) {
@@ -329,13 +330,13 @@ func TestLiveSafeDeleteSaysWhatItCouldNotRestore(t *testing.T) {
 	c, b, vhost := live(t, nil)
 	makeExchange(t, c, vhost, "kept", "direct")
 	makeExchange(t, c, vhost, "lost", "direct")
-	makeQueue(t, c, vhost, "q", topology.Quorum, nil)
+	makeQueue(t, c, vhost, "q", rmqtopology.Quorum, nil)
 	kept, lost := bindingTo("kept", "q", "k"), bindingTo("lost", "q", "k")
 	bind(t, c, vhost, kept, lost)
 	waitKnown(t, c, vhost, "q")
 	done := make(chan error, 1)
 	go func() {
-		_, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}, OwnBindings: []topology.Binding{kept, lost}})
+		_, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}, OwnBindings: []rmqtopology.Binding{kept, lost}})
 		done <- err
 	}()
 	brokertest.WaitFor(t, func() (bool, string) {
@@ -369,10 +370,10 @@ func TestLiveSafeDeleteExclusive(t *testing.T) {
 func TestLiveClassicQueuesAreDeletedIfEmpty(t *testing.T) {
 	t.Parallel()
 	c, b, vhost := live(t, nil)
-	makeQueue(t, c, vhost, "q", topology.Classic, nil)
+	makeQueue(t, c, vhost, "q", rmqtopology.Classic, nil)
 	brokertest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
 	d := &deletion{c: c, req: SafeDelete{VHost: vhost, Queues: []string{"q"}}}
-	err := d.delete(t.Context(), map[string]depth{"q": {kind: topology.Classic}})
+	err := d.delete(t.Context(), map[string]depth{"q": {kind: rmqtopology.Classic}})
 	if e := wantRefused(t, d.result, err, "q"); e.Depths[0].Ready != 1 {
 		t.Error(err)
 	}

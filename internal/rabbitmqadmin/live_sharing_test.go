@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // TestLiveSafeDeletesShareReads: many deletions of one run wait once, and read once.
@@ -28,7 +28,7 @@ func TestLiveSafeDeletesShareReads(t *testing.T) {
 	const n = 12
 	for i := range n {
 		queue := fmt.Sprint("q", i)
-		makeQueue(t, c, vhost, queue, topology.Quorum, nil)
+		makeQueue(t, c, vhost, queue, rmqtopology.Quorum, nil)
 		bind(t, c, vhost, bindingTo("e", queue, queue))
 	}
 	waitKnown(t, c, vhost, fmt.Sprint("q", n-1))
@@ -37,7 +37,7 @@ func TestLiveSafeDeletesShareReads(t *testing.T) {
 	for i := range n {
 		wg.Go(func() {
 			queue := fmt.Sprint("q", i)
-			result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}, OwnBindings: []topology.Binding{bindingTo("e", queue, queue)}})
+			result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}, OwnBindings: []rmqtopology.Binding{bindingTo("e", queue, queue)}})
 			if err != nil || len(result.Deleted) != 1 {
 				t.Errorf("%s: %+v, %v", queue, result, err)
 			}
@@ -58,8 +58,8 @@ func TestLiveSafeDeleteWithAMQPIsQuick(t *testing.T) {
 	b := brokertest.Shared(t)
 	c, b, vhost := live(t, withAMQP(t, b))
 	c.cfg.StatisticsInterval = DefaultStatisticsInterval // long enough to tell waiting from a busy machine
-	makeQueue(t, c, vhost, "idle", topology.Quorum, nil)
-	makeQueue(t, c, vhost, "consumed", topology.Quorum, nil)
+	makeQueue(t, c, vhost, "idle", rmqtopology.Quorum, nil)
+	makeQueue(t, c, vhost, "consumed", rmqtopology.Quorum, nil)
 	waitKnown(t, c, vhost, "idle")
 	waitKnown(t, c, vhost, "consumed")
 	_, err := brokertest.Channel(t, b, vhost).Consume("consumed", "", false, false, false, false, nil)

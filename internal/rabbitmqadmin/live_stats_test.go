@@ -9,14 +9,14 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 func TestLiveStats(t *testing.T) {
 	t.Parallel()
 	c, b, vhost := live(t, nil)
-	makeQueue(t, c, vhost, "classic", topology.Classic, nil)
-	makeQueue(t, c, vhost, "quorum", topology.Quorum, nil)
+	makeQueue(t, c, vhost, "classic", rmqtopology.Classic, nil)
+	makeQueue(t, c, vhost, "quorum", rmqtopology.Quorum, nil)
 	made := time.Now().Add(-time.Hour).Truncate(time.Second)
 	for _, queue := range []string{"classic", "quorum"} {
 		brokertest.Publish(t, b, vhost, "", queue, amqp091.Publishing{Timestamp: made}, amqp091.Publishing{})

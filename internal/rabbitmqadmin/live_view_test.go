@@ -9,13 +9,14 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // TestLiveViewTakesTheManagementTagAlone: what plans look at is open to who may use the management API at all.
 func TestLiveViewTakesTheManagementTagAlone(t *testing.T) {
 	t.Parallel()
 	admin, b, vhost := live(t, nil)
-	makeQueue(t, admin, vhost, "q", topology.Quorum, nil)
+	makeQueue(t, admin, vhost, "q", rmqtopology.Quorum, nil)
 	putPolicy(t, b, vhost, "p", `{"pattern":"^q$","apply-to":"queues","definition":{"max-length":10}}`)
 	status, answer := brokertest.Request(t, b, http.MethodPut, "/api/operator-policies/"+url.PathEscape(vhost)+"/op",
 		map[string]any{"pattern": "^q$", "apply-to": "queues", "definition": map[string]any{"max-length": 9}})
@@ -67,10 +68,10 @@ func TestLiveViewListsWhatSingleReadsSay(t *testing.T) {
 	makeExchange(t, c, vhost, "f", "headers")
 	for i := range 3 * queuesAlone {
 		name := fmt.Sprintf("q%d", i)
-		makeQueue(t, c, vhost, name, []topology.QueueType{topology.Classic, topology.Quorum}[i%2], topology.Arguments{"x-message-ttl": int64(1000 + i)})
+		makeQueue(t, c, vhost, name, []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum}[i%2], topology.Arguments{"x-message-ttl": int64(1000 + i)})
 		bind(t, c, vhost, bindingTo("e", name, "a.*"))
 	}
-	bind(t, c, vhost, topology.Binding{Source: "e", Destination: "f", DestinationType: toExchange, RoutingKey: "#"})
+	bind(t, c, vhost, rmqtopology.Binding{Source: "e", Destination: "f", DestinationType: toExchange, RoutingKey: "#"})
 	v := liveClient(t, b, nil).View()
 	same := func(what string, got, want any) {
 		t.Helper()
@@ -113,7 +114,7 @@ func TestLiveViewAfterWrites(t *testing.T) {
 	makeExchange(t, c, vhost, "f", "topic")
 	queues := []string{"kept", "redeclared", "deleted", "new"}
 	for _, name := range queues[:3] {
-		makeQueue(t, c, vhost, name, topology.Classic, topology.Arguments{"x-made-up": "was"})
+		makeQueue(t, c, vhost, name, rmqtopology.Classic, topology.Arguments{"x-made-up": "was"})
 		bind(t, c, vhost, bindingTo("e", name, "a"), bindingTo("f", name, "a"))
 	}
 	compare := func(when string) {
@@ -157,10 +158,10 @@ func TestLiveViewAfterWrites(t *testing.T) {
 	}
 	compare("before")
 	// The broker compares no argument that it does not know: this succeeds and changes nothing.
-	makeQueue(t, c, vhost, "redeclared", topology.Classic, topology.Arguments{"x-made-up": "is"})
-	makeQueue(t, c, vhost, "new", topology.Quorum, nil)
-	bind(t, c, vhost, topology.Binding{Source: "e", Destination: "new", RoutingKey: "b"},
-		topology.Binding{Source: "f", Destination: "e", DestinationType: toExchange, RoutingKey: "#"})
+	makeQueue(t, c, vhost, "redeclared", rmqtopology.Classic, topology.Arguments{"x-made-up": "is"})
+	makeQueue(t, c, vhost, "new", rmqtopology.Quorum, nil)
+	bind(t, c, vhost, rmqtopology.Binding{Source: "e", Destination: "new", RoutingKey: "b"},
+		rmqtopology.Binding{Source: "f", Destination: "e", DestinationType: toExchange, RoutingKey: "#"})
 	must(t, c.Unbind(t.Context(), vhost, bindingTo("e", "kept", "a")))
 	compare("after writes")
 	must(t, c.DeleteQueue(t.Context(), vhost, "deleted"))
@@ -175,27 +176,27 @@ func TestLiveDeadLetterCycles(t *testing.T) {
 	makeExchange(t, c, vhost, "dlx", "direct")
 	makeExchange(t, c, vhost, "onwards", "topic")
 	dead := func(exchange, key string) topology.Arguments {
-		args := topology.Arguments{topology.ArgDeadLetterExchange: exchange}
+		args := topology.Arguments{rmqtopology.ArgDeadLetterExchange: exchange}
 		if key != "" {
-			args[topology.ArgDeadLetterKey] = key
+			args[rmqtopology.ArgDeadLetterKey] = key
 		}
 		return args
 	}
-	makeQueue(t, c, vhost, "straight", topology.Classic, dead("", "end"))
-	makeQueue(t, c, vhost, "end", topology.Classic, nil)
-	makeQueue(t, c, vhost, "self", topology.Classic, dead("", "self"))
-	makeQueue(t, c, vhost, "a", topology.Classic, dead("dlx", "x.y"))
-	makeQueue(t, c, vhost, "b", topology.Classic, dead("", "a"))
-	makeQueue(t, c, vhost, "own-key", topology.Classic, dead("onwards", ""))
-	makeQueue(t, c, vhost, "by-policy", topology.Classic, nil)
-	bind(t, c, vhost, topology.Binding{Source: "dlx", Destination: "onwards", DestinationType: toExchange, RoutingKey: "x.y"},
+	makeQueue(t, c, vhost, "straight", rmqtopology.Classic, dead("", "end"))
+	makeQueue(t, c, vhost, "end", rmqtopology.Classic, nil)
+	makeQueue(t, c, vhost, "self", rmqtopology.Classic, dead("", "self"))
+	makeQueue(t, c, vhost, "a", rmqtopology.Classic, dead("dlx", "x.y"))
+	makeQueue(t, c, vhost, "b", rmqtopology.Classic, dead("", "a"))
+	makeQueue(t, c, vhost, "own-key", rmqtopology.Classic, dead("onwards", ""))
+	makeQueue(t, c, vhost, "by-policy", rmqtopology.Classic, nil)
+	bind(t, c, vhost, rmqtopology.Binding{Source: "dlx", Destination: "onwards", DestinationType: toExchange, RoutingKey: "x.y"},
 		bindingTo("onwards", "b", "x.*"), bindingTo("onwards", "own-key", "z"))
 	putPolicy(t, b, vhost, "p", `{"pattern":"^by-policy$","apply-to":"queues","definition":{"dead-letter-exchange":"","dead-letter-routing-key":"by-policy"}}`)
 	plan := NewPlan()
-	plan.Add(topology.Objects{Queues: []topology.Queue{
-		{Name: "planned", Type: topology.Classic, Arguments: dead("new", "k")},
-		{Name: "straight", Type: topology.Classic}, // as it is going to be
-	}, Exchanges: []topology.Exchange{{Name: "new", Type: "direct"}}, Bindings: []topology.Binding{bindingTo("new", "planned", "k")}})
+	plan.Add(rmqtopology.Objects{Queues: []rmqtopology.Queue{
+		{Name: "planned", Type: rmqtopology.Classic, Arguments: dead("new", "k")},
+		{Name: "straight", Type: rmqtopology.Classic}, // as it is going to be
+	}, Exchanges: []rmqtopology.Exchange{{Name: "new", Type: "direct"}}, Bindings: []rmqtopology.Binding{bindingTo("new", "planned", "k")}})
 	v := liveClient(t, b, nil).View()
 	for queue, want := range map[string][]string{
 		"straight": nil, "end": nil, "missing": nil, "self": {"self"}, "a": {"a", "b"}, "b": {"b", "a"},

@@ -4,8 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // ExchangeReader is a [Client] or a [View].
@@ -16,13 +15,13 @@ type ExchangeReader interface {
 // IsMigrating reports whether a migration of a queue was begun and not finished. Where that cannot be told, nothing may be
 // concluded from a queue that is not there: its messages may be in another one.
 func IsMigrating(ctx context.Context, at ExchangeReader, vhost, queue string) (bool, error) {
-	hub, err := at.Exchange(ctx, vhost, topology.Queue{Name: queue}.Migrating().Switch)
+	hub, err := at.Exchange(ctx, vhost, rmqtopology.Queue{Name: queue}.Migrating().Switch)
 	switch {
 	case errors.Is(err, ErrNotFound):
 		return false, nil
 	case err != nil:
 		return false, fmt.Errorf("it cannot be told whether a migration of queue %q was interrupted: %w; nothing was changed, try again when the broker answers", queue, err)
 	}
-	_, begun := topology.Replacing(hub.Arguments)
+	_, begun := rmqtopology.Replacing(hub.Arguments)
 	return begun, nil
 }

@@ -2,9 +2,8 @@ package rabbitmqadmin
 
 import (
 	"fmt"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"strings"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // NotEmptyError says that [Client.SafeDelete] deleted nothing because queues hold messages, or may hold some.
@@ -72,7 +71,7 @@ func (e *PointedAtError) Error() string {
 // RestoreError says that bindings which [Client.SafeDelete] had removed are missing now.
 type RestoreError struct {
 	VHost   string
-	Missing []topology.Binding
+	Missing []rmqtopology.Binding
 	// Refusal is why nothing was deleted; Cause is why the first of the bindings could not be restored.
 	Refusal, Cause error
 }

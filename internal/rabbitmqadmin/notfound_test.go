@@ -2,11 +2,10 @@ package rabbitmqadmin
 
 import (
 	"errors"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"net/http"
 	"strings"
 	"testing"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // TestNotFoundIsBelievedOnlyFromRabbitMQ: a 404 that is taken for the broker's empties the state.
@@ -143,12 +142,12 @@ func TestBindTellsWhatIsMissing(t *testing.T) {
 	})
 	c, _ := newClient(t, nil, f.URL)
 	var e *Error
-	err := c.Bind(t.Context(), "v", topology.Binding{Source: "e", Destination: "q", RoutingKey: "k"})
+	err := c.Bind(t.Context(), "v", rmqtopology.Binding{Source: "e", Destination: "q", RoutingKey: "k"})
 	if !errors.Is(err, ErrNotFound) || !errors.As(err, &e) || !e.MissingExchange() {
 		t.Errorf("missing exchange: %v", err)
 	}
 	reason = "no queue 'q' in vhost 'v'"
-	err = c.Bind(t.Context(), "v", topology.Binding{Source: "e", Destination: "q", RoutingKey: "k"})
+	err = c.Bind(t.Context(), "v", rmqtopology.Binding{Source: "e", Destination: "q", RoutingKey: "k"})
 	if !errors.Is(err, ErrNotFound) || !errors.As(err, &e) || e.MissingExchange() {
 		t.Errorf("missing queue: %v", err)
 	}
@@ -182,7 +181,7 @@ func TestStrangeSuccess(t *testing.T) {
 				if err := c.DeleteQueue(t.Context(), "v", "q"); !errors.As(err, &e) {
 					t.Errorf("deleting: %v", err)
 				}
-				if _, err := c.DeclareQueue(t.Context(), "v", topology.Queue{Name: "q"}); !errors.As(err, &e) {
+				if _, err := c.DeclareQueue(t.Context(), "v", rmqtopology.Queue{Name: "q"}); !errors.As(err, &e) {
 					t.Errorf("creating: %v", err)
 				}
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 const (
@@ -66,9 +67,9 @@ func (v *View) PointingAt(ctx context.Context, vhost, queue string) ([]string, e
 type reader interface {
 	Queues(ctx context.Context, vhost string) ([]LiveQueue, error)
 	exchanges(ctx context.Context, vhost string) ([]LiveExchange, error)
-	QueueBindings(ctx context.Context, vhost, queue string) ([]topology.Binding, error)
-	ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []topology.Binding, err error)
-	Policies(ctx context.Context, vhost string) ([]topology.Policy, error)
+	QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtopology.Binding, error)
+	ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []rmqtopology.Binding, err error)
+	Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error)
 }
 
 // recent is a reader whose lists may be some seconds old, if it takes long to read them. aged says that one was.
@@ -105,7 +106,7 @@ func (v *View) exchanges(ctx context.Context, vhost string) ([]LiveExchange, err
 }
 
 // definitionsOf are those of the policies by name. It leaves operator policies out, which set nothing that routes.
-func definitionsOf(policies []topology.Policy) map[string]topology.Arguments {
+func definitionsOf(policies []rmqtopology.Policy) map[string]topology.Arguments {
 	out := make(map[string]topology.Arguments, len(policies))
 	for _, p := range policies {
 		if !p.Operator {
@@ -153,7 +154,7 @@ func pointingAt(ctx context.Context, at reader, vhost, queue string) ([]string, 
 
 func boundWithKey(ctx context.Context, at reader, vhost, queue, key string) (bool, error) {
 	bindings, err := at.QueueBindings(ctx, vhost, queue)
-	return slices.ContainsFunc(bindings, func(b topology.Binding) bool { return b.RoutingKey == key }), err
+	return slices.ContainsFunc(bindings, func(b rmqtopology.Binding) bool { return b.RoutingKey == key }), err
 }
 
 // deadLetterRoutes are the queues that dead-letter, by name.
@@ -161,8 +162,8 @@ func deadLetterRoutes(ctx context.Context, at reader, vhost string, queues []Liv
 	var policies map[string]topology.Arguments
 	out := map[string]deadLetterRoute{}
 	for _, q := range queues {
-		exchange, hasExchange := q.Arguments[topology.ArgDeadLetterExchange].(string)
-		key, hasKey := q.Arguments[topology.ArgDeadLetterKey].(string)
+		exchange, hasExchange := q.Arguments[rmqtopology.ArgDeadLetterExchange].(string)
+		key, hasKey := q.Arguments[rmqtopology.ArgDeadLetterKey].(string)
 		if q.Policy != "" && (!hasExchange || !hasKey) {
 			if policies == nil {
 				all, err := at.Policies(ctx, vhost)

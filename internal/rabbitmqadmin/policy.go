@@ -10,6 +10,7 @@ import (
 	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 type wirePolicy struct {
@@ -29,7 +30,7 @@ const matchTimeout = time.Second
 
 // readPattern compiles patterns that Go's own package does not, such as those that look around. It is not topology's, whom
 // applications link.
-func readPattern(pattern string) (topology.Matcher, error) {
+func readPattern(pattern string) (rmqtopology.Matcher, error) {
 	re, err := regexp2.Compile(pattern, regexp2.RE2)
 	if err != nil {
 		return nil, err
@@ -42,7 +43,7 @@ func policyObject(name string) string { return fmt.Sprintf("policy %q", name) }
 
 // PutPolicy makes a policy or changes the one of its name, which must be no operator policy. The queues that it matches
 // have its settings when it returns. It takes the tag "policymaker".
-func (c *Client) PutPolicy(ctx context.Context, vhost string, p topology.Policy) (err error) {
+func (c *Client) PutPolicy(ctx context.Context, vhost string, p rmqtopology.Policy) (err error) {
 	x := c.newCall(ctx, opCreate, policyObject(p.Name), vhost)
 	if p.Operator {
 		return fmt.Errorf("cannot create operator policy %q in vhost %q as a policy", p.Name, vhost)
@@ -77,8 +78,8 @@ func (c *Client) MayWritePolicies(ctx context.Context) (bool, error) {
 // Policies lists the policies of a vhost, and its operator policies after them. Every user with the tag "management"
 // and a permission in the vhost may see both, so that a refusal is an error like any other: who takes it for "there are
 // none" overlooks where queues dead-letter to.
-func (c *Client) Policies(ctx context.Context, vhost string) ([]topology.Policy, error) {
-	var out []topology.Policy
+func (c *Client) Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error) {
+	var out []rmqtopology.Policy
 	for _, operator := range []bool{false, true} {
 		what, path := "the policies", "policies"
 		if operator {
@@ -89,7 +90,7 @@ func (c *Client) Policies(ctx context.Context, vhost string) ([]topology.Policy,
 			return nil, err
 		}
 		for _, w := range got {
-			out = append(out, topology.Policy{
+			out = append(out, rmqtopology.Policy{
 				Name: w.Name, Pattern: w.Pattern, ApplyTo: w.ApplyTo, Priority: w.Priority, Definition: w.Definition, Operator: operator,
 			}.Compiled(readPattern))
 		}

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 func TestRetries(t *testing.T) {
@@ -343,7 +343,7 @@ func TestLostAnswers(t *testing.T) {
 				endpoints = []string{dead.URL, f.URL}
 			}
 			c, _ := newClient(t, nil, endpoints...)
-			got, err := c.DeclareQueue(t.Context(), "v", topology.Queue{Name: "q"})
+			got, err := c.DeclareQueue(t.Context(), "v", rmqtopology.Queue{Name: "q"})
 			if err != nil || got != tc.want {
 				t.Errorf("got %s, %v; want %s", got, err, tc.want)
 			}

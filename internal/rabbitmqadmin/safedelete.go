@@ -3,12 +3,11 @@ package rabbitmqadmin
 import (
 	"context"
 	"errors"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // restoreTimeout bounds the restoring of bindings, which does not end with the caller's context.
@@ -26,7 +25,7 @@ type SafeDelete struct {
 	NotPointedAt bool
 	// OwnBindings are removed before messages are counted, so that none come in any more, and restored on a refusal and
 	// on every error. Those that do not exist are left out.
-	OwnBindings []topology.Binding
+	OwnBindings []rmqtopology.Binding
 	// DeleteNonEmpty skips all checks: the queues are deleted with what they hold.
 	DeleteNonEmpty bool
 }
@@ -37,7 +36,7 @@ type SafeDeleteResult struct {
 	Deleted []string
 	// Bindings are all bindings that the deleted queues had just before, own and foreign: with a queue RabbitMQ removes
 	// its bindings, so that who creates it again has to restore them.
-	Bindings []topology.Binding
+	Bindings []rmqtopology.Binding
 	// Consumers is how many consumers the deleted queues had (from the statistics, up to 10 s late). They are cancelled by
 	// the broker, which is no reason to refuse: what they hold is unacknowledged, and counted.
 	Consumers map[string]int
@@ -70,7 +69,7 @@ type deletion struct {
 	c   *Client
 	req SafeDelete
 	// removed are the own bindings that existed and that this deletion took away.
-	removed []topology.Binding
+	removed []rmqtopology.Binding
 	result  SafeDeleteResult
 }
 
@@ -233,7 +232,7 @@ func (d *deletion) delete(ctx context.Context, depths map[string]depth) error {
 			}
 		}
 		// A classic queue can be told to go only if nothing is ready, which leaves no gap. A quorum queue refuses to be asked.
-		ifEmpty := depths[name].kind == topology.Classic
+		ifEmpty := depths[name].kind == rmqtopology.Classic
 		if err := gone(d.c.deleteQueue(ctx, d.req.VHost, name, ifEmpty)); err != nil {
 			return d.refusedNow(ctx, name, ifEmpty, err)
 		}

@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"errors"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"io"
 	"math/big"
 	"net"
@@ -18,8 +19,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // authority signs certificates for a test.
@@ -183,7 +182,7 @@ func TestPlainHTTPToATLSPort(t *testing.T) {
 func TestLiveAMQPS(t *testing.T) {
 	t.Parallel()
 	c, b, vhost := live(t, nil)
-	makeQueue(t, c, vhost, "q", topology.Quorum, nil)
+	makeQueue(t, c, vhost, "q", rmqtopology.Quorum, nil)
 	ca := newAuthority(t)
 	broker, err := url.Parse(b.AMQPURL(vhost))
 	must(t, err)

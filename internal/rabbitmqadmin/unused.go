@@ -4,10 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"net/http"
 	"slices"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // DeleteExchangeIfUnused deletes an exchange that nothing uses any more: no binding from it or to it, no queue that
@@ -74,7 +73,7 @@ func (c *Client) usersIn(ctx context.Context, at reader, vhost, name string) (us
 	for queue, route := range routes {
 		if route.exchange == name {
 			queues = append(queues, queue)
-			users = append(users, fmt.Sprintf("%s, whose %s it is", queueObject(queue), topology.ArgDeadLetterExchange))
+			users = append(users, fmt.Sprintf("%s, whose %s it is", queueObject(queue), rmqtopology.ArgDeadLetterExchange))
 		}
 	}
 	exchanges, err := at.exchanges(ctx, vhost)

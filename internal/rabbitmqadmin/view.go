@@ -2,11 +2,10 @@ package rabbitmqadmin
 
 import (
 	"context"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // How many objects of a vhost are read by themselves before its whole list is, by kind: enough for any one resource with
@@ -39,8 +38,8 @@ type View struct {
 type vhostView struct {
 	queues    *readCache[LiveQueue]
 	exchanges *readCache[LiveExchange]
-	bindings  *readCache[[]topology.Binding]
-	policies  *readCache[[]topology.Policy]
+	bindings  *readCache[[]rmqtopology.Binding]
+	policies  *readCache[[]rmqtopology.Policy]
 	consumers *readCache[map[string][]Consumer]
 	counts    *readCache[map[string]counts]
 	depths    *allowance
@@ -79,20 +78,20 @@ func (v *View) ofVHost(vhost string) *vhostView {
 				return indexed(all, func(e LiveExchange) string { return e.Name }), v.oneByOne(ctx, err)
 			}),
 		bindings: newReadCache(bindingsAlone,
-			func(ctx context.Context, end string) ([]topology.Binding, error) {
+			func(ctx context.Context, end string) ([]rmqtopology.Binding, error) {
 				return c.bindingsAt(ctx, vhost, end)
 			},
-			func(ctx context.Context) (map[string][]topology.Binding, error) {
+			func(ctx context.Context) (map[string][]rmqtopology.Binding, error) {
 				all, err := c.listBindings(ctx, vhost)
 				return byEnd(all), v.oneByOne(ctx, err)
 			}),
-		policies:  newReadCache(never, func(ctx context.Context, _ string) ([]topology.Policy, error) { return c.Policies(ctx, vhost) }, nil),
+		policies:  newReadCache(never, func(ctx context.Context, _ string) ([]rmqtopology.Policy, error) { return c.Policies(ctx, vhost) }, nil),
 		consumers: newReadCache(never, func(ctx context.Context, _ string) (map[string][]Consumer, error) { return c.listConsumers(ctx, vhost) }, nil),
 		counts:    newReadCache(never, func(ctx context.Context, _ string) (map[string]counts, error) { return c.readCounts(ctx, vhost) }, nil),
 		depths:    &allowance{left: depthsAlone},
 	}
 	// Whoever deletes a queue or an exchange deletes its bindings, which the other end has too.
-	at.bindings.speaksOf = func(bindings []topology.Binding) []string { return slices.Collect(maps.Keys(byEnd(bindings))) }
+	at.bindings.speaksOf = func(bindings []rmqtopology.Binding) []string { return slices.Collect(maps.Keys(byEnd(bindings))) }
 	return at
 }
 
@@ -150,26 +149,26 @@ func (v *View) Exchanges(ctx context.Context, vhost string) ([]LiveExchange, err
 }
 
 // QueueBindings is [Client.QueueBindings].
-func (v *View) QueueBindings(ctx context.Context, vhost, queue string) ([]topology.Binding, error) {
+func (v *View) QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtopology.Binding, error) {
 	return v.bindingsAt(ctx, vhost, toQueue, queue)
 }
 
 // ExchangeBindings is [Client.ExchangeBindings].
-func (v *View) ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []topology.Binding, err error) {
+func (v *View) ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []rmqtopology.Binding, err error) {
 	if source, err = v.bindingsAt(ctx, vhost, fromExchange, exchange); err == nil {
 		destination, err = v.bindingsAt(ctx, vhost, toExchange, exchange)
 	}
 	return source, destination, err
 }
 
-func (v *View) bindingsAt(ctx context.Context, vhost, end, name string) ([]topology.Binding, error) {
+func (v *View) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmqtopology.Binding, error) {
 	got, _, err := v.vhosts.get(vhost).bindings.get(ctx, bindingEnd(end, name))
 	return slices.Clone(got), err
 }
 
 // Policies are the policies and operator policies of a vhost. Who may use the management API in the vhost may see
 // them: the tag "policymaker" is for writing them (3.10, 4.0 and 4.3).
-func (v *View) Policies(ctx context.Context, vhost string) ([]topology.Policy, error) {
+func (v *View) Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error) {
 	got, _, err := v.vhosts.get(vhost).policies.get(ctx, everything)
 	return got, err
 }
@@ -213,7 +212,7 @@ func (v *View) Depths(ctx context.Context, vhost string, queues []string) ([]Dep
 // bindingEnd names what bindings have in common: where they lead to, or start.
 func bindingEnd(end, name string) string { return end + "\x00" + name }
 
-func (c *Client) bindingsAt(ctx context.Context, vhost, at string) ([]topology.Binding, error) {
+func (c *Client) bindingsAt(ctx context.Context, vhost, at string) ([]rmqtopology.Binding, error) {
 	end, name, _ := strings.Cut(at, "\x00")
 	if end == toQueue {
 		return c.QueueBindings(ctx, vhost, name)
@@ -222,8 +221,8 @@ func (c *Client) bindingsAt(ctx context.Context, vhost, at string) ([]topology.B
 }
 
 // byEnd are bindings by both of their ends.
-func byEnd(bindings []topology.Binding) map[string][]topology.Binding {
-	out := map[string][]topology.Binding{}
+func byEnd(bindings []rmqtopology.Binding) map[string][]rmqtopology.Binding {
+	out := map[string][]rmqtopology.Binding{}
 	for _, b := range bindings {
 		for _, end := range endsOf(b) {
 			out[end] = append(out[end], b)
@@ -232,7 +231,7 @@ func byEnd(bindings []topology.Binding) map[string][]topology.Binding {
 	return out
 }
 
-func endsOf(b topology.Binding) []string {
+func endsOf(b rmqtopology.Binding) []string {
 	return []string{bindingEnd(destinationType(b), b.Destination), bindingEnd(fromExchange, b.Source)}
 }
 
@@ -264,15 +263,15 @@ func (v *View) deletedExchange(vhost, name string) {
 
 // wrotePolicy is told of a policy that was written, or deleted where p is nil. A policy is what it was written as, so that
 // the list is read again only where the write failed.
-func (v *View) wrotePolicy(vhost, name string, p *topology.Policy, err error) {
+func (v *View) wrotePolicy(vhost, name string, p *rmqtopology.Policy, err error) {
 	policies := v.vhosts.get(vhost).policies
 	v.c.queues.outdated(vhost) // it says which policy applies
 	if err != nil {
 		policies.wrote(everything)
 		return
 	}
-	policies.patch(everything, func(have []topology.Policy) []topology.Policy {
-		at := slices.IndexFunc(have, func(h topology.Policy) bool { return h.Name == name && !h.Operator })
+	policies.patch(everything, func(have []rmqtopology.Policy) []rmqtopology.Policy {
+		at := slices.IndexFunc(have, func(h rmqtopology.Policy) bool { return h.Name == name && !h.Operator })
 		switch {
 		case p == nil && at >= 0:
 			return slices.Delete(slices.Clone(have), at, at+1)
@@ -287,6 +286,6 @@ func (v *View) wrotePolicy(vhost, name string, p *topology.Policy, err error) {
 }
 
 // bound is told of a binding that was made or removed.
-func (v *View) bound(vhost string, b topology.Binding) {
+func (v *View) bound(vhost string, b rmqtopology.Binding) {
 	v.vhosts.get(vhost).bindings.wrote(endsOf(b)...)
 }

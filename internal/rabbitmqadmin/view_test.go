@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // viewed is a broker with so many queues in vhost "v", each bound to exchange "e" by its name.
@@ -62,7 +61,7 @@ func TestViewReadsAFewByThemselvesAndThenTheList(t *testing.T) {
 				defer wg.Done()
 				name := fmt.Sprintf("q%03d", i)
 				q, err := c.View().Queue(t.Context(), "v", name)
-				if err != nil || q.Name != name || q.Type != topology.Quorum {
+				if err != nil || q.Name != name || q.Type != rmqtopology.Quorum {
 					t.Errorf("queue %s: %+v, %v", name, q, err)
 				}
 				bindings, err := c.View().QueueBindings(t.Context(), "v", name)
@@ -133,9 +132,9 @@ func TestViewReadsAgainWhatWasWritten(t *testing.T) {
 		must(t, bound(fmt.Sprintf("q%03d", i)))
 	}
 	must(t, from("e"))
-	_, err := c.DeclareQueue(ctx, "v", topology.Queue{Name: "q000", Type: topology.Classic})
+	_, err := c.DeclareQueue(ctx, "v", rmqtopology.Queue{Name: "q000", Type: rmqtopology.Classic})
 	must(t, err)
-	must(t, c.Bind(ctx, "v", topology.Binding{Source: "f", Destination: "q001", RoutingKey: "more"}))
+	must(t, c.Bind(ctx, "v", rmqtopology.Binding{Source: "f", Destination: "q001", RoutingKey: "more"}))
 	must(t, c.DeleteQueue(ctx, "v", "q002"))
 	for _, tc := range []struct {
 		what string

@@ -10,7 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // counts is how often a queue is counted before it is taken for empty.
@@ -77,7 +77,7 @@ func (c *Client) Delete(ctx context.Context, d Deletion) error {
 		if isMissing(err) {
 			return nil
 		}
-		return refused("delete", d.ARN, topology.ActionDeleteQueue, err)
+		return refused("delete", d.ARN, sqstopology.ActionDeleteQueue, err)
 	}
 	return c.await(ctx, "the deletion", d.ARN, func(ctx context.Context) (string, error) {
 		_, err := c.attributes(ctx, d.Address)

@@ -9,8 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // ErrNotFound is that SQS says the queue does not exist.
@@ -71,7 +70,7 @@ func (e *spoken) Unwrap() error { return e.cause }
 
 // object names a queue with where it is.
 func object(arn string) string {
-	id, queue, err := topology.ParseSQSARN(arn)
+	id, queue, err := sqstopology.ParseARN(arn)
 	if err != nil {
 		return fmt.Sprintf("queue %q", arn)
 	}

@@ -11,8 +11,7 @@ import (
 
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // TestPatience: an endpoint that has never answered is tried for a while, and one that has as often as it is configured.
@@ -96,7 +95,7 @@ func TestCreateNotAnswered(t *testing.T) {
 			t.Parallel()
 			reads := missing()
 			if there {
-				reads = attributes(topology.AttrVisibilityTimeout, "60")
+				reads = attributes(sqstopology.AttrVisibilityTimeout, "60")
 			}
 			s := newService(t, map[string][]answer{"GetQueueAttributes": {reads}})
 			ctx, cancel := context.WithCancel(t.Context())

@@ -10,9 +10,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"golang.org/x/sync/errgroup"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Address says which queue is meant.
@@ -21,7 +20,7 @@ type Address struct{ Name, URL, ARN string }
 // LiveQueue is a queue as SQS shows it.
 type LiveQueue struct {
 	// Attributes are all that SQS returns.
-	Attributes topology.SQSAttributes
+	Attributes sqstopology.Attributes
 	// Tags are the queue's, without those of AWS itself, which nobody can change.
 	Tags map[string]string
 }
@@ -62,12 +61,12 @@ func (c *Client) Attributes(ctx context.Context, q Address) (LiveQueue, error) {
 	return LiveQueue{Attributes: attributes}, err
 }
 
-func (c *Client) attributes(ctx context.Context, q Address) (topology.SQSAttributes, error) {
+func (c *Client) attributes(ctx context.Context, q Address) (sqstopology.Attributes, error) {
 	answer, err := c.sqs.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
 		QueueUrl: aws.String(q.URL), AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
 	})
 	if err != nil {
-		return nil, refused("read", q.ARN, topology.ActionGetAttributes, err)
+		return nil, refused("read", q.ARN, sqstopology.ActionGetAttributes, err)
 	}
 	return answer.Attributes, nil
 }
@@ -88,7 +87,7 @@ func (c *Client) Missing(ctx context.Context, q Address) (bool, LiveQueue, error
 func (c *Client) tags(ctx context.Context, q Address) (map[string]string, error) {
 	answer, err := c.sqs.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: aws.String(q.URL)})
 	if err != nil {
-		return nil, refused("read the tags of", q.ARN, topology.ActionListTags, err)
+		return nil, refused("read the tags of", q.ARN, sqstopology.ActionListTags, err)
 	}
 	tags := maps.Clone(answer.Tags)
 	maps.DeleteFunc(tags, func(key, _ string) bool { return strings.HasPrefix(key, "aws:") })
@@ -102,7 +101,7 @@ func (c *Client) PointingAt(ctx context.Context, q Address) ([]string, error) {
 	for pages.HasMorePages() {
 		page, err := pages.NextPage(ctx)
 		if err != nil {
-			return nil, refused("list the queues that redrive to", q.ARN, topology.ActionListSources, err)
+			return nil, refused("list the queues that redrive to", q.ARN, sqstopology.ActionListSources, err)
 		}
 		for _, url := range page.QueueUrls {
 			// The list lags: what was deleted or led elsewhere may still be in it.
@@ -111,9 +110,9 @@ func (c *Client) PointingAt(ctx context.Context, q Address) ([]string, error) {
 				continue
 			}
 			if err != nil {
-				return nil, refused("read a queue that redrives to", q.ARN, topology.ActionGetAttributes, err)
+				return nil, refused("read a queue that redrives to", q.ARN, sqstopology.ActionGetAttributes, err)
 			}
-			attributes := topology.SQSAttributes(live.Attributes)
+			attributes := sqstopology.Attributes(live.Attributes)
 			if target, _, ok := attributes.RedriveTarget(); ok && target == q.ARN {
 				arns = append(arns, attributes.ARN())
 			}
@@ -133,7 +132,7 @@ func (c *Client) Names(ctx context.Context, prefix string) ([]string, error) {
 	for pages := sqs.NewListQueuesPaginator(c.sqs, in); pages.HasMorePages(); {
 		page, err := pages.NextPage(ctx)
 		if err != nil {
-			return nil, failure(topology.ActionListQueues, err)
+			return nil, failure(sqstopology.ActionListQueues, err)
 		}
 		for _, url := range page.QueueUrls {
 			names = append(names, url[strings.LastIndexByte(url, '/')+1:])

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -11,8 +12,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // answer is what the scripted service says to a request.
@@ -96,7 +95,7 @@ func (s *service) client(log *lines) *Client {
 
 // orders is a queue at the scripted service.
 func (s *service) orders() Address {
-	id := topology.SQSIdentity{Topic: "orders", Region: "eu-west-1", Account: "123456789012"}
+	id := sqstopology.Identity{Topic: "orders", Region: "eu-west-1", Account: "123456789012"}
 	return Address{Name: "orders", URL: id.URL("orders", s.URL), ARN: id.ARN("orders")}
 }
 

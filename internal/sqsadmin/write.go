@@ -15,14 +15,14 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // Queue is a queue as it is to be.
 type Queue struct {
 	Address
 	// Attributes are all that are managed; an empty one is unset.
-	Attributes topology.SQSAttributes
+	Attributes sqstopology.Attributes
 	// Tags are all that the queue is to have.
 	Tags map[string]string
 }
@@ -57,7 +57,7 @@ func (c *Client) Create(ctx context.Context, q Queue) (made bool, err error) {
 			}
 			return true, c.awaitWritten(ctx, q)
 		case !errors.As(err, &recently):
-			return false, refused("create", q.ARN, topology.ActionCreate+" (and "+topology.ActionTag+", where there are tags)", err)
+			return false, refused("create", q.ARN, sqstopology.ActionCreate+" (and "+sqstopology.ActionTag+", where there are tags)", err)
 		}
 		c.cfg.Progressf(ctx, "waiting until SQS lets the name of a deleted queue be used again, which takes a minute",
 			map[string]any{"queue": q.ARN, "waited": time.Since(start).Round(time.Second).String()})
@@ -82,7 +82,7 @@ func (c *Client) wasMade(ctx context.Context, q Queue) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookTimeout)
 	defer cancel()
 	live, err := c.Attributes(ctx, q.Address)
-	return err == nil && len(topology.DiffSQSAttributes(q.Attributes, live.Attributes)) == 0
+	return err == nil && len(sqstopology.DiffAttributes(q.Attributes, live.Attributes)) == 0
 }
 
 // tail is the account and the name that a queue's URL ends in.
@@ -103,7 +103,7 @@ func (c *Client) Update(ctx context.Context, q Queue) error {
 	}
 	if len(set) > 0 {
 		if _, err := c.sqs.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: aws.String(q.URL), Attributes: set}); err != nil {
-			return refused("set "+strings.Join(slices.Sorted(maps.Keys(set)), ", ")+" of", q.ARN, topology.ActionSetAttributes, err)
+			return refused("set "+strings.Join(slices.Sorted(maps.Keys(set)), ", ")+" of", q.ARN, sqstopology.ActionSetAttributes, err)
 		}
 	}
 	if err := c.updateTags(ctx, q, live.Tags); err != nil {
@@ -127,12 +127,12 @@ func (c *Client) updateTags(ctx context.Context, q Queue, live map[string]string
 	if len(remove) > 0 {
 		slices.Sort(remove)
 		if _, err := c.sqs.UntagQueue(ctx, &sqs.UntagQueueInput{QueueUrl: aws.String(q.URL), TagKeys: remove}); err != nil {
-			return refused("remove tags of", q.ARN, topology.ActionUntag, err)
+			return refused("remove tags of", q.ARN, sqstopology.ActionUntag, err)
 		}
 	}
 	if len(set) > 0 {
 		if _, err := c.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: aws.String(q.URL), Tags: set}); err != nil {
-			return refused("set tags of", q.ARN, topology.ActionTag, err)
+			return refused("set tags of", q.ARN, sqstopology.ActionTag, err)
 		}
 	}
 	return nil
@@ -148,7 +148,7 @@ func (c *Client) awaitWritten(ctx context.Context, q Queue) error {
 		case err != nil:
 			return "", err
 		}
-		differences := topology.DiffSQSAttributes(q.Attributes, live.Attributes)
+		differences := sqstopology.DiffAttributes(q.Attributes, live.Attributes)
 		if len(differences) > 0 {
 			return differences[0].String(), nil
 		}

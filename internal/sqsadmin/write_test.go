@@ -2,25 +2,24 @@ package sqsadmin
 
 import (
 	"context"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"reflect"
 	"testing"
 	"time"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // sixty is a queue whose visibility timeout is a minute.
 func sixty(s *service) Queue {
-	return Queue{Address: s.orders(), Attributes: topology.SQSAttributes{topology.AttrVisibilityTimeout: "60", topology.AttrPolicy: ""}}
+	return Queue{Address: s.orders(), Attributes: sqstopology.Attributes{sqstopology.AttrVisibilityTimeout: "60", sqstopology.AttrPolicy: ""}}
 }
 
 // TestWaitsUntilReadsAgree: one read that shows a write may be followed by one that does not.
 func TestWaitsUntilReadsAgree(t *testing.T) {
 	t.Parallel()
-	seen := attributes(topology.AttrVisibilityTimeout, "60")
+	seen := attributes(sqstopology.AttrVisibilityTimeout, "60")
 	s := newService(t, map[string][]answer{
 		"CreateQueue":        {{body: map[string]any{"QueueUrl": "http://x/123456789012/orders"}}},
-		"GetQueueAttributes": {missing(), seen, attributes(topology.AttrVisibilityTimeout, "30"), seen, seen, seen},
+		"GetQueueAttributes": {missing(), seen, attributes(sqstopology.AttrVisibilityTimeout, "30"), seen, seen, seen},
 	})
 	var log lines
 	made, err := s.client(&log).Create(t.Context(), sixty(s))
@@ -35,7 +34,7 @@ func TestWaitsUntilReadsAgree(t *testing.T) {
 			t.Errorf("no line of the log says that it sees %q: %q", sees, log.text)
 		}
 	}
-	if sent := s.inputs["CreateQueue"][0]["Attributes"]; !reflect.DeepEqual(sent, map[string]any{topology.AttrVisibilityTimeout: "60"}) {
+	if sent := s.inputs["CreateQueue"][0]["Attributes"]; !reflect.DeepEqual(sent, map[string]any{sqstopology.AttrVisibilityTimeout: "60"}) {
 		t.Errorf("the queue is made with %v", sent)
 	}
 }
@@ -45,7 +44,7 @@ func TestDeadline(t *testing.T) {
 	t.Parallel()
 	s := newService(t, map[string][]answer{
 		"CreateQueue":        {{body: map[string]any{"QueueUrl": "http://x/123456789012/orders"}}},
-		"GetQueueAttributes": {attributes(topology.AttrVisibilityTimeout, "30")},
+		"GetQueueAttributes": {attributes(sqstopology.AttrVisibilityTimeout, "30")},
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
@@ -63,7 +62,7 @@ func TestDeletedRecently(t *testing.T) {
 	recently := answer{code: "QueueDeletedRecently", message: "You must wait 60 seconds after deleting a queue before you can create another with the same name."}
 	s := newService(t, map[string][]answer{
 		"CreateQueue":        {recently, recently, {body: map[string]any{"QueueUrl": "http://x/123456789012/orders"}}},
-		"GetQueueAttributes": {attributes(topology.AttrVisibilityTimeout, "60")},
+		"GetQueueAttributes": {attributes(sqstopology.AttrVisibilityTimeout, "60")},
 	})
 	var log lines
 	if _, err := s.client(&log).Create(t.Context(), sixty(s)); err != nil {
@@ -102,13 +101,13 @@ func TestUpdate(t *testing.T) {
 	tags := func(pairs map[string]string) answer { return answer{body: map[string]any{"Tags": pairs}} }
 	s := newService(t, map[string][]answer{
 		"GetQueueAttributes": {
-			attributes(topology.AttrVisibilityTimeout, "30", topology.AttrDelay, "7", topology.AttrKMSKey, "alias/k", topology.AttrPolicy, `{"Statement":[]}`),
-			attributes(topology.AttrVisibilityTimeout, "60"),
+			attributes(sqstopology.AttrVisibilityTimeout, "30", sqstopology.AttrDelay, "7", sqstopology.AttrKMSKey, "alias/k", sqstopology.AttrPolicy, `{"Statement":[]}`),
+			attributes(sqstopology.AttrVisibilityTimeout, "60"),
 		},
 		"ListQueueTags": {tags(map[string]string{"old": "1", "same": "2", "aws:cloudformation:stack": "x"}), tags(map[string]string{"new": "3", "same": "2"})},
 	})
 	q := sixty(s)
-	q.Attributes[topology.AttrManagedSSE], q.Attributes[topology.AttrKMSKey], q.Attributes[topology.AttrDelay] = "true", "", "0"
+	q.Attributes[sqstopology.AttrManagedSSE], q.Attributes[sqstopology.AttrKMSKey], q.Attributes[sqstopology.AttrDelay] = "true", "", "0"
 	q.Tags = map[string]string{"new": "3", "same": "2"}
 	c := s.client(&lines{})
 	if err := c.Update(t.Context(), q); err != nil {
@@ -116,7 +115,7 @@ func TestUpdate(t *testing.T) {
 	}
 	for operation, want := range map[string]map[string]any{
 		"SetQueueAttributes": {"Attributes": map[string]any{
-			topology.AttrVisibilityTimeout: "60", topology.AttrDelay: "0", topology.AttrKMSKey: "", topology.AttrManagedSSE: "true", topology.AttrPolicy: "",
+			sqstopology.AttrVisibilityTimeout: "60", sqstopology.AttrDelay: "0", sqstopology.AttrKMSKey: "", sqstopology.AttrManagedSSE: "true", sqstopology.AttrPolicy: "",
 		}},
 		"UntagQueue": {"TagKeys": []any{"old"}},
 		"TagQueue":   {"Tags": map[string]any{"new": "3"}},

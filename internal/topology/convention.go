@@ -34,7 +34,7 @@ func ParseConvention(s string) (Convention, error) {
 	}
 	c := Convention(s)
 	if _, ok := namings[c]; !ok {
-		return "", fmt.Errorf("convention %q is not known: use one of %s", s, quotedList(Conventions()))
+		return "", fmt.Errorf("convention %q is not known: use one of %s", s, QuotedList(Conventions()))
 	}
 	return c, nil
 }
@@ -92,9 +92,9 @@ type naming struct {
 // Suffix names something after what it is derived from.
 func Suffix(s string) func(string) string { return func(base string) string { return base + s } }
 
-// migratingSuffix marks the queue that holds a work queue's messages while its
+// MigratingSuffix marks the queue that holds a work queue's messages while its
 // arguments change; reserved under every convention.
-const migratingSuffix = "-migrating"
+const MigratingSuffix = "-migrating"
 
 var namings = map[Convention]naming{
 	Redeliver: {
@@ -193,8 +193,8 @@ func (c Convention) DerivedFrom(name string) (base, ending string) {
 	return name[:match[2]], name[match[2]:]
 }
 
-// quotedList writes values as "a", "b", "c".
-func quotedList[T ~string](values []T) string {
+// QuotedList writes values as "a", "b", "c".
+func QuotedList[T ~string](values []T) string {
 	quoted := make([]string, len(values))
 	for i, v := range values {
 		quoted[i] = fmt.Sprintf("%q", string(v))

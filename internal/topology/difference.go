@@ -32,10 +32,10 @@ type Difference struct {
 
 // String writes the difference on one line, for logs and diagnostics.
 func (d Difference) String() string {
-	return fmt.Sprintf("%s: want %s, live %s: %s", d.Key, orAbsent(d.Want), orAbsent(d.Live), d.Explanation)
+	return fmt.Sprintf("%s: want %s, live %s: %s", d.Key, OrAbsent(d.Want), OrAbsent(d.Live), d.Explanation)
 }
 
-func orAbsent(text string) string {
+func OrAbsent(text string) string {
 	if text == "" {
 		return "absent"
 	}

@@ -118,7 +118,7 @@ func (d *Duration) UnmarshalText(text []byte) error {
 // String implements fmt.Stringer.
 func (d Duration) String() string { return FormatDuration(time.Duration(d)) }
 
-func joinDurations(delays []Duration) string {
+func JoinDurations(delays []Duration) string {
 	texts := make([]string, len(delays))
 	for i, d := range delays {
 		texts[i] = d.String()
@@ -126,8 +126,8 @@ func joinDurations(delays []Duration) string {
 	return strings.Join(texts, ", ")
 }
 
-// formatWait writes a wait in nanoseconds, rounded up to milliseconds, or the longest duration that can be written.
-func formatWait(ns float64) string {
+// FormatWait writes a wait in nanoseconds, rounded up to milliseconds, or the longest duration that can be written.
+func FormatWait(ns float64) string {
 	if ns >= math.MaxInt64 {
 		return FormatDuration(time.Duration(math.MaxInt64).Truncate(time.Millisecond))
 	}

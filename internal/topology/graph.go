@@ -14,7 +14,7 @@ type Graph struct {
 	nodes     []graphNode
 	edges     []graphEdge
 	exchanges map[string]string // vhost and name to node
-	vhost     string            // of what is being drawn
+	VHost     string            // of what is being drawn
 }
 
 // Draw draws topologies into one picture. An exchange that several have is there once.
@@ -36,9 +36,9 @@ func (b Brokers) Draw(manifests ...Manifest) *Graph {
 type nodeShape int
 
 const (
-	shapeQueue nodeShape = iota
+	ShapeQueue nodeShape = iota
 	shapeExchange
-	shapeRound
+	ShapeRound
 )
 
 // graphNode is a queue, an exchange or a client. Its label is the kind, the name and the details, a line each.
@@ -61,25 +61,25 @@ func (n graphNode) lines() []string {
 // graphEdge is a way that messages take.
 type graphEdge struct{ from, to, label string }
 
-// node adds a node and returns its id.
-func (g *Graph) node(name, kind string, s nodeShape, class string, details ...string) string {
+// Node adds a node and returns its id.
+func (g *Graph) Node(name, kind string, s nodeShape, class string, details ...string) string {
 	id := "n" + strconv.Itoa(len(g.nodes))
 	g.nodes = append(g.nodes, graphNode{id: id, kind: kind, name: name, details: details, shape: s, class: class})
 	return id
 }
 
-// exchange returns the node of an exchange, which has one however often it is used.
-func (g *Graph) exchange(name string) string {
-	key := g.vhost + "\x00" + name
+// Exchange returns the node of an exchange, which has one however often it is used.
+func (g *Graph) Exchange(name string) string {
+	key := g.VHost + "\x00" + name
 	id, ok := g.exchanges[key]
 	if !ok {
-		id = g.node(name, "exchange", shapeExchange, "exchange")
+		id = g.Node(name, "exchange", shapeExchange, "exchange")
 		g.exchanges[key] = id
 	}
 	return id
 }
 
-func (g *Graph) edge(from, to, label string) {
+func (g *Graph) Edge(from, to, label string) {
 	if e := (graphEdge{from, to, label}); !slices.Contains(g.edges, e) {
 		g.edges = append(g.edges, e)
 	}

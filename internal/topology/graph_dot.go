@@ -8,9 +8,9 @@ import (
 
 // dotShapes are the names of Graphviz's shapes, with the style that goes with each.
 var dotShapes = map[nodeShape][2]string{
-	shapeQueue:    {"box", "filled"},
+	ShapeQueue:    {"box", "filled"},
 	shapeExchange: {"hexagon", "filled"},
-	shapeRound:    {"box", "filled,rounded"},
+	ShapeRound:    {"box", "filled,rounded"},
 }
 
 // DOT writes the picture in the language of Graphviz. Its font is one whose characters are all as wide, in whatever font a

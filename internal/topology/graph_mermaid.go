@@ -8,9 +8,9 @@ import (
 
 // mermaidShapes are what stands before and after a label.
 var mermaidShapes = map[nodeShape][2]string{
-	shapeQueue:    {"[", "]"},
+	ShapeQueue:    {"[", "]"},
 	shapeExchange: {"{{", "}}"},
-	shapeRound:    {"([", "])"},
+	ShapeRound:    {"([", "])"},
 }
 
 // Mermaid writes the picture as a Mermaid flowchart.

@@ -11,10 +11,10 @@ import (
 // maxJSONDepth bounds how deeply a document may nest; a manifest needs a handful.
 const maxJSONDepth = 100
 
-// decodeStrict reads one JSON value and nothing after it, with numbers kept as
+// DecodeStrict reads one JSON value and nothing after it, with numbers kept as
 // they are written. Unlike encoding/json it refuses an object that has a key
 // twice: which one counts would be up to the reader.
-func decodeStrict(text []byte) (any, error) {
+func DecodeStrict(text []byte) (any, error) {
 	dec := json.NewDecoder(bytes.NewReader(text))
 	dec.UseNumber()
 	value, err := decodeValue(dec, 0)

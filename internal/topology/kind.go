@@ -38,7 +38,7 @@ func (b Brokers) Find(name string) (Broker, error) {
 			return broker, nil
 		}
 	}
-	return Broker{}, fmt.Errorf("broker %q is not known: use one of %s", name, quotedList(b.Names()))
+	return Broker{}, fmt.Errorf("broker %q is not known: use one of %s", name, QuotedList(b.Names()))
 }
 
 // Capabilities are what a topic's broker does for a consumer of the queue that has a role: the work queue, or the

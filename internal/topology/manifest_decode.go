@@ -36,7 +36,7 @@ func (b Brokers) Decode(text []byte) (Manifest, error) {
 		return Manifest{}, fmt.Errorf("manifest of topic %q: %w", m.Topic, wrong)
 	}
 	// What was read is written again: a field that the reader passed over or filled in by itself shows as a difference.
-	written, err := decodeStrict(m.Encode())
+	written, err := DecodeStrict(m.Encode())
 	if err == nil {
 		err = diffTrees("", tree, written)
 	}
@@ -63,7 +63,7 @@ func manifestTree(text []byte) (map[string]any, error) {
 	if !utf8.Valid(text) {
 		return nil, errors.New("it is not UTF-8; write the topic resource's manifest attribute to it as it is")
 	}
-	value, err := decodeStrict(text)
+	value, err := DecodeStrict(text)
 	if err != nil {
 		return nil, fmt.Errorf("it is not a manifest in JSON: %w", err)
 	}
@@ -72,7 +72,7 @@ func manifestTree(text []byte) (map[string]any, error) {
 	}
 	tree, ok := value.(map[string]any)
 	if !ok {
-		return nil, fmt.Errorf("it is %s and not an object; write the topic resource's manifest attribute to it", kindOf(value))
+		return nil, fmt.Errorf("it is %s and not an object; write the topic resource's manifest attribute to it", KindOf(value))
 	}
 	number, ok := tree["version"].(json.Number)
 	if !ok {
@@ -96,7 +96,7 @@ func diffTrees(path string, read, written any) error {
 	case map[string]any:
 		got, ok := read.(map[string]any)
 		if !ok {
-			return fmt.Errorf("field %q is %s and must be an object", strings.TrimSuffix(path, "."), kindOf(read))
+			return fmt.Errorf("field %q is %s and must be an object", strings.TrimSuffix(path, "."), KindOf(read))
 		}
 		for _, key := range slices.Sorted(maps.Keys(got)) {
 			if _, known := want[key]; !known {
@@ -116,7 +116,7 @@ func diffTrees(path string, read, written any) error {
 	case []any:
 		got, ok := read.([]any)
 		if !ok || len(got) != len(want) {
-			return fmt.Errorf("field %q is %s and must be a list", strings.TrimSuffix(path, "."), kindOf(read))
+			return fmt.Errorf("field %q is %s and must be a list", strings.TrimSuffix(path, "."), KindOf(read))
 		}
 		for i := range want {
 			if err := diffTrees(fmt.Sprintf("%s[%d].", strings.TrimSuffix(path, "."), i), got[i], want[i]); err != nil {
@@ -125,15 +125,15 @@ func diffTrees(path string, read, written any) error {
 		}
 		return nil
 	default:
-		if got, want := canonicalValue(read), canonicalValue(written); got != want {
+		if got, want := CanonicalValue(read), CanonicalValue(written); got != want {
 			return fmt.Errorf("field %q is %s and a topic resource would have written %s; was it edited by hand?", strings.TrimSuffix(path, "."), got, want)
 		}
 		return nil
 	}
 }
 
-// kindOf says what a JSON value is.
-func kindOf(value any) string {
+// KindOf says what a JSON value is.
+func KindOf(value any) string {
 	switch value.(type) {
 	case nil:
 		return "null"
@@ -174,7 +174,7 @@ func (r ManifestRetry) validate(m Manifest) error {
 	}
 	switch {
 	case !slices.Contains(Strategies(), r.Strategy):
-		return fmt.Errorf("retry.strategy %q is not known: use one of %s", r.Strategy, quotedList(Strategies()))
+		return fmt.Errorf("retry.strategy %q is not known: use one of %s", r.Strategy, QuotedList(Strategies()))
 	case r.MaxRetries < 0:
 		return fmt.Errorf("retry.max_retries %d is negative", r.MaxRetries)
 	case r.MaxRetries > 0 && len(r.Delays) == 0 && r.Strategy != BrokerDelayed:

@@ -53,7 +53,7 @@ func (n Names) HoldQueueOf(base string, tier int, delay time.Duration) string {
 }
 
 // MigratingQueue is the queue that holds the work queue's messages while its arguments change.
-func (n Names) MigratingQueue() string { return n.Topic + migratingSuffix }
+func (n Names) MigratingQueue() string { return n.Topic + MigratingSuffix }
 
 // Foreign reports the topic that name, used as the topic's dead-letter or parked queue, looks derived from if that is
 // another topic; "" if name is the topic's own or no topic's.

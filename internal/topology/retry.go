@@ -93,8 +93,8 @@ type RetryPolicy struct {
 	Jitter float64
 }
 
-// deliveryHeadroom is how many deliveries the default limit leaves for crashes.
-const deliveryHeadroom = 10
+// DeliveryHeadroom is how many deliveries the default limit leaves for crashes.
+const DeliveryHeadroom = 10
 
 // DefaultDeliveryLimit is the work queue's delivery limit for a retry budget:
 // the smallest of a few steps that leaves room for ten deliveries lost to
@@ -102,7 +102,7 @@ const deliveryHeadroom = 10
 // Beyond the last step it is 0: the limit must be stated.
 func DefaultDeliveryLimit(maxRetries int) int {
 	for _, step := range []int{50, 100, 200, 500, 1000} {
-		if maxRetries <= step-deliveryHeadroom {
+		if maxRetries <= step-DeliveryHeadroom {
 			return step
 		}
 	}

@@ -192,7 +192,7 @@ func (a Arguments) Canonical() map[string]string {
 func ParseCanonical(args map[string]string) (Arguments, error) {
 	raw := make(map[string]any, len(args))
 	for key, text := range args {
-		value, err := decodeStrict([]byte(text))
+		value, err := DecodeStrict([]byte(text))
 		if err != nil {
 			return nil, fmt.Errorf("argument %q: %q is not JSON: %w", key, text, err)
 		}
@@ -221,14 +221,14 @@ func (a *Arguments) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-func (a Arguments) clone() Arguments {
+func (a Arguments) Clone() Arguments {
 	out := make(Arguments, len(a))
 	maps.Copy(out, a)
 	return out
 }
 
-// canonicalValue is [CanonicalJSON] of a value that may not be normalised yet.
-func canonicalValue(value any) string {
+// CanonicalValue is [CanonicalJSON] of a value that may not be normalised yet.
+func CanonicalValue(value any) string {
 	if normal, err := normalise(value); err == nil {
 		value = normal
 	}

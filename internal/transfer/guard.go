@@ -4,20 +4,21 @@ import (
 	"fmt"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // guard is what is known of the limits at both ends of a run.
 type guard struct {
-	source topology.Deliveries
+	source rmqtopology.Deliveries
 	// target is the capacity of the queue that is published to by its name. Where an exchange leads is not known.
-	target topology.Capacity
+	target rmqtopology.Capacity
 }
 
 // Guarded has a run touch no message, and fail with [topology.ErrMayLose], where the broker could drop one in spite of
 // confirms: the source what is given back, which any run may do, or a full target its oldest messages. The options have their
 // target already. know says how a queue is: as the management API tells, or [topology.ManifestQueue.Deliveries].
-func Guarded(m topology.Manifest, source topology.ManifestQueue, o Options, know func(topology.ManifestQueue) topology.Deliveries) Options {
-	o.guard = &guard{source: know(source), target: topology.Boundless()}
+func Guarded(m topology.Manifest, source topology.ManifestQueue, o Options, know func(topology.ManifestQueue) rmqtopology.Deliveries) Options {
+	o.guard = &guard{source: know(source), target: rmqtopology.Boundless()}
 	if o.Exchange == "" && o.RoutingKey != "" {
 		target := topology.ManifestQueue{Name: o.RoutingKey}
 		if target.Name == m.WorkQueue.Name {
@@ -36,7 +37,7 @@ func (m *mover) checkGuard() error {
 		return nil
 	}
 	version, _ := m.source.conn.Properties["version"].(string)
-	if err := g.source.Check(version); err != nil || g.target.Refuses || !g.target.Below(topology.Boundless()) {
+	if err := g.source.Check(version); err != nil || g.target.Refuses || !g.target.Below(rmqtopology.Boundless()) {
 		return err
 	}
 	if m.o.Limit > 0 {
@@ -44,11 +45,11 @@ func (m *mover) checkGuard() error {
 	}
 	target, err := m.source.find(m.o.RoutingKey)
 	if err != nil {
-		return fmt.Errorf("moving to queue %q %w: it has a length limit, and does not say how much room: %w", m.o.RoutingKey, topology.ErrMayLose, err)
+		return fmt.Errorf("moving to queue %q %w: it has a length limit, and does not say how much room: %w", m.o.RoutingKey, rmqtopology.ErrMayLose, err)
 	}
-	if why := g.target.Shortfall(topology.Boundless(), int64(target.Messages+coming)); why != "" {
+	if why := g.target.Shortfall(rmqtopology.Boundless(), int64(target.Messages+coming)); why != "" {
 		return fmt.Errorf("moving to queue %q %w: it holds %d, up to %d would come, and %s. Move fewer at a time, or have the queue refuse what is too much",
-			m.o.RoutingKey, topology.ErrMayLose, target.Messages, coming, why)
+			m.o.RoutingKey, rmqtopology.ErrMayLose, target.Messages, coming, why)
 	}
 	return nil
 }

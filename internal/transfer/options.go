@@ -12,7 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // DefaultPrefetch is how many messages are on their way at a time.
@@ -102,8 +102,8 @@ func (o Options) withDefaults() (Options, error) {
 		return o, errors.New("there is no source queue")
 	case !o.hasTarget() && !o.DryRun:
 		return o, errors.New("there is neither a target exchange nor a target queue")
-	case max(len(o.Exchange), len(o.RoutingKey)) > topology.MaxNameBytes:
-		return o, fmt.Errorf("the target's name or routing key is longer than the %d bytes that AMQP allows", topology.MaxNameBytes)
+	case max(len(o.Exchange), len(o.RoutingKey)) > rmqtopology.MaxNameBytes:
+		return o, fmt.Errorf("the target's name or routing key is longer than the %d bytes that AMQP allows", rmqtopology.MaxNameBytes)
 	case math.IsNaN(o.Rate), o.Rate > 0 && o.Rate < slowest:
 		return o, fmt.Errorf("rate %v: use a number of messages in a second, at least %g (one a day), or 0 for no limit", o.Rate, slowest)
 	case o.Limit < 0, o.Rate < 0, o.Prefetch < 0, o.Prefetch > 65535:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // Replay completes the options of a run that moves messages of a topic's
@@ -37,9 +38,11 @@ var errNoKey = errors.New("no header says which routing key the message had: nam
 // ByOriginalKey has each copy published with the routing key that dead-lettering
 // has replaced. A message that does not say which that was fails.
 func ByOriginalKey(h topology.Headers, o Options) Options {
-	o.Route = func(d *amqp091.Delivery) string { return topology.OriginOf(amqp.PlainHeaders(d.Headers), h).RoutingKey }
+	o.Route = func(d *amqp091.Delivery) string {
+		return rmqtopology.OriginOf(amqp.PlainHeaders(d.Headers), h).RoutingKey
+	}
 	o.Check = func(d *amqp091.Delivery) error {
-		if !topology.OriginOf(amqp.PlainHeaders(d.Headers), h).KeyKnown {
+		if !rmqtopology.OriginOf(amqp.PlainHeaders(d.Headers), h).KeyKnown {
 			return errNoKey
 		}
 		return nil
@@ -50,7 +53,7 @@ func ByOriginalKey(h topology.Headers, o Options) Options {
 // KeepHistory is an Edit after which a copy still says why, when and where its
 // message was dead-lettered.
 func KeepHistory(of *amqp091.Delivery, made *amqp091.Publishing) {
-	if history := topology.History(of.Headers); history != nil {
+	if history := rmqtopology.History(of.Headers); history != nil {
 		made.Headers[topology.HeaderMovedDeath] = history
 	}
 }

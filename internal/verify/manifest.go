@@ -11,13 +11,14 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // Manifest holds a manifest against the broker behind view. What the user may not see is unknown, and no error; an error
 // is that nobody answered.
 func Manifest(ctx context.Context, view *rabbitmqadmin.View, m topology.Manifest) (Report, error) {
 	v := verification{ctx: ctx, view: view, vhost: m.VHost, report: Report{VHost: m.VHost, Topic: m.Topic}}
-	objects := topology.ObjectsOf(m)
+	objects := rmqtopology.ObjectsOf(m)
 	for _, e := range objects.Exchanges {
 		if err := v.exchange(e); err != nil {
 			return Report{}, err
@@ -59,14 +60,14 @@ func (v *verification) refused(what string, err error) (unseen bool, failed erro
 	}
 }
 
-func (v *verification) exchange(want topology.Exchange) error {
+func (v *verification) exchange(want rmqtopology.Exchange) error {
 	o := Object{Kind: Exchange, Name: want.Name, Status: Present}
 	live, err := v.view.Exchange(v.ctx, v.vhost, want.Name)
 	if errors.Is(err, rabbitmqadmin.ErrNotFound) {
 		o.Status, err = Missing, nil
 	} else if err == nil {
 		o.Differences = exchangeDifferences(want, live)
-		if topology.Breaking(o.Differences) {
+		if rmqtopology.Breaking(o.Differences) {
 			o.Status = Drifted
 		}
 	}
@@ -80,7 +81,7 @@ func (v *verification) exchange(want topology.Exchange) error {
 
 // exchangeDifferences are the properties in which an exchange is not the contract's. Arguments that the contract does not
 // have, such as an alternate exchange, do not change where its bindings lead.
-func exchangeDifferences(want topology.Exchange, live rabbitmqadmin.LiveExchange) []topology.Difference {
+func exchangeDifferences(want rmqtopology.Exchange, live rabbitmqadmin.LiveExchange) []topology.Difference {
 	var out []topology.Difference
 	differ := func(key, want, live, meaning string) {
 		if want != live {
@@ -88,14 +89,14 @@ func exchangeDifferences(want topology.Exchange, live rabbitmqadmin.LiveExchange
 		}
 	}
 	differ(KeyType, topology.CanonicalJSON(want.Type), topology.CanonicalJSON(live.Type), "messages are routed by other rules, and may reach other queues or none")
-	differ(topology.KeyDurable, "true", strconv.FormatBool(live.Durable), "the exchange and its bindings do not survive a restart of the broker")
-	differ(topology.KeyAutoDelete, "false", strconv.FormatBool(live.AutoDelete), "RabbitMQ deletes the exchange with its last binding")
+	differ(rmqtopology.KeyDurable, "true", strconv.FormatBool(live.Durable), "the exchange and its bindings do not survive a restart of the broker")
+	differ(rmqtopology.KeyAutoDelete, "false", strconv.FormatBool(live.AutoDelete), "RabbitMQ deletes the exchange with its last binding")
 	differ(KeyInternal, "false", strconv.FormatBool(live.Internal), "clients cannot publish to the exchange")
 	return out
 }
 
 // queues looks at all queues, whose policies, consumers and depths are read together.
-func (v *verification) queues(want []topology.Queue) error {
+func (v *verification) queues(want []rmqtopology.Queue) error {
 	policies, err := v.view.Policies(v.ctx, v.vhost)
 	if _, err := v.refused("policies, so that what they override is not known", err); err != nil {
 		return err
@@ -124,7 +125,7 @@ func (v *verification) queues(want []topology.Queue) error {
 	return nil
 }
 
-func (v *verification) queue(o *Object, want topology.Queue, policies []topology.Policy) error {
+func (v *verification) queue(o *Object, want rmqtopology.Queue, policies []rmqtopology.Policy) error {
 	live, err := v.view.Queue(v.ctx, v.vhost, want.Name)
 	if errors.Is(err, rabbitmqadmin.ErrNotFound) {
 		o.Status, o.Messages = Missing, nil
@@ -150,7 +151,7 @@ func (v *verification) queue(o *Object, want topology.Queue, policies []topology
 		})
 	}
 	o.OverriddenBy = overrides(want, live, policies)
-	if topology.Breaking(o.Differences) || len(o.OverriddenBy) > 0 {
+	if rmqtopology.Breaking(o.Differences) || len(o.OverriddenBy) > 0 {
 		o.Status = Drifted
 	}
 	return nil
@@ -158,9 +159,9 @@ func (v *verification) queue(o *Object, want topology.Queue, policies []topology
 
 // queueDifferences are those of arguments and properties. Where the queue lacks an argument that the manifest has, what a
 // policy sets counts as the queue's own: it applies.
-func queueDifferences(want topology.Queue, live rabbitmqadmin.LiveQueue, policies []topology.Policy) []topology.Difference {
+func queueDifferences(want rmqtopology.Queue, live rabbitmqadmin.LiveQueue, policies []rmqtopology.Policy) []topology.Difference {
 	set := map[string]string{}
-	for _, e := range (topology.Queue{Name: live.Name, Type: live.Type, Arguments: live.Arguments}).Effects(policies, live.Policy) {
+	for _, e := range (rmqtopology.Queue{Name: live.Name, Type: live.Type, Arguments: live.Arguments}).Effects(policies, live.Policy) {
 		if _, wanted := want.Arguments[e.Key]; wanted && e.Argument == "" {
 			set[e.Key] = e.Effective
 		}
@@ -170,29 +171,29 @@ func queueDifferences(want topology.Queue, live rabbitmqadmin.LiveQueue, policie
 		arguments = maps.Clone(live.Arguments)
 		maps.Copy(arguments, byPolicy)
 	}
-	return topology.DiffQueue(want, topology.LiveQueue{
+	return rmqtopology.DiffQueue(want, rmqtopology.LiveQueue{
 		Name: live.Name, Type: live.Type, Durable: live.Durable, AutoDelete: live.AutoDelete, Exclusive: live.Exclusive, Arguments: arguments,
 	})
 }
 
 // overrides are the effects of policies that contradict the manifest. What a queue's own policy sets beyond it was merged into
 // it by whoever made it.
-func overrides(want topology.Queue, live rabbitmqadmin.LiveQueue, policies []topology.Policy) []topology.Effect {
-	return slices.DeleteFunc(want.Contradictions(want.Effects(policies, live.Policy)), func(e topology.Effect) bool {
-		return e.Policy.Name == topology.OwnPolicyName(want.Name) && e.Argument == ""
+func overrides(want rmqtopology.Queue, live rabbitmqadmin.LiveQueue, policies []rmqtopology.Policy) []rmqtopology.Effect {
+	return slices.DeleteFunc(want.Contradictions(want.Effects(policies, live.Policy)), func(e rmqtopology.Effect) bool {
+		return e.Policy.Name == rmqtopology.OwnPolicyName(want.Name) && e.Argument == ""
 	})
 }
 
-func (v *verification) binding(want topology.Binding, queues []topology.Queue) error {
+func (v *verification) binding(want rmqtopology.Binding, queues []rmqtopology.Queue) error {
 	o := Object{Kind: Binding, Name: describe(want), Binding: &want, Status: Present}
 	for _, q := range queues {
-		if q.Name == want.Destination && want.DestinationType != topology.BindingToExchange {
+		if q.Name == want.Destination && want.DestinationType != rmqtopology.BindingToExchange {
 			o.Role = q.Role
 		}
 	}
-	var found []topology.Binding
+	var found []rmqtopology.Binding
 	var err error
-	if want.DestinationType == topology.BindingToExchange {
+	if want.DestinationType == rmqtopology.BindingToExchange {
 		_, found, err = v.view.ExchangeBindings(v.ctx, v.vhost, want.Destination)
 	} else {
 		found, err = v.view.QueueBindings(v.ctx, v.vhost, want.Destination)
@@ -205,7 +206,7 @@ func (v *verification) binding(want topology.Binding, queues []topology.Queue) e
 	unseen = unseen || slices.ContainsFunc(v.report.Objects, func(other Object) bool {
 		return other.Kind == Queue && other.Name == want.Destination && other.Status == Unknown
 	})
-	if missing, _ := topology.DiffBindings([]topology.Binding{want}, found); unseen {
+	if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{want}, found); unseen {
 		o.Status = Unknown
 	} else if len(missing) > 0 {
 		o.Status = Missing
@@ -215,7 +216,7 @@ func (v *verification) binding(want topology.Binding, queues []topology.Queue) e
 }
 
 // describe writes a binding for people.
-func describe(b topology.Binding) string {
+func describe(b rmqtopology.Binding) string {
 	parts := []string{b.Source, "->", b.Destination, fmt.Sprintf("(%s)", b.RoutingKey)}
 	if len(b.Arguments) > 0 {
 		parts = append(parts, topology.CanonicalJSON(b.Arguments))

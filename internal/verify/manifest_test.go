@@ -14,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // bundle is a vhost of a test's own, and how to reach it.
@@ -51,7 +52,7 @@ func (b *bundle) report(m topology.Manifest) Report {
 }
 
 // make makes everything that a manifest needs.
-func (b *bundle) make(objects topology.Objects) {
+func (b *bundle) make(objects rmqtopology.Objects) {
 	b.t.Helper()
 	c := b.client()
 	for _, e := range objects.Exchanges {
@@ -101,10 +102,10 @@ func (r Report) statuses() []string {
 	return out
 }
 
-func spec(c topology.Convention, vhost string) topology.Spec {
-	s := topology.Spec{
-		Identity: topology.Identity{Topic: "orders", VHost: vhost, Convention: c}, HoldDelays: []time.Duration{time.Second, time.Minute},
-		Retry: topology.RetryPolicy{MaxRetries: 2, Jitter: 0.2}, Bindings: []topology.Binding{{Source: "amq.topic", RoutingKey: "order.*"}},
+func spec(c topology.Convention, vhost string) rmqtopology.Spec {
+	s := rmqtopology.Spec{
+		Identity: rmqtopology.Identity{Topic: "orders", VHost: vhost, Convention: c}, HoldDelays: []time.Duration{time.Second, time.Minute},
+		Retry: topology.RetryPolicy{MaxRetries: 2, Jitter: 0.2}, Bindings: []rmqtopology.Binding{{Source: "amq.topic", RoutingKey: "order.*"}},
 	}
 	if c == topology.Queuey {
 		s.HoldDelays, s.Retry.Delays = nil, s.HoldDelays
@@ -226,32 +227,32 @@ func TestSettingsOfAPolicy(t *testing.T) {
 		}
 		definition = map[string]any{}
 		for key, value := range q.Arguments {
-			if key != topology.ArgQueueType {
+			if key != rmqtopology.ArgQueueType {
 				definition[strings.TrimPrefix(key, "x-")] = value
 			}
 		}
-		objects.Queues[i].Arguments = topology.Arguments{topology.ArgQueueType: "quorum"}
+		objects.Queues[i].Arguments = topology.Arguments{rmqtopology.ArgQueueType: "quorum"}
 	}
 	put := func(name string, definition map[string]any) {
 		b.request("PUT", "policies", url.PathEscape(name), map[string]any{"pattern": "^orders$", "apply-to": "queues", "priority": 1000, "definition": definition})
 	}
-	put(topology.OwnPolicyName("orders"), definition)
+	put(rmqtopology.OwnPolicyName("orders"), definition)
 	b.make(objects)
 	if r := b.report(m); !r.InOrder() {
 		t.Errorf("not in order: %q", r.statuses())
 	}
 	// What was merged into the queue's own policy is no contradiction; another value of one of its settings is.
 	definition["max-length"] = 5000
-	put(topology.OwnPolicyName("orders"), definition)
+	put(rmqtopology.OwnPolicyName("orders"), definition)
 	if r := b.report(m); !r.InOrder() {
 		t.Errorf("not in order with a merged policy: %q", r.statuses())
 	}
 	definition["delivery-limit"] = 3
-	put(topology.OwnPolicyName("orders"), definition)
+	put(rmqtopology.OwnPolicyName("orders"), definition)
 	if got := strings.Join(b.report(m).statuses(), "; "); !strings.HasPrefix(got, "queue orders drifted x-delivery-limit") {
 		t.Errorf("with another limit: %s", got)
 	}
-	b.request("DELETE", "policies", url.PathEscape(topology.OwnPolicyName("orders")), nil)
+	b.request("DELETE", "policies", url.PathEscape(rmqtopology.OwnPolicyName("orders")), nil)
 	got := strings.Join(b.report(m).statuses(), "; ")
 	for _, key := range []string{"x-dead-letter-exchange", "x-delivery-limit", "x-overflow"} {
 		if !strings.Contains(got, key) {

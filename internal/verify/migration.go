@@ -7,6 +7,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // Migration says, in words, that a migration of a queue is not finished; "" where none is seen.
@@ -17,7 +18,7 @@ func Migration(ctx context.Context, at rabbitmqadmin.ExchangeReader, vhost, queu
 	case !migrating:
 		return "", err
 	}
-	m := topology.Queue{Name: queue}.Migrating()
+	m := rmqtopology.Queue{Name: queue}.Migrating()
 	return fmt.Sprintf("the migration of queue %q is not finished, and messages may wait in queue %q: unless one is running, terraform apply finishes it", queue, m.Queue.Name), nil
 }
 

@@ -3,6 +3,7 @@ package verify
 import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // Kind says what an object is.
@@ -53,13 +54,13 @@ type Object struct {
 	// Role is what a queue is for; "" of an exchange. A binding has its destination's.
 	Role topology.Role
 	// Binding is what a binding is; nil of others.
-	Binding *topology.Binding
+	Binding *rmqtopology.Binding
 	Status  Status
 	// Differences are those between the manifest and the object. One that is equal in effect makes no drift.
 	Differences []topology.Difference
 	// OverriddenBy are the policies that have something else apply than the queue's arguments say, where the contract does
 	// not allow for it.
-	OverriddenBy []topology.Effect
+	OverriddenBy []rmqtopology.Effect
 	// Consumers is how many consumers a queue has; nil where that is not known.
 	Consumers *int
 	// Messages is how many messages a queue holds; nil where that is not known.

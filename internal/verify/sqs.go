@@ -13,6 +13,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // ReadSQS reads a queue of Amazon SQS. The error matches [sqsadmin.ErrNotFound] where there is none.
@@ -71,18 +73,18 @@ func (q sqsQueue) look(ctx context.Context, read ReadSQS, m topology.Manifest) (
 	} else {
 		o.Differences = q.deadEndDifferences(live.Attributes, m)
 	}
-	if topology.Breaking(o.Differences) {
+	if rmqtopology.Breaking(o.Differences) {
 		o.Status = Drifted
 	}
 	return o, nil
 }
 
 // workDifferences are those of the work queue's attributes, of which a manifest has all but the access policy.
-func workDifferences(want, have topology.SQSAttributes) []topology.Difference {
+func workDifferences(want, have sqstopology.Attributes) []topology.Difference {
 	have = maps.Clone(have)
-	delete(have, topology.AttrPolicy)
+	delete(have, sqstopology.AttrPolicy)
 	var out []topology.Difference
-	for _, d := range topology.DiffSQSAttributes(want, have) {
+	for _, d := range sqstopology.DiffAttributes(want, have) {
 		out = append(out, topology.Difference{Key: d.Key, Want: d.Want, Live: d.Have, Meaning: topology.ChangesBehaviour, Explanation: d.Explanation})
 	}
 	return out
@@ -90,25 +92,25 @@ func workDifferences(want, have topology.SQSAttributes) []topology.Difference {
 
 // deadEndDifferences are those of a dead-letter or parked queue, of which a manifest has no attributes: its type, and what
 // would keep messages out of it or have them end early.
-func (q sqsQueue) deadEndDifferences(have topology.SQSAttributes, m topology.Manifest) []topology.Difference {
+func (q sqsQueue) deadEndDifferences(have sqstopology.Attributes, m topology.Manifest) []topology.Difference {
 	var out []topology.Difference
 	differ := func(key, want, live, meaning string) {
 		out = append(out, topology.Difference{Key: key, Want: want, Live: live, Meaning: topology.ChangesBehaviour, Explanation: meaning})
 	}
-	if want := q.Type == topology.FIFO; want != have.FIFO() {
-		differ(topology.AttrFIFO, strconv.FormatBool(want), strconv.FormatBool(have.FIFO()), "SQS moves messages between queues of one type only, and a queue's type cannot be changed")
+	if want := q.Type == sqstopology.FIFO; want != have.FIFO() {
+		differ(sqstopology.AttrFIFO, strconv.FormatBool(want), strconv.FormatBool(have.FIFO()), "SQS moves messages between queues of one type only, and a queue's type cannot be changed")
 	}
-	if q.role == topology.RoleDeadLetter && !lets(have[topology.AttrRedriveAllowPolicy], m.WorkQueue.ARN) {
+	if q.role == topology.RoleDeadLetter && !lets(have[sqstopology.AttrRedriveAllowPolicy], m.WorkQueue.ARN) {
 		want := topology.CanonicalJSON(map[string]any{"redrivePermission": "byQueue", "sourceQueueArns": []any{m.WorkQueue.ARN}})
-		differ(topology.AttrRedriveAllowPolicy, want, have[topology.AttrRedriveAllowPolicy],
+		differ(sqstopology.AttrRedriveAllowPolicy, want, have[sqstopology.AttrRedriveAllowPolicy],
 			"it does not let the work queue in: messages that fail stay in the work queue, and are received again until their retention ends")
 	}
-	if work := topology.SQSAttributes(m.WorkQueue.Attributes).Retention(); have.Retention() < work {
+	if work := sqstopology.Attributes(m.WorkQueue.Attributes).Retention(); have.Retention() < work {
 		meaning := fmt.Sprintf("a message is kept for %s only, which is shorter than in the work queue", topology.FormatDuration(have.Retention()))
-		if q.role == topology.RoleDeadLetter && q.Type == topology.Standard {
+		if q.role == topology.RoleDeadLetter && q.Type == sqstopology.Standard {
 			meaning = "SQS counts a dead letter's age from when it was sent first: one that failed late is deleted as it arrives, silently"
 		}
-		differ(topology.AttrRetention, fmt.Sprintf("at least %d", int64(work.Seconds())), strconv.FormatInt(int64(have.Retention().Seconds()), 10), meaning)
+		differ(sqstopology.AttrRetention, fmt.Sprintf("at least %d", int64(work.Seconds())), strconv.FormatInt(int64(have.Retention().Seconds()), 10), meaning)
 	}
 	return out
 }
@@ -141,6 +143,6 @@ func (r *Report) redriveTarget(m topology.Manifest) {
 	work.Differences = append(work.Differences, topology.Difference{
 		Key: KeyRedriveTarget, Want: m.DeadLetter.ARN, Meaning: topology.ChangesBehaviour,
 		Explanation: fmt.Sprintf("the dead-letter queue is not there: messages that fail stay in the work queue, and are received again until their retention of %s ends",
-			topology.FormatDuration(topology.SQSAttributes(m.WorkQueue.Attributes).Retention())),
+			topology.FormatDuration(sqstopology.Attributes(m.WorkQueue.Attributes).Retention())),
 	})
 }

@@ -6,19 +6,20 @@ import (
 	"strconv"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // waiting finds queues whose messages wait to be dead-lettered where the target is not there. A quorum queue that
 // dead-letters at least once keeps them and tries again, every three minutes: they are neither ready nor handed out, and
 // only the total has them.
-func (v *verification) waiting(objects topology.Objects) {
+func (v *verification) waiting(objects rmqtopology.Objects) {
 	for i := range v.report.Objects {
 		o := &v.report.Objects[i]
 		if o.Kind != Queue || o.Messages == nil {
 			continue
 		}
 		n := o.Messages.Total - o.Messages.Ready - o.Messages.Unacknowledged
-		at := slices.IndexFunc(objects.Queues, func(q topology.Queue) bool { return q.Name == o.Name })
+		at := slices.IndexFunc(objects.Queues, func(q rmqtopology.Queue) bool { return q.Name == o.Name })
 		if n <= 0 || at < 0 {
 			continue
 		}
@@ -35,9 +36,9 @@ func (v *verification) waiting(objects topology.Objects) {
 }
 
 // missingTarget names what a queue dead-letters to, or through, and is missing; "" where nothing is known to be.
-func (v *verification) missingTarget(q topology.Queue, objects topology.Objects) string {
-	exchange, routed := q.Arguments[topology.ArgDeadLetterExchange].(string)
-	key, _ := q.Arguments[topology.ArgDeadLetterKey].(string)
+func (v *verification) missingTarget(q rmqtopology.Queue, objects rmqtopology.Objects) string {
+	exchange, routed := q.Arguments[rmqtopology.ArgDeadLetterExchange].(string)
+	key, _ := q.Arguments[rmqtopology.ArgDeadLetterKey].(string)
 	missing := func(kind Kind, name string) bool {
 		return slices.ContainsFunc(v.report.Objects, func(o Object) bool { return o.Kind == kind && o.Name == name && o.Status == Missing })
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -25,7 +26,7 @@ func acking(context.Context, *redeliver.Message) redeliver.Outcome { return rede
 // nothing else carries out every outcome, on both types of queue.
 func TestLeastPrivilege(t *testing.T) {
 	t.Parallel()
-	onBothQueues(t, func(t *testing.T, change func(*topology.Spec)) {
+	onBothQueues(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
 		w := newWorld(t, standard, change)
 		w.user, w.pass = brokertest.User(t, w.broker, w.vhost, "^$", "^$", "^orders$")
 		l := w.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
@@ -96,7 +97,7 @@ func TestBindErrors(t *testing.T) {
 	}{
 		"queue missing": {change(func(c *rabbitmq.Config) {
 			c.URL = w.broker.AMQPURLAs(w.vhost, early, earlyPass)
-			c.Manifest = manifestOf(t, topology.Spec{Identity: topology.Identity{Topic: "absent", VHost: w.vhost}, AllowMessageLoss: true})
+			c.Manifest = manifestOf(t, rmqtopology.Spec{Identity: rmqtopology.Identity{Topic: "absent", VHost: w.vhost}, AllowMessageLoss: true})
 		}), redeliver.ErrQueueNotFound, []string{`"absent"`, w.vhost, early, "404 NOT_FOUND", "Terraform"}},
 		"no permission at all": {
 			change(func(c *rabbitmq.Config) { c.URL = w.broker.AMQPURLAs(w.vhost, nobody, nobodyPass) }),
@@ -123,11 +124,11 @@ func TestBindErrors(t *testing.T) {
 		}(), redeliver.ErrExchangeNotFound, []string{`exchange "orders-retry"`, "404 NOT_FOUND", "Terraform"}},
 		"vhost not accessible": {change(func(c *rabbitmq.Config) {
 			c.URL = noVHostURL.String()
-			c.Manifest = manifestOf(t, topology.Spec{Identity: topology.Identity{Topic: "orders", VHost: elsewhere}, AllowMessageLoss: true})
+			c.Manifest = manifestOf(t, rmqtopology.Spec{Identity: rmqtopology.Identity{Topic: "orders", VHost: elsewhere}, AllowMessageLoss: true})
 		}), redeliver.ErrVHost, []string{elsewhere, w.user, "manifest"}},
 		"vhost missing": {change(func(c *rabbitmq.Config) {
 			c.URL = noVHostURL.String()
-			c.Manifest = manifestOf(t, topology.Spec{Identity: topology.Identity{Topic: "orders", VHost: "no-such-vhost"}, AllowMessageLoss: true})
+			c.Manifest = manifestOf(t, rmqtopology.Spec{Identity: rmqtopology.Identity{Topic: "orders", VHost: "no-such-vhost"}, AllowMessageLoss: true})
 		}), redeliver.ErrVHost, []string{"no-such-vhost", w.user, "manifest"}},
 		"another vhost in the URL": {
 			change(func(c *rabbitmq.Config) { c.URL = w.broker.AMQPURLAs(elsewhere, w.user, w.pass) }),
@@ -163,8 +164,8 @@ func TestBindErrors(t *testing.T) {
 		"no handler":           {change(func(c *rabbitmq.Config) { c.Handler = nil }), nil, []string{"no handler"}},
 		"prefetch too small":   {change(func(c *rabbitmq.Config) { c.Consumer = redeliver.Config{Workers: 8, MaxHeld: 8, Prefetch: 10} }), nil, []string{"Prefetch is 10"}},
 		"a strategy that publishes, without write permission": {change(func(c *rabbitmq.Config) {
-			c.Manifest = manifestOf(t, topology.Spec{
-				Identity: topology.Identity{Topic: "orders", VHost: w.vhost}, AllowMessageLoss: true,
+			c.Manifest = manifestOf(t, rmqtopology.Spec{
+				Identity: rmqtopology.Identity{Topic: "orders", VHost: w.vhost}, AllowMessageLoss: true,
 				HoldDelays: []time.Duration{time.Second}, Retry: topology.RetryPolicy{Strategy: topology.Republish, MaxRetries: 1, Delays: []time.Duration{time.Second}},
 			})
 		}), redeliver.ErrPermission, []string{`exchange "orders-retry"`, `"orders-hold-1s"`, "build_permissions"}},
@@ -205,7 +206,7 @@ func TestBindErrors(t *testing.T) {
 	}
 }
 
-func manifestOf(t *testing.T, spec topology.Spec) redeliver.Manifest {
+func manifestOf(t *testing.T, spec rmqtopology.Spec) redeliver.Manifest {
 	t.Helper()
 	doc, err := spec.Manifest()
 	if err != nil {

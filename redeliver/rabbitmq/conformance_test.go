@@ -10,7 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/conformance"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -20,9 +20,9 @@ import (
 func TestConformance(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Shared(t)
-	open := func(t *testing.T, spec topology.Spec) conformance.Broker {
+	open := func(t *testing.T, spec rmqtopology.Spec) conformance.Broker {
 		t.Helper()
-		w := newWorldOn(t, b, func(s *topology.Spec) {
+		w := newWorldOn(t, b, func(s *rmqtopology.Spec) {
 			vhost := s.VHost
 			*s = spec
 			s.VHost = vhost

@@ -9,6 +9,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -138,7 +140,7 @@ func (cfg Config) connect(m topology.Manifest, queue topology.ManifestQueue, tar
 }
 
 func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*transport.Broker, error) {
-	if err := topology.All.Require(m, topology.BrokerRabbitMQ); err != nil {
+	if err := brokers.All.Require(m, rmqtopology.Name); err != nil {
 		return nil, err
 	}
 	name := cfg.ConnectionName
@@ -149,7 +151,7 @@ func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*tr
 	return transport.NewBroker(transport.Config{
 		URL: cfg.URL, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: name,
 		Topic: m.Topic, VHost: m.VHost, Queue: queue.Name, Headers: m.Headers,
-		Quorum: queue.Type == topology.Quorum, SingleActive: m.Sequence != nil, AckEach: cfg.Consumer.AckEach,
+		Quorum: queue.Type == rmqtopology.Quorum, SingleActive: m.Sequence != nil, AckEach: cfg.Consumer.AckEach,
 		OnBlocked: func(reason string, blocked bool) {
 			if blocked {
 				log.Warn("the broker takes no copies: messages that are to be published wait, and acknowledgements go on", "reason", reason)

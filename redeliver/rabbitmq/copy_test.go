@@ -14,6 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -32,7 +33,7 @@ func TestCopiesUnderEveryConvention(t *testing.T) {
 	for _, convention := range []topology.Convention{topology.Redeliver, topology.Shove, topology.AceMQ, topology.RabbitKit} {
 		t.Run(string(convention), func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, func(s *topology.Spec) {
+			w := newWorld(t, func(s *rmqtopology.Spec) {
 				s.Convention, s.HoldDelays = convention, []time.Duration{time.Second}
 				s.Retry = topology.RetryPolicy{Strategy: topology.Republish, MaxRetries: 5, Delays: s.HoldDelays, LastDelayRepeats: true}
 			})
@@ -143,7 +144,7 @@ func TestCopiesUnderEveryConvention(t *testing.T) {
 // that only the former comes back ahead of the backlog.
 func TestDeferredCopiesComeFirst(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, onClassic, func(s *topology.Spec) {
+	w := newWorld(t, onClassic, func(s *rmqtopology.Spec) {
 		top := 7
 		s.MaxPriority, s.HoldDelays = &top, []time.Duration{300 * time.Millisecond}
 		s.Retry = topology.RetryPolicy{Strategy: topology.Republish, MaxRetries: 5, Delays: s.HoldDelays, LastDelayRepeats: true}

@@ -7,13 +7,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // TestConsumerKilled: kill -9 for a consumer, again and again, while another one goes on.
 func TestConsumerKilled(t *testing.T) {
 	t.Parallel()
-	underStrategies(t, func(t *testing.T, change func(*topology.Spec)) { killConsumers(begin(newWorld(t, change), false)) })
+	underStrategies(t, func(t *testing.T, change func(*rmqtopology.Spec)) { killConsumers(begin(newWorld(t, change), false)) })
 }
 
 // TestSequencedConsumerKilled: the same where only one of them is active at a time, and the order of every key counts.
@@ -199,7 +200,7 @@ func sequencedOnNodes(t *testing.T, nodes brokertest.Nodes) (trials []*trial) {
 // TestConnectionsClosed: an operator closes all connections, again and again.
 func TestConnectionsClosed(t *testing.T) {
 	t.Parallel()
-	underStrategies(t, func(t *testing.T, change func(*topology.Spec)) {
+	underStrategies(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
 		tr := begin(newWorld(t, change), true)
 		tr.alive = true
 		for n := range 3 {

@@ -18,6 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -74,8 +75,8 @@ func (c *corpses) ids() []string {
 // broker's version writes down.
 func TestHandleDeadKnowsWhy(t *testing.T) {
 	t.Parallel()
-	held := func(strategy topology.Strategy) func(*topology.Spec) {
-		return func(s *topology.Spec) {
+	held := func(strategy topology.Strategy) func(*rmqtopology.Spec) {
+		return func(s *rmqtopology.Spec) {
 			delays := []time.Duration{50 * time.Millisecond}
 			s.Retry.Strategy, s.Retry.Delays, s.HoldDelays, s.Retry.Jitter = strategy, delays, delays, 0
 			if strategy == topology.Hybrid {
@@ -90,12 +91,12 @@ func TestHandleDeadKnowsWhy(t *testing.T) {
 		return redeliver.Reject(errBoom)
 	}
 	for name, tt := range map[string]struct {
-		change  func(*topology.Spec)
+		change  func(*rmqtopology.Spec)
 		handler redeliver.HandlerFunc // nil: the message is given back until the broker gives it up
 		want    redeliver.DeadMessage
 	}{
 		"rejected in place": {
-			func(*topology.Spec) {}, twice,
+			func(*rmqtopology.Spec) {}, twice,
 			redeliver.DeadMessage{Reason: "rejected", OriginalQueue: "orders", OriginalRoutingKey: "orders", DeathCount: 1},
 		},
 		"rejected in a classic queue": {
@@ -103,7 +104,7 @@ func TestHandleDeadKnowsWhy(t *testing.T) {
 			redeliver.DeadMessage{Reason: "rejected", OriginalQueue: "orders", OriginalRoutingKey: "orders", DeathCount: 1},
 		},
 		"given up by the broker": {
-			func(*topology.Spec) {}, nil,
+			func(*rmqtopology.Spec) {}, nil,
 			redeliver.DeadMessage{Reason: "delivery_limit", OriginalQueue: "orders", OriginalRoutingKey: "orders", DeathCount: 1},
 		},
 		"published": {
@@ -233,7 +234,7 @@ func TestHandleDeadFailures(t *testing.T) {
 // TestHandleDeadShutdown: what waits, what was not started, and what is being handled: a shutdown loses nothing of it.
 func TestHandleDeadShutdown(t *testing.T) {
 	t.Parallel()
-	for _, change := range []func(*topology.Spec){func(*topology.Spec) {}, onClassic} {
+	for _, change := range []func(*rmqtopology.Spec){func(*rmqtopology.Spec) {}, onClassic} {
 		w := newWorld(t, change)
 		all := ids(60)
 		w.dead(all...)
@@ -359,7 +360,7 @@ func TestHandleDeadErrors(t *testing.T) {
 	refused("no handler", cfg, nil, nil, "handler")
 	refused("no manifest", rabbitmq.Config{URL: cfg.URL}, handler, redeliver.ErrNoManifest)
 	refused("config", w.config(nil, redeliver.Config{Workers: -1}), handler, nil, "Workers")
-	lossy := newWorld(t, func(s *topology.Spec) { s.AllowMessageLoss = true })
+	lossy := newWorld(t, func(s *rmqtopology.Spec) { s.AllowMessageLoss = true })
 	refused("no dead-letter queue", lossy.config(nil, redeliver.Config{}), handler, nil, "orders", "no dead-letter queue")
 	w.user, w.pass = brokertest.User(t, w.broker, w.vhost, "^$", "^$", "^orders$")
 	refused("no permission", w.config(nil, redeliver.Config{}), handler, redeliver.ErrPermission, "orders-dlq", "read")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -19,7 +20,7 @@ const (
 	delaySlack = delayStep * 3 / 4
 )
 
-func delayed(s *topology.Spec) {
+func delayed(s *rmqtopology.Spec) {
 	s.Retry = topology.RetryPolicy{Strategy: topology.BrokerDelayed, MaxRetries: 4, DelayMin: delayStep, DelayMax: delayMost}
 }
 
@@ -61,7 +62,7 @@ func TestBrokerDelayed(t *testing.T) {
 	})
 	t.Run("a delayed message blocks nobody", func(t *testing.T) {
 		t.Parallel()
-		w := newWorldOn(t, b, delayed, func(s *topology.Spec) { s.Retry.DelayMin, s.Retry.DelayMax = 10*time.Minute, 20*time.Minute })
+		w := newWorldOn(t, b, delayed, func(s *rmqtopology.Spec) { s.Retry.DelayMin, s.Retry.DelayMax = 10*time.Minute, 20*time.Minute })
 		var c calls
 		l := w.consume(redeliver.Config{Workers: 1}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 			switch m.ID {
@@ -91,7 +92,7 @@ func TestBrokerDelayed(t *testing.T) {
 	t.Run("the delivery limit holds for what is delayed", func(t *testing.T) {
 		t.Parallel()
 		const limit = 3
-		w := newWorldOn(t, b, delayed, func(s *topology.Spec) { s.Retry.MaxRetries, s.DeliveryLimit = 1, limit })
+		w := newWorldOn(t, b, delayed, func(s *rmqtopology.Spec) { s.Retry.MaxRetries, s.DeliveryLimit = 1, limit })
 		w.publish("a")
 		// No consumer of ours gets so far: this one stands for a process that dies of the message.
 		deliveries, err := brokertest.Channel(t, b, w.vhost).Consume("orders", "", false, false, false, false, nil)

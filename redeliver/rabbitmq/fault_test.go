@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -24,8 +25,8 @@ import (
 // consumers that exceeded it once a minute only.
 const consumerTimeout = 4 * time.Second
 
-func shortTimeout(s *topology.Spec) {
-	s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {topology.ArgConsumerTimeout: consumerTimeout.Milliseconds()}}
+func shortTimeout(s *rmqtopology.Spec) {
+	s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmqtopology.ArgConsumerTimeout: consumerTimeout.Milliseconds()}}
 }
 
 // TestConsumerTimeout: held messages go back before the broker takes them
@@ -42,7 +43,7 @@ func TestConsumerTimeout(t *testing.T) {
 	}
 	t.Run("held messages are handed back", func(t *testing.T) {
 		t.Parallel()
-		w := newWorldOn(t, b, shortTimeout, func(s *topology.Spec) {
+		w := newWorldOn(t, b, shortTimeout, func(s *rmqtopology.Spec) {
 			s.Retry.Delays, s.Retry.Jitter = []time.Duration{2 * time.Second}, 0
 		})
 		var c calls
@@ -195,7 +196,7 @@ func TestDrainOfAHungConnection(t *testing.T) {
 // TestPacketsDropped: a network that drops everything for longer than the heartbeat, and then works again.
 func TestPacketsDropped(t *testing.T) {
 	t.Parallel()
-	underStrategies(t, func(t *testing.T, change func(*topology.Spec)) {
+	underStrategies(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
 		w := newWorld(t, change)
 		p := newProxy(t, w.url()+"?heartbeat=1")
 		w.via = p.url

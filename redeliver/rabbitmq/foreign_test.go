@@ -14,6 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -188,7 +189,7 @@ func TestSharedWithAnotherLibrary(t *testing.T) {
 		t.Run(string(convention), func(t *testing.T) {
 			t.Parallel()
 			const maxRetries = 3
-			w := newWorld(t, func(s *topology.Spec) {
+			w := newWorld(t, func(s *rmqtopology.Spec) {
 				s.Convention, s.HoldDelays = convention, []time.Duration{50 * time.Millisecond, 100 * time.Millisecond, 150 * time.Millisecond}
 				if convention == topology.Shove {
 					s.HoldDelays = []time.Duration{time.Second} // its shortest

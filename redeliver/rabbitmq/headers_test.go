@@ -12,7 +12,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -41,7 +41,7 @@ func TestOddHeaders(t *testing.T) {
 
 func goesAllTheWay(t *testing.T, headers amqp091.Table) {
 	t.Helper()
-	w := newWorld(t, func(s *topology.Spec) { s.Retry.MaxRetries = 2 })
+	w := newWorld(t, func(s *rmqtopology.Spec) { s.Retry.MaxRetries = 2 })
 	w.send(amqp091.Publishing{MessageId: "odd", DeliveryMode: amqp091.Persistent, Headers: headers})
 	w.publish(ids(50)...)
 	var calls atomic.Int32

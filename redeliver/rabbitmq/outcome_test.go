@@ -14,14 +14,15 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 var errBoom = errors.New("boom")
 
 // onBothQueues runs a test on a quorum and on a classic work queue.
-func onBothQueues(t *testing.T, test func(t *testing.T, change func(*topology.Spec))) {
-	t.Run("quorum", func(t *testing.T) { t.Parallel(); test(t, func(*topology.Spec) {}) })
+func onBothQueues(t *testing.T, test func(t *testing.T, change func(*rmqtopology.Spec))) {
+	t.Run("quorum", func(t *testing.T) { t.Parallel(); test(t, func(*rmqtopology.Spec) {}) })
 	t.Run("classic", func(t *testing.T) { t.Parallel(); test(t, onClassic) })
 }
 
@@ -44,7 +45,7 @@ func (c *calls) note(m *redeliver.Message) int {
 // and 2m, scaled to milliseconds, and a handler that always retries.
 func TestStandardExample(t *testing.T) {
 	t.Parallel()
-	onBothQueues(t, func(t *testing.T, change func(*topology.Spec)) {
+	onBothQueues(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
 		w := newWorld(t, standard, change)
 		var c calls
 		l := w.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
@@ -86,8 +87,8 @@ func deathReason(d amqp091.Delivery) string {
 // TestTiers: a message that succeeds on attempt 4 has waited tiers 0, 1 and 2.
 func TestTiers(t *testing.T) {
 	t.Parallel()
-	onBothQueues(t, func(t *testing.T, change func(*topology.Spec)) {
-		w := newWorld(t, func(s *topology.Spec) {
+	onBothQueues(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
+		w := newWorld(t, func(s *rmqtopology.Spec) {
 			s.Retry.Delays = []time.Duration{50 * time.Millisecond, 300 * time.Millisecond, 1200 * time.Millisecond}
 		}, change)
 		var c calls
@@ -122,7 +123,7 @@ func TestTiers(t *testing.T) {
 // TestDeferIsNotCounted: Defer twice, then Ack, leaves the count at 0.
 func TestDeferIsNotCounted(t *testing.T) {
 	t.Parallel()
-	onBothQueues(t, func(t *testing.T, change func(*topology.Spec)) {
+	onBothQueues(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
 		w := newWorld(t, standard, change)
 		var c calls
 		l := w.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
@@ -203,11 +204,11 @@ func TestEveryOutcome(t *testing.T) {
 		}
 		return l
 	}
-	policy := func(s *topology.Spec) {
+	policy := func(s *rmqtopology.Spec) {
 		standard(s)
 		s.Retry.GiveUpAfter = 24 * time.Hour
 	}
-	onBothQueues(t, func(t *testing.T, change func(*topology.Spec)) {
+	onBothQueues(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
 		l := run(t, newWorld(t, policy, change), nil, append(slices.Clone(dead), "park"))
 		for _, secret := range []string{"outcome_test.go"} {
 			if !strings.Contains(l.log.String(), secret) {
@@ -226,14 +227,14 @@ func TestEveryOutcome(t *testing.T) {
 	})
 	t.Run("queuey publishes what failed for good", func(t *testing.T) {
 		t.Parallel()
-		w := newWorld(t, policy, func(s *topology.Spec) { s.Convention = topology.Queuey })
+		w := newWorld(t, policy, func(s *rmqtopology.Spec) { s.Convention = topology.Queuey })
 		run(t, w, nil, append(slices.Clone(dead), "park"))
 	})
 }
 
 func TestQueueyHeaders(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, standard, func(s *topology.Spec) { s.Convention = topology.Queuey })
+	w := newWorld(t, standard, func(s *rmqtopology.Spec) { s.Convention = topology.Queuey })
 	l := w.consume(redeliver.Config{MaxRetries: 2}, func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Retry(errBoom) })
 	w.publish("a")
 	l.await(redeliver.EventDeadLettered, 1)
@@ -251,7 +252,7 @@ func TestMaxRetriesIsOnlyLowered(t *testing.T) {
 	for ask, want := range map[int]int{redeliver.NoRetries: 1, 1: 2, 3: 4, 100: 4, 0: 4} {
 		t.Run(fmt.Sprint(ask), func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, func(s *topology.Spec) { s.Retry.MaxRetries = 3 })
+			w := newWorld(t, func(s *rmqtopology.Spec) { s.Retry.MaxRetries = 3 })
 			var c calls
 			l := w.consume(redeliver.Config{MaxRetries: ask}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 				c.note(m)
@@ -271,8 +272,8 @@ func TestMaxRetriesIsOnlyLowered(t *testing.T) {
 // gone, and not silently.
 func TestDiscard(t *testing.T) {
 	t.Parallel()
-	onBothQueues(t, func(t *testing.T, change func(*topology.Spec)) {
-		w := newWorld(t, change, func(s *topology.Spec) { s.AllowMessageLoss = true })
+	onBothQueues(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
+		w := newWorld(t, change, func(s *rmqtopology.Spec) { s.AllowMessageLoss = true })
 		l := w.consume(redeliver.Config{}, func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Reject(errBoom) })
 		w.publish("a")
 		l.await(redeliver.EventDiscarded, 1)

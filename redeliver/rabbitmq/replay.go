@@ -10,6 +10,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -52,10 +53,10 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	t := replayOf(doc, o, queue.Name, broker)
 	report.Exchange, report.RoutingKey = t.Exchange, t.RoutingKey
 	if !o.AcceptLoss {
-		t = transfer.Guarded(doc, queue, t, topology.DeliveriesOf)
+		t = transfer.Guarded(doc, queue, t, rmqtopology.DeliveriesOf)
 	}
 	moved, err := transfer.Move(ctx, t)
-	if errors.Is(err, topology.ErrMayLose) {
+	if errors.Is(err, rmqtopology.ErrMayLose) {
 		err = fmt.Errorf("%w; set AcceptLoss where a policy does so, which AMQP does not show, or to accept the loss", err)
 	}
 	fill(&report, moved)

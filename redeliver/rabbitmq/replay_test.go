@@ -19,6 +19,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -26,7 +27,7 @@ import (
 // operator is a configuration as a user with the operator's permissions.
 func (w *world) operator() rabbitmq.Config {
 	w.t.Helper()
-	may, err := topology.Permissions(w.doc, topology.AccessOperator)
+	may, err := rmqtopology.Permissions(w.doc, topology.AccessOperator)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -50,16 +51,16 @@ func (w *world) die(ids ...string) {
 // TestReplay: dead letters go back to the work queue, all or some, whoever put them where they are.
 func TestReplay(t *testing.T) {
 	t.Parallel()
-	for name, change := range map[string]func(*topology.Spec){
+	for name, change := range map[string]func(*rmqtopology.Spec){
 		"in place": standard,
-		"republish": func(s *topology.Spec) {
+		"republish": func(s *rmqtopology.Spec) {
 			s.Retry.Strategy, s.HoldDelays = topology.Republish, []time.Duration{time.Second}
 		},
 		"classic": onClassic,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, change, func(s *topology.Spec) {
+			w := newWorld(t, change, func(s *rmqtopology.Spec) {
 				if len(s.HoldDelays) > 0 {
 					s.Retry.Delays = nil
 				}
@@ -104,7 +105,7 @@ func TestReplay(t *testing.T) {
 // TestReplayCount: a replayed message begins again, unless it is to go on.
 func TestReplayCount(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, func(s *topology.Spec) {
+	w := newWorld(t, func(s *rmqtopology.Spec) {
 		s.Retry.Strategy, s.HoldDelays, s.Retry.Delays = topology.Republish, []time.Duration{time.Second}, nil
 		s.Retry.GiveUpAfter = time.Hour
 		s.ParkedQueue = "orders-parked"
@@ -279,8 +280,8 @@ const transferWindow = 256
 func TestReplaySharded(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
-	b := brokertest.Dedicated(t, brokertest.Options{Plugins: []string{topology.ConsistentHashPlugin}})
-	w := newWorldOn(t, b, func(s *topology.Spec) {
+	b := brokertest.Dedicated(t, brokertest.Options{Plugins: []string{rmqtopology.ConsistentHashPlugin}})
+	w := newWorldOn(t, b, func(s *rmqtopology.Spec) {
 		s.Convention, s.Sequenced, s.SequenceShards = topology.Shove, true, 3
 		s.Retry.Delays = []time.Duration{time.Second} // its shortest
 	})
@@ -346,10 +347,10 @@ func TestReplayWhoseFilterPanics(t *testing.T) {
 // TestReplayRefusesALowLimit: the broker's own, which it has since 4.0.
 func TestReplayRefusesALowLimit(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, onClassic, func(s *topology.Spec) { s.QueueType = topology.Quorum })
+	w := newWorld(t, onClassic, func(s *rmqtopology.Spec) { s.QueueType = rmqtopology.Quorum })
 	w.die("one")
 	_, err := rabbitmq.Replay(t.Context(), w.operator(), redeliver.ReplayOptions{DryRun: true})
-	if errors.Is(err, topology.ErrMayLose) != brokertest.HasVersion(w.broker, "4.0") {
+	if errors.Is(err, rmqtopology.ErrMayLose) != brokertest.HasVersion(w.broker, "4.0") {
 		t.Errorf("a dry run: %v", err)
 	}
 	if r, err := rabbitmq.Replay(t.Context(), w.operator(), redeliver.ReplayOptions{AcceptLoss: true}); err != nil || r.Replayed != 1 {

@@ -11,10 +11,11 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-func sequenced(s *topology.Spec) {
+func sequenced(s *rmqtopology.Spec) {
 	s.Sequenced = true
 	s.Retry.Delays = []time.Duration{5 * time.Millisecond, 20 * time.Millisecond}
 }
@@ -22,8 +23,8 @@ func sequenced(s *topology.Spec) {
 // newShardedWorld provisions a sequenced topic of three shards, on a broker of its own.
 func newShardedWorld(t *testing.T) *world {
 	t.Helper()
-	b := brokertest.Dedicated(t, brokertest.Options{Plugins: []string{topology.ConsistentHashPlugin}})
-	return newWorldOn(t, b, sequenced, func(s *topology.Spec) {
+	b := brokertest.Dedicated(t, brokertest.Options{Plugins: []string{rmqtopology.ConsistentHashPlugin}})
+	return newWorldOn(t, b, sequenced, func(s *rmqtopology.Spec) {
 		s.Convention, s.SequenceShards, s.Retry.Delays = topology.Shove, 3, []time.Duration{time.Second} // its shortest
 	})
 }

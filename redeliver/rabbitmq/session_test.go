@@ -14,7 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -61,7 +61,7 @@ func (w *world) closeConnections() {
 // has the same tag.
 func TestLateOutcomeSettlesNothing(t *testing.T) {
 	t.Parallel()
-	onBothQueues(t, func(t *testing.T, change func(*topology.Spec)) {
+	onBothQueues(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
 		w := newWorld(t, change)
 		g := newGate()
 		l := w.consume(redeliver.Config{Workers: 2}, g.handle)
@@ -151,8 +151,8 @@ func TestDrainKeepsCountsLow(t *testing.T) {
 // broker shows a forged count once and then counts from 1.)
 func TestForgedCountsAreClamped(t *testing.T) {
 	t.Parallel()
-	onBothQueues(t, func(t *testing.T, change func(*topology.Spec)) {
-		w := newWorld(t, change, func(s *topology.Spec) { s.Retry.MaxRetries = 3 })
+	onBothQueues(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
+		w := newWorld(t, change, func(s *rmqtopology.Spec) { s.Retry.MaxRetries = 3 })
 		var mu sync.Mutex
 		counts := make(map[string][]int)
 		l := w.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
@@ -182,7 +182,7 @@ func TestForgedCountsAreClamped(t *testing.T) {
 // goes on when it is back.
 func TestQueueDeleted(t *testing.T) {
 	t.Parallel()
-	onBothQueues(t, func(t *testing.T, change func(*topology.Spec)) {
+	onBothQueues(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
 		w := newWorld(t, change)
 		g := newGate()
 		l := w.consume(redeliver.Config{Workers: 2}, g.handle)
@@ -277,7 +277,7 @@ func TestDrainDeadline(t *testing.T) {
 // looked at and given back more often than a broker's default limit allows is still there.
 func TestSetAsideMessagesSurviveInspection(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, parking, func(s *topology.Spec) { s.Retry.MaxRetries = 3 })
+	w := newWorld(t, parking, func(s *rmqtopology.Spec) { s.Retry.MaxRetries = 3 })
 	l := w.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 		switch m.ID {
 		case "parked":
@@ -327,7 +327,7 @@ func TestSetAsideMessagesSurviveInspection(t *testing.T) {
 // cleanly leaves it the time.
 func TestDrainLosesNoAcks(t *testing.T) {
 	t.Parallel()
-	onBothQueues(t, func(t *testing.T, change func(*topology.Spec)) {
+	onBothQueues(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
 		w := newWorld(t, change)
 		const n = 500
 		release := make(chan struct{})

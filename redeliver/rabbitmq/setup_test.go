@@ -15,6 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -29,7 +30,7 @@ type world struct {
 	t          *testing.T
 	broker     *brokertest.Broker
 	vhost      string
-	spec       topology.Spec
+	spec       rmqtopology.Spec
 	doc        topology.Manifest
 	manifest   redeliver.Manifest
 	user, pass string
@@ -44,27 +45,29 @@ type world struct {
 const worldRetries = 10
 
 // standard is the standard example of the field, scaled down: 5s, 30s and 2m.
-func standard(s *topology.Spec) {
+func standard(s *rmqtopology.Spec) {
 	s.Retry.Delays = []time.Duration{5 * time.Millisecond, 30 * time.Millisecond, 120 * time.Millisecond}
 }
 
 // onClassic makes the work queue a classic one.
-func onClassic(s *topology.Spec) { s.Convention, s.QueueType = topology.RabbitKit, topology.Classic }
+func onClassic(s *rmqtopology.Spec) {
+	s.Convention, s.QueueType = topology.RabbitKit, rmqtopology.Classic
+}
 
 // parking publishes unreadable messages to the parked queue.
-func parking(s *topology.Spec) { s.ParkedQueue, s.Park = "orders-parked", topology.ParkPublish }
+func parking(s *rmqtopology.Spec) { s.ParkedQueue, s.Park = "orders-parked", topology.ParkPublish }
 
 // newWorld provisions the topic "orders" on the shared broker.
-func newWorld(t *testing.T, change ...func(*topology.Spec)) *world {
+func newWorld(t *testing.T, change ...func(*rmqtopology.Spec)) *world {
 	t.Helper()
 	return newWorldOn(t, brokertest.Shared(t), change...)
 }
 
-func newWorldOn(t *testing.T, b *brokertest.Broker, change ...func(*topology.Spec)) *world {
+func newWorldOn(t *testing.T, b *brokertest.Broker, change ...func(*rmqtopology.Spec)) *world {
 	t.Helper()
 	w := &world{t: t, broker: b, vhost: brokertest.VHost(t, b), pace: feedEvery}
-	w.spec = topology.Spec{
-		Identity: topology.Identity{Topic: "orders", VHost: w.vhost},
+	w.spec = rmqtopology.Spec{
+		Identity: rmqtopology.Identity{Topic: "orders", VHost: w.vhost},
 		Retry:    topology.RetryPolicy{MaxRetries: worldRetries, Delays: []time.Duration{20 * time.Millisecond}, Jitter: topology.DefaultJitter},
 	}
 	for _, f := range change {
@@ -81,7 +84,7 @@ func newWorldOn(t *testing.T, b *brokertest.Broker, change ...func(*topology.Spe
 		t.Fatal(err)
 	}
 	w.declare()
-	may, err := topology.Permissions(w.doc, topology.AccessConsumer)
+	may, err := rmqtopology.Permissions(w.doc, topology.AccessConsumer)
 	if err != nil {
 		t.Fatal(err)
 	}

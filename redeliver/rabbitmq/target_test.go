@@ -9,6 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -23,7 +24,7 @@ func (w *world) deleteQueue(name string) {
 // the queue again: under hybrid after a minute, under republish with the next message.
 func TestHoldQueueDeleted(t *testing.T) {
 	t.Parallel()
-	underStrategies(t, func(t *testing.T, change func(*topology.Spec)) {
+	underStrategies(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
 		w := newWorld(t, change)
 		if w.spec.Retry.Strategy == topology.Hybrid {
 			testtier.Full(t) // it takes the minute
@@ -108,9 +109,9 @@ func (w *world) permit(write, read string) {
 // permission it takes no messages. Both end when the permission is back.
 func TestPermissionsRevoked(t *testing.T) {
 	t.Parallel()
-	underStrategies(t, func(t *testing.T, change func(*topology.Spec)) {
+	underStrategies(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
 		w := newWorld(t, change)
-		may, err := topology.Permissions(w.doc, topology.AccessConsumer)
+		may, err := rmqtopology.Permissions(w.doc, topology.AccessConsumer)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,6 +14,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverotel"
 )
@@ -22,7 +23,7 @@ import (
 // dead-letter queue and out of that, in one trace.
 func TestTelemetry(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, func(s *topology.Spec) {
+	w := newWorld(t, func(s *rmqtopology.Spec) {
 		delays := []time.Duration{50 * time.Millisecond}
 		s.Retry.Strategy, s.Retry.Delays, s.HoldDelays, s.Retry.Jitter = topology.Republish, delays, delays, 0
 	})

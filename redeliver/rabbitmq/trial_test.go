@@ -12,21 +12,22 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // strategies are the ways of settling that faults are tried under. Where messages are copied, unreadable ones are too.
-var strategies = map[topology.Strategy]func(*topology.Spec){
-	topology.InPlace: func(s *topology.Spec) {
+var strategies = map[topology.Strategy]func(*rmqtopology.Spec){
+	topology.InPlace: func(s *rmqtopology.Spec) {
 		s.Retry.Delays = []time.Duration{20 * time.Millisecond, 300 * time.Millisecond}
 	},
-	topology.Republish: func(s *topology.Spec) {
+	topology.Republish: func(s *rmqtopology.Spec) {
 		s.Retry.Strategy = topology.Republish
 		s.HoldDelays = []time.Duration{100 * time.Millisecond, 300 * time.Millisecond}
 		s.Retry.Delays = s.HoldDelays
 		parking(s)
 	},
-	topology.Hybrid: func(s *topology.Spec) {
+	topology.Hybrid: func(s *rmqtopology.Spec) {
 		s.Retry.Strategy, s.Retry.HoldFrom = topology.Hybrid, 200*time.Millisecond
 		s.HoldDelays = []time.Duration{20 * time.Millisecond, 300 * time.Millisecond}
 		s.Retry.Delays = s.HoldDelays
@@ -35,12 +36,12 @@ var strategies = map[topology.Strategy]func(*topology.Spec){
 }
 
 // strategiesOn are those that a broker knows.
-func strategiesOn(b *brokertest.Broker) map[topology.Strategy]func(*topology.Spec) {
+func strategiesOn(b *brokertest.Broker) map[topology.Strategy]func(*rmqtopology.Spec) {
 	if !brokertest.HasVersion(b, "4.3") {
 		return strategies
 	}
 	all := maps.Clone(strategies)
-	all[topology.BrokerDelayed] = func(s *topology.Spec) {
+	all[topology.BrokerDelayed] = func(s *rmqtopology.Spec) {
 		s.Retry = topology.RetryPolicy{
 			Strategy: topology.BrokerDelayed, MaxRetries: worldRetries, DelayMin: 100 * time.Millisecond, DelayMax: 300 * time.Millisecond,
 		}
@@ -49,7 +50,7 @@ func strategiesOn(b *brokertest.Broker) map[topology.Strategy]func(*topology.Spe
 }
 
 // underStrategies runs a test on the shared broker under these strategies; none are all that it knows.
-func underStrategies(t *testing.T, test func(t *testing.T, change func(*topology.Spec)), only ...topology.Strategy) {
+func underStrategies(t *testing.T, test func(t *testing.T, change func(*rmqtopology.Spec)), only ...topology.Strategy) {
 	t.Helper()
 	for name, change := range strategiesOn(brokertest.Shared(t)) {
 		if len(only) == 0 || slices.Contains(only, name) {

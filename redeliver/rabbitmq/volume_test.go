@@ -13,6 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -21,7 +22,7 @@ import (
 // exactly one place, by id, and none is with two handlers at a time.
 func TestNothingIsLostOrStuck(t *testing.T) {
 	t.Parallel()
-	tests := map[string][]func(*topology.Spec){
+	tests := map[string][]func(*rmqtopology.Spec){
 		"quorum":         nil,
 		"classic":        {onClassic},
 		"quorum parking": {parking},
@@ -30,7 +31,7 @@ func TestNothingIsLostOrStuck(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := testtier.Size(1_000, 10_000)
-			w := newWorld(t, append(change, func(s *topology.Spec) {
+			w := newWorld(t, append(change, func(s *rmqtopology.Spec) {
 				s.Retry.Delays = []time.Duration{time.Millisecond, 5 * time.Millisecond, 20 * time.Millisecond}
 			})...)
 			v := &volume{with: make(map[string]int), ended: make(map[string]redeliver.EventKind)}

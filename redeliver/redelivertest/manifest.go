@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -76,26 +79,26 @@ func Manifest(t testing.TB, topic Topic) redeliver.Manifest {
 
 // manifests make a topic's manifest, by the kind of broker.
 var manifests = map[string]func(Topic) (topology.Manifest, error){
-	topology.BrokerRabbitMQ: func(topic Topic) (topology.Manifest, error) { return topic.spec().Manifest() },
-	topology.BrokerSQS:      func(topic Topic) (topology.Manifest, error) { return topic.onSQS(topic.spec()).Manifest() },
+	rmqtopology.Name: func(topic Topic) (topology.Manifest, error) { return topic.spec().Manifest() },
+	sqstopology.Name: func(topic Topic) (topology.Manifest, error) { return topic.onSQS(topic.spec()).Manifest() },
 }
 
 func (topic Topic) manifest() (topology.Manifest, error) {
-	from, ok := manifests[cmp.Or(topic.Broker, topology.BrokerRabbitMQ)]
+	from, ok := manifests[cmp.Or(topic.Broker, rmqtopology.Name)]
 	if !ok {
-		return topology.Manifest{}, fmt.Errorf("there is no broker %q: use one of %q", topic.Broker, topology.All.Names())
+		return topology.Manifest{}, fmt.Errorf("there is no broker %q: use one of %q", topic.Broker, brokers.All.Names())
 	}
 	return from(topic)
 }
 
 // onSQS is the same topic on Amazon SQS, in an account that is nobody's.
-func (topic Topic) onSQS(spec topology.Spec) topology.SQSSpec {
-	s := topology.SQSSpec{
-		SQSIdentity: topology.SQSIdentity{
+func (topic Topic) onSQS(spec rmqtopology.Spec) sqstopology.Spec {
+	s := sqstopology.Spec{
+		Identity: sqstopology.Identity{
 			Topic: spec.Topic, Convention: spec.Convention, FIFO: topic.Sequenced, Region: "us-east-1", Account: "000000000000",
 		},
-		SQSQueueSettings: topology.SQSQueueSettings{VisibilityTimeout: topic.VisibilityTimeout, Retention: topic.Retention},
-		DeadLetterVia:    topology.DeadLetterVia(topic.DeadLetterVia), AllowMessageLoss: spec.AllowMessageLoss, Park: spec.Park,
+		QueueSettings: sqstopology.QueueSettings{VisibilityTimeout: topic.VisibilityTimeout, Retention: topic.Retention},
+		DeadLetterVia: sqstopology.DeadLetterVia(topic.DeadLetterVia), AllowMessageLoss: spec.AllowMessageLoss, Park: spec.Park,
 		Retry: spec.Retry,
 	}
 	s.Retry.LastDelayRepeats = false // it does on SQS, without being told
@@ -108,9 +111,9 @@ func (topic Topic) onSQS(spec topology.Spec) topology.SQSSpec {
 	return s
 }
 
-func (topic Topic) spec() topology.Spec {
-	s := topology.Spec{
-		Identity:       topology.Identity{Topic: topic.Name, Convention: topology.Convention(topic.Convention)},
+func (topic Topic) spec() rmqtopology.Spec {
+	s := rmqtopology.Spec{
+		Identity:       rmqtopology.Identity{Topic: topic.Name, Convention: topology.Convention(topic.Convention)},
 		QueueType:      topology.QueueType(topic.QueueType),
 		Sequenced:      topic.Sequenced,
 		SequenceShards: topic.Shards,

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest/fake"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
@@ -157,8 +158,8 @@ func TestRequestsPerMessage(t *testing.T) {
 // TestOtherManifest: a manifest of RabbitMQ is refused.
 func TestOtherManifest(t *testing.T) {
 	t.Parallel()
-	doc, err := topology.Spec{
-		Identity: topology.Identity{Topic: "orders"}, DeadLetterQueue: "orders-dlq", Retry: topology.RetryPolicy{MaxRetries: 1, Delays: []time.Duration{time.Second}},
+	doc, err := rmqtopology.Spec{
+		Identity: rmqtopology.Identity{Topic: "orders"}, DeadLetterQueue: "orders-dlq", Retry: topology.RetryPolicy{MaxRetries: 1, Delays: []time.Duration{time.Second}},
 	}.Manifest()
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
@@ -26,7 +27,7 @@ import (
 func TestConformance(t *testing.T) {
 	t.Parallel()
 	service := sqstest.Faux(t)
-	open := func(t *testing.T, spec topology.SQSSpec) conformance.Broker {
+	open := func(t *testing.T, spec sqstopology.Spec) conformance.Broker {
 		t.Helper()
 		spec.Region, spec.Account, spec.Endpoint = service.Region(), service.Account(), service.Endpoint()
 		return newConforming(t, service, spec)
@@ -44,7 +45,7 @@ type conforming struct {
 	taken map[string][]redeliver.Message
 }
 
-func newConforming(t *testing.T, service *sqstest.Service, spec topology.SQSSpec) *conforming {
+func newConforming(t *testing.T, service *sqstest.Service, spec sqstopology.Spec) *conforming {
 	t.Helper()
 	doc, err := spec.Manifest()
 	if err != nil {
@@ -63,7 +64,7 @@ func newConforming(t *testing.T, service *sqstest.Service, spec topology.SQSSpec
 func (c *conforming) create(name string, fifo bool, attributes map[string]string) {
 	c.t.Helper()
 	if attributes == nil && fifo {
-		attributes = map[string]string{topology.AttrFIFO: "true", topology.AttrContentBasedDedup: "true"}
+		attributes = map[string]string{sqstopology.AttrFIFO: "true", sqstopology.AttrContentBasedDedup: "true"}
 	}
 	if _, err := c.client.CreateQueue(c.t.Context(), &awssqs.CreateQueueInput{QueueName: &name, Attributes: attributes}); err != nil {
 		c.t.Fatal(err)
@@ -170,7 +171,7 @@ func (c *conforming) Depth(queue string) int {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	visible, inFlight, delayed := topology.SQSAttributes(out.Attributes).Messages()
+	visible, inFlight, delayed := sqstopology.Attributes(out.Attributes).Messages()
 	return visible + inFlight + delayed
 }
 

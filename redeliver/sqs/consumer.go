@@ -17,6 +17,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -134,7 +136,7 @@ func (cfg Config) contract() (topology.Manifest, error) {
 	if doc.Topic == "" {
 		return doc, redeliver.ErrNoManifest
 	}
-	return doc, topology.All.Require(doc, topology.BrokerSQS)
+	return doc, brokers.All.Require(doc, sqstopology.Name)
 }
 
 func (cfg Config) open(ctx context.Context, doc topology.Manifest, o consumer.Options, queue topology.ManifestQueue) (*Consumer, error) {
@@ -145,7 +147,7 @@ func (cfg Config) open(ctx context.Context, doc topology.Manifest, o consumer.Op
 	o.Manifest, o.Config = doc, cfg.Consumer
 	o.Connect = func(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget) (consumer.Transport, consumer.Publisher, error) {
 		broker := transport.NewBroker(transport.Config{
-			Client: client, Topic: m.Topic, Queue: queue, Headers: m.Headers, AckEach: cfg.Consumer.AckEach, MaxReceives: topology.MaxReceiveCount(m),
+			Client: client, Topic: m.Topic, Queue: queue, Headers: m.Headers, AckEach: cfg.Consumer.AckEach, MaxReceives: sqstopology.MaxReceiveCount(m),
 			Log: cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic, "queue", queue.Name),
 		})
 		if len(targets) == 0 {

@@ -23,6 +23,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
@@ -93,7 +94,7 @@ func runChild(text string) error {
 // acknowledged by a handler or is in the dead-letter queue.
 func TestConsumerKilled(t *testing.T) {
 	t.Parallel()
-	w := onFaux(t, func(s *topology.SQSSpec) { s.VisibilityTimeout, s.DeadLetterVia = minVisibility, topology.ViaSend })
+	w := onFaux(t, func(s *sqstopology.Spec) { s.VisibilityTimeout, s.DeadLetterVia = minVisibility, sqstopology.ViaSend })
 	const n = 2000
 	all := ids(n)
 	w.publish(all...)
@@ -179,6 +180,6 @@ func (w *world) depth(queue topology.ManifestQueue) int {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	visible, inFlight, delayed := topology.SQSAttributes(out.Attributes).Messages()
+	visible, inFlight, delayed := sqstopology.Attributes(out.Attributes).Messages()
 	return visible + inFlight + delayed
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest/fake"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -200,8 +200,8 @@ func TestGroupWaitsTooLong(t *testing.T) {
 			t.Errorf("counts %v, done %d, %+v", counts, o.done, s)
 		}
 		l.mustStop()
-	}, fifo, func(s *topology.SQSSpec) {
-		s.Retry.Jitter, s.Retry.Delays, s.Retry.MaxRetries, s.Retention = 0, []time.Duration{6 * time.Hour}, 1, topology.MaxRetention
+	}, fifo, func(s *sqstopology.Spec) {
+		s.Retry.Jitter, s.Retry.Delays, s.Retry.MaxRetries, s.Retention = 0, []time.Duration{6 * time.Hour}, 1, sqstopology.MaxRetention
 	})
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest/fake"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -111,7 +111,7 @@ func TestOutcomes(t *testing.T) {
 			t.Errorf("%+v", s)
 		}
 		l.mustStop()
-	}, func(s *topology.SQSSpec) { s.Retry.MaxRetries = 3 })
+	}, func(s *sqstopology.Spec) { s.Retry.MaxRetries = 3 })
 }
 
 // TestSent: with dead_letter_via = "send" a copy has the reason and the original
@@ -190,7 +190,7 @@ func TestDiscarded(t *testing.T) {
 		if s := l.Stats(); s.Discarded != 1 || s.Handled != 1 || len(w.fake.Messages("orders")) != 0 {
 			t.Errorf("%+v", s)
 		}
-	}, func(s *topology.SQSSpec) { s.AllowMessageLoss = true })
+	}, func(s *sqstopology.Spec) { s.AllowMessageLoss = true })
 }
 
 // TestHandleDead: the handler learns where a message failed, and one that is not

@@ -11,6 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	transfer "github.com/redeliver/terraform-provider-redeliver/internal/transfer/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -58,7 +59,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	}
 	t := transfer.Options{
 		Client: client, Source: transfer.Queue{Name: source.Name, URL: source.URL, ARN: source.ARN}, Target: target,
-		FIFO: doc.WorkQueue.Type == topology.FIFO, Limit: o.Limit, DryRun: o.DryRun, Rate: o.Rate, System: transport.SystemAttributes(),
+		FIFO: doc.WorkQueue.Type == sqstopology.FIFO, Limit: o.Limit, DryRun: o.DryRun, Rate: o.Rate, System: transport.SystemAttributes(),
 		Without: append([]string{doc.Headers.RetryCount, doc.Headers.Attempts, doc.Headers.FirstSeen}, doc.Headers.RetryCountAlso...),
 	}
 	if o.Filter != nil {

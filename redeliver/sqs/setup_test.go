@@ -23,6 +23,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest/fake"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
@@ -39,7 +40,7 @@ type world struct {
 	client   *awssqs.Client
 	fake     *fake.Service // nil on an emulator
 	between  interceptor   // nil where requests reach the double as they are
-	spec     topology.SQSSpec
+	spec     sqstopology.Spec
 	doc      topology.Manifest
 	manifest redeliver.Manifest
 }
@@ -52,7 +53,7 @@ type place struct {
 }
 
 // inFake plays a test on the double, in a bubble where time moves by waiting.
-func inFake(t *testing.T, play func(w *world), change ...func(*topology.SQSSpec)) {
+func inFake(t *testing.T, play func(w *world), change ...func(*sqstopology.Spec)) {
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -98,23 +99,23 @@ func pass(d time.Duration) {
 }
 
 // onFaux is a world on fauxqs.
-func onFaux(t *testing.T, change ...func(*topology.SQSSpec)) *world {
+func onFaux(t *testing.T, change ...func(*sqstopology.Spec)) *world {
 	t.Helper()
 	s := sqstest.Faux(t)
 	return newWorld(t, place{s.Client(t), s.Account(), s.Endpoint(), s.Region(), sqstest.UniqueName(t)}, change...)
 }
 
-func fifo(s *topology.SQSSpec)    { s.FIFO = true }
-func sending(s *topology.SQSSpec) { s.DeadLetterVia = topology.ViaSend }
-func parking(s *topology.SQSSpec) {
-	s.ParkedQueue, s.Park, s.DeadLetterVia = s.ParkedQueueName(), topology.ParkPublish, topology.ViaSend
+func fifo(s *sqstopology.Spec)    { s.FIFO = true }
+func sending(s *sqstopology.Spec) { s.DeadLetterVia = sqstopology.ViaSend }
+func parking(s *sqstopology.Spec) {
+	s.ParkedQueue, s.Park, s.DeadLetterVia = s.ParkedQueueName(), topology.ParkPublish, sqstopology.ViaSend
 }
 
-func newWorld(t *testing.T, p place, change ...func(*topology.SQSSpec)) *world {
+func newWorld(t *testing.T, p place, change ...func(*sqstopology.Spec)) *world {
 	t.Helper()
 	w := &world{t: t, client: p.client}
-	w.spec = topology.SQSSpec{
-		SQSIdentity: topology.SQSIdentity{Topic: p.topic, Region: p.region, Account: p.account}, Endpoint: p.endpoint,
+	w.spec = sqstopology.Spec{
+		Identity: sqstopology.Identity{Topic: p.topic, Region: p.region, Account: p.account}, Endpoint: p.endpoint,
 		Retry: topology.RetryPolicy{MaxRetries: worldRetries, Delays: []time.Duration{time.Second}, Jitter: topology.DefaultJitter},
 	}
 	for _, f := range change {
@@ -135,7 +136,7 @@ func newWorld(t *testing.T, p place, change ...func(*topology.SQSSpec)) *world {
 		name string
 	}{{topology.RoleDeadLetter, w.spec.DeadLetterQueue}, {topology.RoleParked, w.spec.ParkedQueue}} {
 		if end.name != "" {
-			attributes, err := topology.SQSDeadEnd{SQSIdentity: w.spec.SQSIdentity, Role: end.role}.Attributes()
+			attributes, err := sqstopology.DeadEnd{Identity: w.spec.Identity, Role: end.role}.Attributes()
 			w.create(end.name, attributes, err)
 		}
 	}
@@ -145,7 +146,7 @@ func newWorld(t *testing.T, p place, change ...func(*topology.SQSSpec)) *world {
 }
 
 // create makes a queue, as the provider does.
-func (w *world) create(name string, attributes topology.SQSAttributes, err error) {
+func (w *world) create(name string, attributes sqstopology.Attributes, err error) {
 	w.t.Helper()
 	if err != nil {
 		w.t.Fatal(err)

@@ -15,12 +15,12 @@ import (
 	"github.com/aws/smithy-go/middleware"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest/fake"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
 
-func slowly(s *topology.SQSSpec) { s.Retry.Delays = []time.Duration{10 * time.Minute} }
+func slowly(s *sqstopology.Spec) { s.Retry.Delays = []time.Duration{10 * time.Minute} }
 
 // TestCopiesThatAreNeverTaken: a copy that is refused for good, or for long, does
 // not keep its message in the queue until the retention ends it.
@@ -233,7 +233,7 @@ func TestRenewalHangs(t *testing.T) {
 					w.t.Errorf("%d calls, %+v", calls.Load(), s)
 				}
 				l.mustStop()
-			}, func(s *topology.SQSSpec) { s.VisibilityTimeout = visibility })
+			}, func(s *sqstopology.Spec) { s.VisibilityTimeout = visibility })
 		})
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -21,7 +22,7 @@ var errBoom = errors.New("boom")
 // place, by its body, and none is with two handlers at a time.
 func TestNothingIsLostOrStuck(t *testing.T) {
 	t.Parallel()
-	tests := map[string][]func(*topology.SQSSpec){
+	tests := map[string][]func(*sqstopology.Spec){
 		"redrive":      nil,
 		"send parking": {parking},
 	}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/command"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 func main() {
@@ -27,18 +29,18 @@ func main() {
 
 // picture adds to the page of the graph what it draws.
 func picture(page string) error {
-	id := topology.Identity{Topic: "orders", VHost: "shop"}
-	spec := topology.Spec{
+	id := rmqtopology.Identity{Topic: "orders", VHost: "shop"}
+	spec := rmqtopology.Spec{
 		Identity: id, DeadLetterQueue: id.DeadLetterQueueName(), ParkedQueue: id.ParkedQueueName(), Park: topology.ParkPublish,
 		HoldDelays: []time.Duration{5 * time.Second, 30 * time.Second, 2 * time.Minute},
 		Retry:      topology.RetryPolicy{Strategy: topology.Hybrid, MaxRetries: topology.DefaultMaxRetries, Jitter: topology.DefaultJitter},
-		Bindings:   []topology.Binding{{Source: "shop.events", RoutingKey: "order.*"}},
+		Bindings:   []rmqtopology.Binding{{Source: "shop.events", RoutingKey: "order.*"}},
 	}
 	m, err := spec.Manifest()
 	if err != nil {
 		return err
 	}
-	svg, err := command.Draw(context.Background(), topology.All.Draw(m), "svg")
+	svg, err := command.Draw(context.Background(), brokers.All.Draw(m), "svg")
 	if err != nil {
 		return err
 	}

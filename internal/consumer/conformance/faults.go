@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -16,12 +17,12 @@ func faults() []scene {
 	return []scene{
 		{name: "hold queue missing", skip: func(v variant) bool { return !v.holds() }, act: holdQueueMissing},
 		{name: "dead-letter queue missing", skip: variant.sqs, act: deadLetterQueueMissing},
-		{name: "parked queue missing", skip: func(v variant) bool { return v.sqs() || !v.convention.HasParkedQueue() }, topic: func(s *topology.Spec) {
+		{name: "parked queue missing", skip: func(v variant) bool { return v.sqs() || !v.convention.HasParkedQueue() }, topic: func(s *rmqtopology.Spec) {
 			s.ParkedQueue, s.Park = s.ParkedQueueName(), topology.ParkPublish
 		}, act: parkedQueueMissing},
 		{name: "session lost while held", skip: func(v variant) bool {
 			return v.strategy != topology.InPlace && v.strategy != topology.Hybrid
-		}, topic: func(s *topology.Spec) {
+		}, topic: func(s *rmqtopology.Spec) {
 			s.Retry.Delays = []time.Duration{50 * time.Second, time.Minute} // longer than a session takes to be lost
 			if len(s.HoldDelays) > 0 {
 				s.HoldDelays, s.Retry.HoldFrom = s.Retry.Delays, 55*time.Second
@@ -84,7 +85,7 @@ func deadLetterQueueMissing(w *world) {
 	c := w.consume(redeliver.Config{}, s)
 	w.publish(s)
 	want := expect(w.v, w.doc, redeliver.Config{}, s)
-	_, rejects := w.doc.WorkQueue.Arguments[topology.ArgDeadLetterExchange]
+	_, rejects := w.doc.WorkQueue.Arguments[rmqtopology.ArgDeadLetterExchange]
 	waits := w.doc.Final == topology.FinalPublish && !rejects
 	if waits {
 		w.until(redeliver.EventSetAsideFailed)
@@ -102,7 +103,7 @@ func deadLetterQueueMissing(w *world) {
 		w.checkSetAside(&got, w.doc.DeadLetter.Name)
 	}
 	w.checkStats(got, want.stats)
-	switch keeps := w.doc.WorkQueue.Arguments[topology.ArgDeadLetterStrategy] == "at-least-once"; {
+	switch keeps := w.doc.WorkQueue.Arguments[rmqtopology.ArgDeadLetterStrategy] == "at-least-once"; {
 	case waits:
 		w.find(w.doc.DeadLetter, []string{"a"})
 	case keeps && w.Exact(): // a real broker looks for the queue after three minutes

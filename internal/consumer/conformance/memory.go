@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
 )
@@ -17,7 +19,7 @@ const (
 
 // InMemory opens brokers in memory that emulate a version.
 func InMemory(version string) Open {
-	return func(t *testing.T, spec topology.Spec) Broker {
+	return func(t *testing.T, spec rmqtopology.Spec) Broker {
 		t.Helper()
 		doc, err := spec.Manifest()
 		return newMemory(t, doc, err, redelivertest.Version(version))
@@ -25,7 +27,7 @@ func InMemory(version string) Open {
 }
 
 // SQSInMemory opens brokers in memory that emulate Amazon SQS.
-func SQSInMemory(t *testing.T, spec topology.SQSSpec) Broker {
+func SQSInMemory(t *testing.T, spec sqstopology.Spec) Broker {
 	t.Helper()
 	doc, err := spec.Manifest()
 	return newMemory(t, doc, err)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -17,9 +18,9 @@ func ordered() []scene {
 		all = append(all, scene{
 			name:  "sequence/" + name,
 			skip:  func(v variant) bool { return v.strategy != topology.InPlace && !v.fifo || v.convention != "" },
-			topic: func(s *topology.Spec) { s.Sequenced = true },
+			topic: func(s *rmqtopology.Spec) { s.Sequenced = true },
 			act: func(w *world) {
-				w.v.queueType = topology.Classic // a retry stays in the consumer, as where nothing is counted
+				w.v.queueType = rmqtopology.Classic // a retry stays in the consumer, as where nothing is counted
 				sequence := redeliver.Sequence{Key: redeliver.KeyFromHeader(keyHeader), OnFailure: onFailure}
 				if w.v.sqs() { // which knows the key: the message group
 					sequence.Key = nil
@@ -45,7 +46,7 @@ func ordered() []scene {
 	return append(all, scene{
 		name:  "priority of a deferred copy",
 		skip:  func(v variant) bool { return !v.holds() || v.convention != topology.RabbitKit },
-		topic: func(s *topology.Spec) { top := 5; s.MaxPriority = &top },
+		topic: func(s *rmqtopology.Spec) { top := 5; s.MaxPriority = &top },
 		act: func(w *world) {
 			retried, deferred := redeliver.RetryAfter(w.v.holdFrom(), errBoom), redeliver.DeferFor(w.v.holdFrom())
 			w.tell(redeliver.Config{}, story{id: "a", priority: 2, outcomes: says(retried, deferred, deferred, retried, ack)})

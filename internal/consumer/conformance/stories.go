@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -188,14 +189,14 @@ func outcomes() []scene {
 		}
 	}
 	return []scene{
-		{name: "outcomes", act: everything, topic: func(s *topology.Spec) {
+		{name: "outcomes", act: everything, topic: func(s *rmqtopology.Spec) {
 			if s.Convention.HasParkedQueue() {
 				s.ParkedQueue, s.Park = s.ParkedQueueName(), topology.ParkPublish
 			}
 		}},
 		{name: "nothing to park in", act: few(redeliver.Config{})},
-		{name: "no retries", act: few(redeliver.Config{}), topic: func(s *topology.Spec) { s.Retry.MaxRetries = 0 }},
+		{name: "no retries", act: few(redeliver.Config{}), topic: func(s *rmqtopology.Spec) { s.Retry.MaxRetries = 0 }},
 		{name: "fewer retries", act: few(redeliver.Config{MaxRetries: 1})},
-		{name: "no dead-letter queue", act: few(redeliver.Config{}), topic: func(s *topology.Spec) { s.AllowMessageLoss = true }},
+		{name: "no dead-letter queue", act: few(redeliver.Config{}), topic: func(s *rmqtopology.Spec) { s.AllowMessageLoss = true }},
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -40,8 +42,8 @@ type Consumer interface {
 // Open makes a broker with the queues of a topic of RabbitMQ, and OpenSQS one
 // with those of a topic of Amazon SQS.
 type (
-	Open    func(t *testing.T, spec topology.Spec) Broker
-	OpenSQS func(t *testing.T, spec topology.SQSSpec) Broker
+	Open    func(t *testing.T, spec rmqtopology.Spec) Broker
+	OpenSQS func(t *testing.T, spec sqstopology.Spec) Broker
 )
 
 // Run runs the suite on the brokers that open makes. Where those are real, twin
@@ -57,7 +59,7 @@ func Run(t *testing.T, since43 bool, open, twin Open) {
 			})
 			continue
 		}
-		v.run(t, func(t *testing.T, spec topology.Spec) stage {
+		v.run(t, func(t *testing.T, spec rmqtopology.Spec) stage {
 			t.Helper()
 			doc, err := spec.Manifest()
 			return newStage(t, spec, doc, err, open, twin)
@@ -68,7 +70,7 @@ func Run(t *testing.T, since43 bool, open, twin Open) {
 // RunSQS is Run for Amazon SQS.
 func RunSQS(t *testing.T, open, twin OpenSQS) {
 	for _, v := range sqsVariants() {
-		v.run(t, func(t *testing.T, common topology.Spec) stage {
+		v.run(t, func(t *testing.T, common rmqtopology.Spec) stage {
 			t.Helper()
 			spec := v.sqsSpec(common)
 			doc, err := spec.Manifest()
@@ -97,7 +99,7 @@ func newStage[S any](t *testing.T, spec S, doc topology.Manifest, err error, ope
 }
 
 // run plays every scene, on the stage that is set for its topic.
-func (v variant) run(t *testing.T, set func(t *testing.T, spec topology.Spec) stage) {
+func (v variant) run(t *testing.T, set func(t *testing.T, spec rmqtopology.Spec) stage) {
 	t.Run(v.name, func(t *testing.T) {
 		t.Parallel()
 		for _, c := range cases() {
@@ -122,13 +124,13 @@ type scene struct {
 	// skip leaves out topics that have nothing to do with it.
 	skip func(v variant) bool
 	// topic changes the topic.
-	topic func(s *topology.Spec)
+	topic func(s *rmqtopology.Spec)
 	// act lets it happen, and looks at the end.
 	act func(w *world)
 }
 
 // spec is the scene's topic.
-func (c scene) spec(v variant) topology.Spec {
+func (c scene) spec(v variant) rmqtopology.Spec {
 	spec := v.spec()
 	if c.topic != nil {
 		c.topic(&spec)

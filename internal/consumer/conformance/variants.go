@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // variant is a way in which a topic can be provisioned.
@@ -19,7 +21,7 @@ type variant struct {
 	since43 bool
 	// via is how what failed for good reaches the dead-letter queue on Amazon SQS; "" is RabbitMQ. fifo: its queues are FIFO
 	// queues.
-	via  topology.DeadLetterVia
+	via  sqstopology.DeadLetterVia
 	fifo bool
 }
 
@@ -27,28 +29,28 @@ const milliseconds = 25 * time.Millisecond
 
 func variants() []variant {
 	return []variant{
-		{name: "in_place/quorum", strategy: topology.InPlace, queueType: topology.Quorum},
-		{name: "in_place/classic", strategy: topology.InPlace, queueType: topology.Classic, convention: topology.RabbitKit},
-		{name: "in_place/queuey", strategy: topology.InPlace, queueType: topology.Classic, convention: topology.Queuey},
-		{name: "in_place/acemq", strategy: topology.InPlace, queueType: topology.Quorum, convention: topology.AceMQ},
-		{name: "broker_delayed/quorum", strategy: topology.BrokerDelayed, queueType: topology.Quorum, since43: true},
-		{name: "republish/quorum", strategy: topology.Republish, queueType: topology.Quorum},
-		{name: "republish/classic", strategy: topology.Republish, queueType: topology.Classic, convention: topology.RabbitKit},
-		{name: "republish/shove", strategy: topology.Republish, queueType: topology.Classic, convention: topology.Shove, unit: 500 * time.Millisecond},
-		{name: "republish/acemq", strategy: topology.Republish, queueType: topology.Quorum, convention: topology.AceMQ},
-		{name: "hybrid/quorum", strategy: topology.Hybrid, queueType: topology.Quorum},
-		{name: "hybrid/classic", strategy: topology.Hybrid, queueType: topology.Classic, convention: topology.RabbitKit},
+		{name: "in_place/quorum", strategy: topology.InPlace, queueType: rmqtopology.Quorum},
+		{name: "in_place/classic", strategy: topology.InPlace, queueType: rmqtopology.Classic, convention: topology.RabbitKit},
+		{name: "in_place/queuey", strategy: topology.InPlace, queueType: rmqtopology.Classic, convention: topology.Queuey},
+		{name: "in_place/acemq", strategy: topology.InPlace, queueType: rmqtopology.Quorum, convention: topology.AceMQ},
+		{name: "broker_delayed/quorum", strategy: topology.BrokerDelayed, queueType: rmqtopology.Quorum, since43: true},
+		{name: "republish/quorum", strategy: topology.Republish, queueType: rmqtopology.Quorum},
+		{name: "republish/classic", strategy: topology.Republish, queueType: rmqtopology.Classic, convention: topology.RabbitKit},
+		{name: "republish/shove", strategy: topology.Republish, queueType: rmqtopology.Classic, convention: topology.Shove, unit: 500 * time.Millisecond},
+		{name: "republish/acemq", strategy: topology.Republish, queueType: rmqtopology.Quorum, convention: topology.AceMQ},
+		{name: "hybrid/quorum", strategy: topology.Hybrid, queueType: rmqtopology.Quorum},
+		{name: "hybrid/classic", strategy: topology.Hybrid, queueType: rmqtopology.Classic, convention: topology.RabbitKit},
 	}
 }
 
 func sqsVariants() []variant {
 	const second = 500 * time.Millisecond // so that the tiers have whole ones, as SQS has
 	return []variant{
-		{name: "standard/redrive", via: topology.ViaRedrive, unit: second},
-		{name: "standard/send", via: topology.ViaSend, unit: second},
-		{name: "standard/shove", via: topology.ViaRedrive, unit: second, convention: topology.Shove},
-		{name: "fifo/redrive", via: topology.ViaRedrive, unit: second, fifo: true},
-		{name: "fifo/send", via: topology.ViaSend, unit: second, fifo: true},
+		{name: "standard/redrive", via: sqstopology.ViaRedrive, unit: second},
+		{name: "standard/send", via: sqstopology.ViaSend, unit: second},
+		{name: "standard/shove", via: sqstopology.ViaRedrive, unit: second, convention: topology.Shove},
+		{name: "fifo/redrive", via: sqstopology.ViaRedrive, unit: second, fifo: true},
+		{name: "fifo/send", via: sqstopology.ViaSend, unit: second, fifo: true},
 	}
 }
 
@@ -74,9 +76,9 @@ func (v variant) delayMin() time.Duration { return 2 * v.tick() }
 func (v variant) delayMax() time.Duration { return 5 * v.tick() }
 func (v variant) holdFrom() time.Duration { return 4 * v.tick() }
 
-func (v variant) spec() topology.Spec {
-	s := topology.Spec{
-		Identity:  topology.Identity{Topic: "orders", Convention: v.convention},
+func (v variant) spec() rmqtopology.Spec {
+	s := rmqtopology.Spec{
+		Identity:  rmqtopology.Identity{Topic: "orders", Convention: v.convention},
 		QueueType: v.queueType,
 		Retry:     topology.RetryPolicy{Strategy: v.strategy, MaxRetries: maxRetries, GiveUpAfter: giveUpAfter, LastDelayRepeats: true},
 	}
@@ -95,12 +97,12 @@ func (v variant) spec() topology.Spec {
 }
 
 // sqsSpec is a topic on Amazon SQS, which has a name of its own: accounts are not made for a test.
-func (v variant) sqsSpec(common topology.Spec) topology.SQSSpec {
-	s := topology.SQSSpec{
-		SQSIdentity: topology.SQSIdentity{
+func (v variant) sqsSpec(common rmqtopology.Spec) sqstopology.Spec {
+	s := sqstopology.Spec{
+		Identity: sqstopology.Identity{
 			Topic: "conformance-" + strings.ToLower(rand.Text()), Convention: v.convention, FIFO: v.fifo, Region: "us-east-1", Account: "000000000000",
 		},
-		SQSQueueSettings: topology.SQSQueueSettings{ContentBasedDeduplication: v.fifo},
+		QueueSettings:    sqstopology.QueueSettings{ContentBasedDeduplication: v.fifo},
 		AllowMessageLoss: common.AllowMessageLoss, Park: common.Park, Retry: common.Retry,
 	}
 	s.Retry.LastDelayRepeats = false
@@ -123,7 +125,7 @@ func (v variant) counts() bool {
 	if v.sqs() {
 		return !v.fifo
 	}
-	return v.queueType == topology.Quorum && v.strategy != topology.Republish
+	return v.queueType == rmqtopology.Quorum && v.strategy != topology.Republish
 }
 
 // tooLong is a delay that nothing in a consumer can wait.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -316,7 +317,7 @@ func (s *seen) same(t *testing.T, what string, got, memory redeliver.Message) {
 // comparable is a message without what differs from run to run.
 func (s *seen) comparable(m redeliver.Message) redeliver.Message {
 	m.Timestamp, m.FirstSeen = time.Time{}, time.Time{}
-	if s.doc.Broker == topology.BrokerSQS { // which gives a message its id
+	if s.doc.Broker == sqstopology.Name { // which gives a message its id
 		m.ID = ""
 	}
 	h := s.doc.Headers

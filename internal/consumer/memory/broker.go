@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -30,11 +31,11 @@ const DefaultVersion = "4.3"
 
 func parseVersion(text string) (version, error) {
 	switch {
-	case topology.AtLeast(text, topology.BrokerDelayedSince):
+	case rmqtopology.AtLeast(text, rmqtopology.BrokerDelayedSince):
 		return v43, nil
-	case topology.AtLeast(text, "4"):
+	case rmqtopology.AtLeast(text, "4"):
 		return v4, nil
-	case topology.AtLeast(text, "3"):
+	case rmqtopology.AtLeast(text, "3"):
 		return v3, nil
 	default:
 		return v3, fmt.Errorf("%q is no version of RabbitMQ that can be emulated: use one such as 3.10, 4.0 or %s", text, DefaultVersion)
@@ -74,7 +75,7 @@ func New(emulated string, start time.Time) (*Broker, error) {
 // as it is.
 func (b *Broker) Provision(m topology.Manifest) error {
 	if m.Retry.Strategy == topology.BrokerDelayed && b.version < v43 {
-		return fmt.Errorf("topic %q has the strategy %s, which needs RabbitMQ %s: emulate that version", m.Topic, topology.BrokerDelayed, topology.BrokerDelayedSince)
+		return fmt.Errorf("topic %q has the strategy %s, which needs RabbitMQ %s: emulate that version", m.Topic, topology.BrokerDelayed, rmqtopology.BrokerDelayedSince)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -84,8 +85,8 @@ func (b *Broker) Provision(m topology.Manifest) error {
 	for _, q := range m.HoldQueues {
 		b.declare(m.Broker, q.ManifestQueue)
 		b.bind(m.RetryExchange, q.Name, q.Name)
-		home, _ := q.Arguments[topology.ArgDeadLetterExchange].(string)
-		key, _ := q.Arguments[topology.ArgDeadLetterKey].(string)
+		home, _ := q.Arguments[rmqtopology.ArgDeadLetterExchange].(string)
+		key, _ := q.Arguments[rmqtopology.ArgDeadLetterKey].(string)
 		b.bind(home, key, key) // through which a message that expired goes home
 	}
 	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {

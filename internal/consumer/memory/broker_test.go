@@ -9,14 +9,15 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // newBroker makes a broker with the queues of a topic "orders" and a client.
-func newBroker(t *testing.T, version string, change func(*topology.Spec)) (*Broker, *transport) {
+func newBroker(t *testing.T, version string, change func(*rmqtopology.Spec)) (*Broker, *transport) {
 	t.Helper()
-	spec := topology.Spec{
-		Identity: topology.Identity{Topic: "orders"}, DeadLetterQueue: "orders-dlq",
+	spec := rmqtopology.Spec{
+		Identity: rmqtopology.Identity{Topic: "orders"}, DeadLetterQueue: "orders-dlq",
 		Retry: topology.RetryPolicy{MaxRetries: 10, Delays: []time.Duration{time.Second}},
 	}
 	if change != nil {
@@ -137,13 +138,13 @@ func TestCounts(t *testing.T) {
 // back first, in the order in which it came back; a classic queue keeps its own.
 func TestOrderOfWhatComesBack(t *testing.T) {
 	t.Parallel()
-	classic := func(s *topology.Spec) {
-		s.Convention, s.QueueType, s.DeadLetterQueue = topology.RabbitKit, topology.Classic, "orders.dlq"
+	classic := func(s *rmqtopology.Spec) {
+		s.Convention, s.QueueType, s.DeadLetterQueue = topology.RabbitKit, rmqtopology.Classic, "orders.dlq"
 	}
-	unlimited := func(s *topology.Spec) { s.Convention, s.DeadLetterQueue = topology.RabbitKit, "orders.dlq" }
+	unlimited := func(s *rmqtopology.Spec) { s.Convention, s.DeadLetterQueue = topology.RabbitKit, "orders.dlq" }
 	for _, c := range []struct {
 		name, version string
-		change        func(*topology.Spec)
+		change        func(*rmqtopology.Spec)
 		want          string
 	}{
 		{"quorum", "4.3", nil, "4 1 3 2 5 9"},
@@ -185,7 +186,7 @@ func TestOrderOfWhatComesBack(t *testing.T) {
 // TestDeliveryLimit: a limit of N means N + 1 deliveries.
 func TestDeliveryLimit(t *testing.T) {
 	t.Parallel()
-	b, tr := newBroker(t, "4.3", func(s *topology.Spec) { s.DeliveryLimit = 10 })
+	b, tr := newBroker(t, "4.3", func(s *rmqtopology.Spec) { s.DeliveryLimit = 10 })
 	s := subscribe(t, tr, 1)
 	publish(t, b, "a")
 	for range 11 {
@@ -205,9 +206,9 @@ func TestDeliveryLimit(t *testing.T) {
 // TestPriorities: a classic queue with priorities delivers the higher ones first.
 func TestPriorities(t *testing.T) {
 	t.Parallel()
-	b, tr := newBroker(t, "4.3", func(s *topology.Spec) {
+	b, tr := newBroker(t, "4.3", func(s *rmqtopology.Spec) {
 		top := 5
-		s.Convention, s.QueueType, s.DeadLetterQueue, s.MaxPriority = topology.RabbitKit, topology.Classic, "orders.dlq", &top
+		s.Convention, s.QueueType, s.DeadLetterQueue, s.MaxPriority = topology.RabbitKit, rmqtopology.Classic, "orders.dlq", &top
 	})
 	for i, priority := range []uint8{0, 3, 9, 5, 3} { // above the highest is the highest
 		if err := b.Publish("orders", redeliver.Message{ID: fmt.Sprint(i), Priority: priority}); err != nil {
@@ -223,7 +224,7 @@ func TestPriorities(t *testing.T) {
 // gone, what came back first.
 func TestSingleActiveConsumer(t *testing.T) {
 	t.Parallel()
-	b, tr := newBroker(t, "4.3", func(s *topology.Spec) { s.Sequenced = true })
+	b, tr := newBroker(t, "4.3", func(s *rmqtopology.Spec) { s.Sequenced = true })
 	first, second := subscribe(t, tr, 2), subscribe(t, tr, 10)
 	publish(t, b, "1", "2", "3")
 	receive(t, first)

@@ -7,6 +7,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -53,8 +55,8 @@ type model interface {
 
 // models make the model of a queue, by the kind of broker.
 var models = map[string]func(*queue, topology.ManifestQueue) model{
-	topology.BrokerRabbitMQ: newRabbitMQ,
-	topology.BrokerSQS:      newSQS,
+	rmqtopology.Name: newRabbitMQ,
+	sqstopology.Name: newSQS,
 }
 
 func newQueue(b *Broker, kind string, from topology.ManifestQueue) *queue {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -57,19 +58,19 @@ type rabbitMQ struct {
 
 func newRabbitMQ(q *queue, from topology.ManifestQueue) model {
 	args, v := from.Arguments, q.broker.version
-	r := &rabbitMQ{queue: q, version: v, quorum: from.Type == topology.Quorum, limit: unlimited}
-	r.ttl = milliseconds(args[topology.ArgMessageTTL])
-	r.deadExchange, r.deadLetters = args[topology.ArgDeadLetterExchange].(string)
-	r.deadKey, _ = args[topology.ArgDeadLetterKey].(string)
-	r.keepsDead = args[topology.ArgDeadLetterStrategy] == "at-least-once"
-	q.single = args[topology.ArgSingleActiveConsumer] == true
-	if top, ok := args[topology.ArgMaxPriority].(int64); ok {
+	r := &rabbitMQ{queue: q, version: v, quorum: from.Type == rmqtopology.Quorum, limit: unlimited}
+	r.ttl = milliseconds(args[rmqtopology.ArgMessageTTL])
+	r.deadExchange, r.deadLetters = args[rmqtopology.ArgDeadLetterExchange].(string)
+	r.deadKey, _ = args[rmqtopology.ArgDeadLetterKey].(string)
+	r.keepsDead = args[rmqtopology.ArgDeadLetterStrategy] == "at-least-once"
+	q.single = args[rmqtopology.ArgSingleActiveConsumer] == true
+	if top, ok := args[rmqtopology.ArgMaxPriority].(int64); ok {
 		q.priorities = uint8(top) //nolint:gosec // the manifest's, at most 255
 	}
 	if !r.quorum {
 		return r
 	}
-	limit, limited := args[topology.ArgDeliveryLimit].(int64)
+	limit, limited := args[rmqtopology.ArgDeliveryLimit].(int64)
 	switch {
 	case limited && (limit >= 0 || v == v3): // 3.10 takes a negative limit at its word
 		r.limit = max(0, limit)
@@ -77,9 +78,9 @@ func newRabbitMQ(q *queue, from topology.ManifestQueue) model {
 		r.limit = defaultLimit
 	}
 	r.requeuesLast = v == v3 && !limited || v == v4 && r.limit == unlimited
-	if v >= v43 && args[topology.ArgDelayedRetryType] == "all" {
+	if v >= v43 && args[rmqtopology.ArgDelayedRetryType] == "all" {
 		r.delays = true
-		r.delayMin, r.delayMax = milliseconds(args[topology.ArgDelayedRetryMin]), milliseconds(args[topology.ArgDelayedRetryMax])
+		r.delayMin, r.delayMax = milliseconds(args[rmqtopology.ArgDelayedRetryMin]), milliseconds(args[rmqtopology.ArgDelayedRetryMax])
 	}
 	return r
 }
@@ -197,7 +198,7 @@ func (r *rabbitMQ) giveUp(m *message, reason string) {
 		dead := *m // a copy for each, though there is one target in every topology of the contract
 		dead.die(redeliver.Death{
 			Queue: r.name, Reason: reason, Exchange: m.Exchange, RoutingKeys: []string{m.RoutingKey}, Time: r.broker.clock.Now().Truncate(time.Second),
-		}, r.version, r.quorum && target.kind == topology.Quorum)
+		}, r.version, r.quorum && target.kind == rmqtopology.Quorum)
 		dead.Exchange, dead.RoutingKey = r.deadExchange, key
 		r.broker.arrive(target, &dead)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -82,7 +83,7 @@ func (m *message) die(d redeliver.Death, v version, carries bool) {
 
 func (r *rabbitMQ) received(m *message) consumer.Delivery {
 	shown := r.show(m)
-	return consumer.Delivery{Message: shown, Count: topology.DeliveryCount(shown.Headers)}
+	return consumer.Delivery{Message: shown, Count: rmqtopology.DeliveryCount(shown.Headers)}
 }
 
 func (r *rabbitMQ) show(m *message) redeliver.Message {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // sqs is the model of a queue of Amazon SQS.
@@ -22,15 +23,15 @@ type sqs struct {
 // newSQS makes a queue of what a manifest says. What it does not say of a dead-letter or parked queue is the provider's
 // default.
 func newSQS(q *queue, from topology.ManifestQueue) model {
-	attributes := topology.SQSAttributes(from.Attributes)
+	attributes := sqstopology.Attributes(from.Attributes)
 	s := &sqs{
-		queue: q, arn: from.ARN, fifo: from.Type == topology.FIFO, visibility: attributes.VisibilityTimeout(), delay: attributes.Delay(),
+		queue: q, arn: from.ARN, fifo: from.Type == sqstopology.FIFO, visibility: attributes.VisibilityTimeout(), delay: attributes.Delay(),
 	}
-	if q.retention = topology.MaxRetention; len(attributes) > 0 {
+	if q.retention = sqstopology.MaxRetention; len(attributes) > 0 {
 		q.retention = attributes.Retention()
 	}
 	if arn, most, ok := attributes.RedriveTarget(); ok {
-		if _, name, err := topology.ParseSQSARN(arn); err == nil {
+		if _, name, err := sqstopology.ParseARN(arn); err == nil {
 			s.dead, s.most = name, int64(most)
 		}
 	}
@@ -76,7 +77,7 @@ func (q *sqs) dispatch() {
 
 // receive is one receive, and says whether anything came of it.
 func (q *sqs) receive(s *session) bool {
-	most := min(topology.MaxReceiveBatch, s.prefetch-len(s.unsettled))
+	most := min(sqstopology.MaxReceiveBatch, s.prefetch-len(s.unsettled))
 	if q.fifo && len(s.client.rejected) > 0 {
 		most = 1 // its successors are not to be received each time
 	}

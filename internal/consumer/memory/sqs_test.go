@@ -8,14 +8,15 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // sqsBroker makes a broker with the queues of a topic "orders" on Amazon SQS, and a client.
-func sqsBroker(t *testing.T, change func(*topology.SQSSpec)) (*Broker, *transport) {
+func sqsBroker(t *testing.T, change func(*sqstopology.Spec)) (*Broker, *transport) {
 	t.Helper()
-	spec := topology.SQSSpec{
-		SQSIdentity:     topology.SQSIdentity{Topic: "orders", Region: "us-east-1", Account: "000000000000"},
+	spec := sqstopology.Spec{
+		Identity:        sqstopology.Identity{Topic: "orders", Region: "us-east-1", Account: "000000000000"},
 		DeadLetterQueue: "orders-dlq",
 		Retry:           topology.RetryPolicy{MaxRetries: 2, Delays: []time.Duration{time.Second}},
 	}
@@ -36,7 +37,7 @@ func sqsBroker(t *testing.T, change func(*topology.SQSSpec)) (*Broker, *transpor
 	return b, &transport{client: b.Client(), queue: m.WorkQueue.Name}
 }
 
-func fifo(s *topology.SQSSpec) { s.FIFO, s.DeadLetterQueue = true, "orders-dlq.fifo" }
+func fifo(s *sqstopology.Spec) { s.FIFO, s.DeadLetterQueue = true, "orders-dlq.fifo" }
 
 // advance moves the clock.
 func advance(b *Broker, d time.Duration) {
@@ -124,11 +125,11 @@ func TestSQSNowhereToMove(t *testing.T) {
 	}
 	publish(t, b, "a")
 	settle(t, s, receive(t, s), consumer.VerbDeadLetter, 0)
-	advance(b, 3*topology.DefaultVisibilityTimeout)
+	advance(b, 3*sqstopology.DefaultVisibilityTimeout)
 	if err := b.Restore("orders-dlq"); err != nil {
 		t.Fatal(err)
 	}
-	advance(b, topology.DefaultVisibilityTimeout)
+	advance(b, sqstopology.DefaultVisibilityTimeout)
 	if got := seen(t, b, "orders-dlq"); got != "a:5" {
 		t.Errorf("the dead-letter queue holds %q", got)
 	}
@@ -197,8 +198,8 @@ func TestSQSGone(t *testing.T) {
 	}
 	s = subscribe(t, tr, 1)
 	begun := b.Now()
-	advance(b, topology.DefaultVisibilityTimeout)
-	if d := receive(t, s); d.Count != 1 || d.Received.Sub(begun) != topology.DefaultVisibilityTimeout {
+	advance(b, sqstopology.DefaultVisibilityTimeout)
+	if d := receive(t, s); d.Count != 1 || d.Received.Sub(begun) != sqstopology.DefaultVisibilityTimeout {
 		t.Errorf("%+v", d)
 	}
 }
@@ -210,7 +211,7 @@ func TestSQSRetention(t *testing.T) {
 	s := subscribe(t, tr, 1)
 	publish(t, b, "a")
 	settle(t, s, receive(t, s), consumer.VerbDeadLetter, 0)
-	advance(b, topology.MaxRetention-time.Second)
+	advance(b, sqstopology.MaxRetention-time.Second)
 	if got := seen(t, b, "orders-dlq"); got != "a:3" {
 		t.Errorf("the dead-letter queue holds %q", got)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -15,7 +15,7 @@ import (
 func fillDelivery(d *consumer.Delivery, from *amqp091.Delivery, now time.Time) {
 	d.Tag = from.DeliveryTag
 	d.Received = now
-	d.Count = topology.DeliveryCount(from.Headers)
+	d.Count = rmqtopology.DeliveryCount(from.Headers)
 	d.Message = MessageOf(from)
 }
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 var (
@@ -91,7 +91,7 @@ func (b *Broker) subscribe(conn *amqp.Conn, prefetch int) (*session, error) {
 		return nil, err
 	}
 	version, _ := conn.Properties["version"].(string)
-	since43 := topology.AtLeast(version, "4.3")
+	since43 := rmqtopology.AtLeast(version, "4.3")
 	s := &session{
 		conn: conn, ch: ch, queue: b.cfg.Queue,
 		closes: ch.NotifyClose(make(chan *amqp091.Error, 1)), cancels: ch.NotifyCancel(make(chan string, 1)),

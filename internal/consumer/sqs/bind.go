@@ -9,7 +9,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // noHandle is no message's handle.
@@ -25,15 +25,15 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 	ctx, cancel := context.WithTimeout(ctx, 3*sqsapi.Timeout)
 	defer cancel()
 	if err := b.mayDelete(ctx); err != nil {
-		return nil, b.bindError(b.cfg.Queue, topology.ActionDelete, err)
+		return nil, b.bindError(b.cfg.Queue, sqstopology.ActionDelete, err)
 	}
 	if err := b.mayChange(ctx); err != nil {
-		return nil, b.bindError(b.cfg.Queue, topology.ActionChangeVisibility, err)
+		return nil, b.bindError(b.cfg.Queue, sqstopology.ActionChangeVisibility, err)
 	}
 	s := newSession(b, prefetch)
 	out, err := b.receive(ctx, s.batch, firstWait, rand.Text())
 	if err != nil {
-		return nil, b.bindError(b.cfg.Queue, topology.ActionReceive, err)
+		return nil, b.bindError(b.cfg.Queue, sqstopology.ActionReceive, err)
 	}
 	b.fine(&b.polling)
 	s.reserved, s.pollers = s.batch, 1

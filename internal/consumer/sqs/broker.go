@@ -13,6 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // Config says which queue.
@@ -59,11 +60,11 @@ const minVisibility = 5 * time.Second
 
 // NewBroker makes no request.
 func NewBroker(cfg Config) *Broker {
-	visibility := topology.SQSAttributes(cfg.Queue.Attributes).VisibilityTimeout()
+	visibility := sqstopology.Attributes(cfg.Queue.Attributes).VisibilityTimeout()
 	if visibility == 0 {
-		visibility = topology.DefaultVisibilityTimeout
+		visibility = sqstopology.DefaultVisibilityTimeout
 	}
-	return &Broker{cfg: cfg, fifo: cfg.Queue.Type == topology.FIFO, visibility: max(visibility, minVisibility), buried: newBuried()}
+	return &Broker{cfg: cfg, fifo: cfg.Queue.Type == sqstopology.FIFO, visibility: max(visibility, minVisibility), buried: newBuried()}
 }
 
 // problem is something that is wrong with requests, and goes by.
@@ -147,13 +148,13 @@ func (b *Broker) Monitor() consumer.Monitored {
 			b.cfg.Queue.Name, p.count, now.Sub(p.since).Round(time.Second)))
 	}
 	// A poll that waits is answered with nothing at the limit, and not with an error.
-	if waiting > topology.MaxInFlight*9/10 && !recent(b.over) {
+	if waiting > sqstopology.MaxInFlight*9/10 && !recent(b.over) {
 		m.Degraded = append(m.Degraded, fmt.Sprintf("%d messages of queue %q wait for their next attempt after this process gave them back (others have theirs), and are in flight, of which the queue may have %d: beyond that it delivers nothing; "+
-			"shorten the delays, or Reject what fails for long", waiting, b.cfg.Queue.Name, topology.MaxInFlight))
+			"shorten the delays, or Reject what fails for long", waiting, b.cfg.Queue.Name, sqstopology.MaxInFlight))
 	}
 	if p := b.over; recent(p) {
 		m.Degraded = append(m.Degraded, fmt.Sprintf("queue %q has as many messages in flight as it may have (%d) and delivers no more; of this consumer %d are in flight, "+
-			"%d of which wait for their next attempt: shorten the delays, or Reject what fails for long: %v", b.cfg.Queue.Name, topology.MaxInFlight, m.InFlight, waiting, p.err))
+			"%d of which wait for their next attempt: shorten the delays, or Reject what fails for long: %v", b.cfg.Queue.Name, sqstopology.MaxInFlight, m.InFlight, waiting, p.err))
 	}
 	return m
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -185,7 +185,7 @@ func (s *session) due(now time.Time) []*lease {
 
 // extension is how long a message can be invisible from now on.
 func (s *session) extension(l *lease, now time.Time) time.Duration {
-	return min(s.b.visibility, l.received.Add(topology.MaxVisibility-totalSlack).Sub(now)).Truncate(time.Second)
+	return min(s.b.visibility, l.received.Add(sqstopology.MaxVisibility-totalSlack).Sub(now)).Truncate(time.Second)
 }
 
 // renew extends leases. Those for which that fails are tried again at the next
@@ -202,7 +202,7 @@ func (s *session) renew(leases []*lease) {
 	})
 	entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(leases))
 	extensions := make([]time.Duration, len(leases))
-	rest := topology.MaxVisibility
+	rest := sqstopology.MaxVisibility
 	for i, l := range leases {
 		rest = min(rest, l.expires.Sub(now))
 		extensions[i] = s.extension(l, now)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 const (
@@ -62,7 +62,7 @@ func (s *session) poll() {
 		if attempt == "" {
 			attempt = rand.Text()
 		}
-		out, err := s.b.receive(ctx, n, int32(topology.MaxReceiveWait/time.Second), attempt)
+		out, err := s.b.receive(ctx, n, int32(sqstopology.MaxReceiveWait/time.Second), attempt)
 		s.finish(p)
 		if err == nil {
 			pauses.Reset()
@@ -70,7 +70,7 @@ func (s *session) poll() {
 			s.b.fine(&s.b.polling)
 			// A poll that finds nothing waits. An answer of nothing at once is a limit of the service's, or comes from
 			// something that is not the service: asking again at once would be a request after the other.
-			hasty := len(out.Messages) == 0 && time.Since(p.begun) < topology.MaxReceiveWait/2
+			hasty := len(out.Messages) == 0 && time.Since(p.begun) < sqstopology.MaxReceiveWait/2
 			if !s.arrived(n, out.Messages) {
 				return
 			}
@@ -151,7 +151,7 @@ func (s *session) free() int {
 }
 
 func (s *session) begin() (context.Context, *poll) {
-	ctx, cancel := context.WithTimeout(s.polling, topology.MaxReceiveWait+sqsapi.Timeout)
+	ctx, cancel := context.WithTimeout(s.polling, sqstopology.MaxReceiveWait+sqsapi.Timeout)
 	p := &poll{begun: time.Now(), cancel: cancel}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -14,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // Publisher sends copies to the dead-letter and the parked queue, up to ten in a
@@ -56,7 +57,7 @@ func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarge
 		}, sqsapi.Once)
 		cancel()
 		if err := asked(err); err != nil {
-			return p.b.bindError(target.ManifestQueue, topology.ActionSend, err)
+			return p.b.bindError(target.ManifestQueue, sqstopology.ActionSend, err)
 		}
 	}
 	return nil
@@ -101,7 +102,7 @@ func (p *Publisher) pack(c consumer.Copy) (*parcel, error) {
 	if c.Message.RoutingKey != "" { // a standard queue can have groups too
 		entry.MessageGroupId = &c.Message.RoutingKey
 	}
-	if c.Target.Type == topology.FIFO {
+	if c.Target.Type == sqstopology.FIFO {
 		entry.MessageDeduplicationId = &c.Message.ID
 	}
 	made := &parcel{entry: entry, size: n}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // change is a message to be made visible after a while.
@@ -97,7 +97,7 @@ func rounds[E any](s *session, batch []E, lease func(E) *lease, done func(E), un
 	var pauses sqsapi.Backoff
 	for {
 		usable := batch[:0:0]
-		now, rest := time.Now(), topology.MaxVisibility
+		now, rest := time.Now(), sqstopology.MaxVisibility
 		s.mu.Lock()
 		for _, e := range batch {
 			if l := lease(e); l.usable(now) {

@@ -9,35 +9,36 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // leftOfLadder is what no ladder has of the queues that have names of the topic's hold queues: a sentence for each that is not
 // as the convention has it, and the names of those that are and that a gap in the ladder leaves out.
-func (v *vhostState) leftOfLadder(r topology.Recognised, refs []topology.HoldRef) (drifted, missed []string) {
-	if _, err := (topology.Spec{Identity: r.Identity, HoldDelays: []time.Duration{time.Second}}).BuildLadder(); err != nil {
+func (v *vhostState) leftOfLadder(r rmqtopology.Recognised, refs []rmqtopology.HoldRef) (drifted, missed []string) {
+	if _, err := (rmqtopology.Spec{Identity: r.Identity, HoldDelays: []time.Duration{time.Second}}).BuildLadder(); err != nil {
 		return nil, nil // the convention's applications make and remove their hold queues themselves
 	}
 	for _, q := range v.shown {
-		if slices.ContainsFunc(refs, func(ref topology.HoldRef) bool { return ref.Name == q.Name }) {
+		if slices.ContainsFunc(refs, func(ref rmqtopology.HoldRef) bool { return ref.Name == q.Name }) {
 			continue
 		}
 		live, _ := v.live(q.Name)
-		ttl, expires := live.Arguments[topology.ArgMessageTTL].(int64)
+		ttl, expires := live.Arguments[rmqtopology.ArgMessageTTL].(int64)
 		want, timed, ok := holdQueue(r, q.Name, time.Duration(ttl)*time.Millisecond)
 		if !ok {
 			continue
 		}
 		var why []string
-		for _, d := range topology.DiffQueue(want, live) {
+		for _, d := range rmqtopology.DiffQueue(want, live) {
 			switch {
 			case d.Meaning == topology.EqualInEffect || d.Want == "": // what a queue has beyond the convention leaves none out
-			case d.Key == topology.ArgMessageTTL && !timed:
+			case d.Key == rmqtopology.ArgMessageTTL && !timed:
 			default:
 				why = append(why, d.String())
 			}
 		}
 		if !timed && !expires {
-			why = append(why, topology.ArgMessageTTL+": want the delay in milliseconds, live absent")
+			why = append(why, rmqtopology.ArgMessageTTL+": want the delay in milliseconds, live absent")
 		}
 		if len(why) == 0 {
 			missed = append(missed, q.Name)
@@ -53,7 +54,7 @@ var shardEnding = regexp.MustCompile(`\.s([0-9]+)$`)
 
 // holdQueue is the hold queue that the topic would have under a name; ok is false where it would have none. Where the name
 // does not tell its delay, which timed says, it is ttl.
-func holdQueue(r topology.Recognised, name string, ttl time.Duration) (q topology.Queue, timed, ok bool) {
+func holdQueue(r rmqtopology.Recognised, name string, ttl time.Duration) (q rmqtopology.Queue, timed, ok bool) {
 	if !strings.HasPrefix(name, r.Topic) {
 		return q, false, false
 	}
@@ -74,7 +75,7 @@ func holdQueue(r topology.Recognised, name string, ttl time.Duration) (q topolog
 	if r.Shards == 0 && r.HoldQueueName(tier, delay, shard) != name {
 		return q, false, false
 	}
-	objects, err := topology.Spec{Identity: r.Identity, HoldDelays: []time.Duration{delay}, SequenceShards: r.Shards}.BuildLadder()
+	objects, err := rmqtopology.Spec{Identity: r.Identity, HoldDelays: []time.Duration{delay}, SequenceShards: r.Shards}.BuildLadder()
 	if err != nil {
 		return q, false, false
 	}

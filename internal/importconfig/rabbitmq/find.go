@@ -13,6 +13,7 @@ import (
 	ops "github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // vhostState is what a vhost has, as far as topics are recognised by it.
@@ -20,9 +21,9 @@ type vhostState struct {
 	name     string
 	view     *rabbitmqadmin.View
 	queues   map[string]rabbitmqadmin.LiveQueue
-	policies []topology.Policy
+	policies []rmqtopology.Policy
 	// shown are the queues, with what their own policies set among their arguments.
-	shown []topology.Queue
+	shown []rmqtopology.Queue
 }
 
 // Write recognises the topics of a vhost by its queues, and writes their configuration.
@@ -61,10 +62,10 @@ func read(ctx context.Context, view *rabbitmqadmin.View, name string) (*vhostSta
 	if v.policies, err = v.view.Policies(ctx, name); err != nil {
 		return nil, err
 	}
-	own := topology.OwnPolicies(v.policies)
+	own := rmqtopology.OwnPolicies(v.policies)
 	for _, q := range queues {
 		v.queues[q.Name] = q
-		shown := topology.Queue{Name: q.Name, Arguments: q.Arguments}
+		shown := rmqtopology.Queue{Name: q.Name, Arguments: q.Arguments}
 		if p, ok := own[q.Name]; ok {
 			shown.Arguments = p.Over(q.Arguments)
 		}
@@ -74,9 +75,9 @@ func read(ctx context.Context, view *rabbitmqadmin.View, name string) (*vhostSta
 }
 
 // live is a queue to compare with what the contract computes, with what its own policy sets among its arguments.
-func (v *vhostState) live(name string) (q topology.LiveQueue, viaPolicy bool) {
+func (v *vhostState) live(name string) (q rmqtopology.LiveQueue, viaPolicy bool) {
 	have := v.queues[name]
-	q = topology.LiveQueue{Name: name, Type: have.Type, Durable: have.Durable, AutoDelete: have.AutoDelete, Exclusive: have.Exclusive, Arguments: have.Arguments}
+	q = rmqtopology.LiveQueue{Name: name, Type: have.Type, Durable: have.Durable, AutoDelete: have.AutoDelete, Exclusive: have.Exclusive, Arguments: have.Arguments}
 	if own := v.ownPolicy(name); own != nil {
 		q.Arguments, viaPolicy = own.Over(have.Arguments), true
 	}
@@ -84,9 +85,9 @@ func (v *vhostState) live(name string) (q topology.LiveQueue, viaPolicy bool) {
 }
 
 // ownPolicy is a queue's own, where it applies.
-func (v *vhostState) ownPolicy(name string) *topology.Policy {
-	own := topology.OwnPolicy(name, v.policies)
-	if own == nil || len((topology.Queue{Name: name, Type: v.queues[name].Type}).Policies([]topology.Policy{*own}, "")) == 0 {
+func (v *vhostState) ownPolicy(name string) *rmqtopology.Policy {
+	own := rmqtopology.OwnPolicy(name, v.policies)
+	if own == nil || len((rmqtopology.Queue{Name: name, Type: v.queues[name].Type}).Policies([]rmqtopology.Policy{*own}, "")) == 0 {
 		return nil
 	}
 	return own
@@ -94,7 +95,7 @@ func (v *vhostState) ownPolicy(name string) *topology.Policy {
 
 // copied is what a queue's own policy has from another one, which it was merged with; nil where it was not.
 func (v *vhostState) copied(name string) topology.Arguments {
-	q := topology.Queue{Name: name, Type: v.queues[name].Type}
+	q := rmqtopology.Queue{Name: name, Type: v.queues[name].Type}
 	if v.ownPolicy(name) == nil {
 		return nil
 	}
@@ -106,26 +107,26 @@ func (v *vhostState) copied(name string) topology.Arguments {
 
 // topics are the topics of these conventions. Where several recognise one, it is that whose contract its queues come
 // closest to; a queue belongs to one topic.
-func (v *vhostState) topics(conventions []topology.Convention, group string) []topology.Recognised {
-	found := map[string][]topology.Recognised{}
+func (v *vhostState) topics(conventions []topology.Convention, group string) []rmqtopology.Recognised {
+	found := map[string][]rmqtopology.Recognised{}
 	var names []string
 	for _, c := range conventions {
-		like := topology.Identity{VHost: v.name, Convention: c}
+		like := rmqtopology.Identity{VHost: v.name, Convention: c}
 		if c.HasConsumerGroups() {
 			like.ConsumerGroup = group
 		}
-		for _, r := range topology.RecogniseTopics(like, v.shown) {
+		for _, r := range rmqtopology.RecogniseTopics(like, v.shown) {
 			if found[r.Topic] == nil {
 				names = append(names, r.Topic)
 			}
 			found[r.Topic] = append(found[r.Topic], v.grouped(r))
 		}
 	}
-	var all []topology.Recognised
+	var all []rmqtopology.Recognised
 	for _, name := range names {
 		all = append(all, v.closest(found[name]))
 	}
-	slices.SortFunc(all, func(a, b topology.Recognised) int {
+	slices.SortFunc(all, func(a, b rmqtopology.Recognised) int {
 		if a.WorkQueue != b.WorkQueue { // what a work queue leads to is its own
 			if a.WorkQueue {
 				return -1
@@ -142,12 +143,12 @@ func (v *vhostState) topics(conventions []topology.Convention, group string) []t
 			}
 		}
 	}
-	return v.apart(slices.DeleteFunc(all, func(r topology.Recognised) bool { return holds[r.Topic] }))
+	return v.apart(slices.DeleteFunc(all, func(r rmqtopology.Recognised) bool { return holds[r.Topic] }))
 }
 
 // grouped is a topic with the consumer group that its dead-letter queue's name tells, where the convention has groups and
 // nobody named one.
-func (v *vhostState) grouped(r topology.Recognised) topology.Recognised {
+func (v *vhostState) grouped(r rmqtopology.Recognised) rmqtopology.Recognised {
 	if r.ConsumerGroup != "" || !r.Convention.HasConsumerGroups() || r.DeadLetterQueue == "" || r.DeadLetterQueue == r.DeadLetterQueueName() {
 		return r
 	}
@@ -158,7 +159,7 @@ func (v *vhostState) grouped(r topology.Recognised) topology.Recognised {
 	}
 	like := r.Identity
 	like.ConsumerGroup = group
-	for _, other := range topology.RecogniseTopics(like, v.shown) {
+	for _, other := range rmqtopology.RecogniseTopics(like, v.shown) {
 		if other.Topic == r.Topic && other.DeadLetterQueue == other.DeadLetterQueueName() {
 			return other
 		}
@@ -168,12 +169,12 @@ func (v *vhostState) grouped(r topology.Recognised) topology.Recognised {
 
 // closest is the one that has most of its parts there, by the names that it gives them, and then the one whose contract
 // the topic's queues come closest to.
-func (v *vhostState) closest(candidates []topology.Recognised) topology.Recognised {
+func (v *vhostState) closest(candidates []rmqtopology.Recognised) rmqtopology.Recognised {
 	most := 0
 	for _, c := range candidates {
 		most = max(most, parts(c))
 	}
-	candidates = slices.DeleteFunc(slices.Clone(candidates), func(c topology.Recognised) bool { return parts(c) < most })
+	candidates = slices.DeleteFunc(slices.Clone(candidates), func(c rmqtopology.Recognised) bool { return parts(c) < most })
 	first := candidates[0]
 	role, name := topology.RoleWork, first.WorkQueueName()
 	switch {
@@ -184,7 +185,7 @@ func (v *vhostState) closest(candidates []topology.Recognised) topology.Recognis
 		role, name = topology.RoleParked, first.ParkedQueue
 	}
 	live, _ := v.live(name)
-	if id, ok := topology.GuessIdentity(role, v.name, name, live.Arguments); ok {
+	if id, ok := rmqtopology.GuessIdentity(role, v.name, name, live.Arguments); ok {
 		for _, c := range candidates {
 			if c.Convention == id.Convention {
 				return c
@@ -195,7 +196,7 @@ func (v *vhostState) closest(candidates []topology.Recognised) topology.Recognis
 }
 
 // parts is how much of a topic is there as its convention names it.
-func parts(r topology.Recognised) int {
+func parts(r rmqtopology.Recognised) int {
 	n := 0
 	for _, there := range []bool{r.WorkQueue, r.DeadLetterQueue != "" && r.DeadLetterQueue == r.DeadLetterQueueName(), r.ParkedQueue != "", r.Ladder} {
 		if there {
@@ -206,7 +207,7 @@ func parts(r topology.Recognised) int {
 }
 
 // apart leaves out what another topic before has already.
-func (v *vhostState) apart(all []topology.Recognised) []topology.Recognised {
+func (v *vhostState) apart(all []rmqtopology.Recognised) []rmqtopology.Recognised {
 	taken := map[string]bool{}
 	take := func(name *string) {
 		if taken[*name] {
@@ -214,7 +215,7 @@ func (v *vhostState) apart(all []topology.Recognised) []topology.Recognised {
 		}
 		taken[*name] = true
 	}
-	var out []topology.Recognised
+	var out []rmqtopology.Recognised
 	for _, r := range all {
 		take(&r.DeadLetterQueue)
 		take(&r.ParkedQueue)
@@ -233,12 +234,12 @@ func (v *vhostState) apart(all []topology.Recognised) []topology.Recognised {
 }
 
 // extra is what queues have beyond what the contract computes for them, all the same, and left what else differs.
-func (v *vhostState) extra(queues []topology.Queue) (extra topology.Arguments, left []string) {
+func (v *vhostState) extra(queues []rmqtopology.Queue) (extra topology.Arguments, left []string) {
 	same := true
 	for i, q := range queues {
 		live, _ := v.live(q.Name)
 		own, copied := topology.Arguments{}, v.copied(q.Name)
-		for _, d := range topology.DiffQueue(q, live) {
+		for _, d := range rmqtopology.DiffQueue(q, live) {
 			if d.Meaning == topology.EqualInEffect {
 				continue
 			}
@@ -263,16 +264,16 @@ func (v *vhostState) extra(queues []topology.Queue) (extra topology.Arguments, l
 }
 
 // merged reports whether any of the queues' own policies was merged with another one.
-func (v *vhostState) merged(queues []topology.Queue) bool {
-	return slices.ContainsFunc(queues, func(q topology.Queue) bool { return v.copied(q.Name) != nil })
+func (v *vhostState) merged(queues []rmqtopology.Queue) bool {
+	return slices.ContainsFunc(queues, func(q rmqtopology.Queue) bool { return v.copied(q.Name) != nil })
 }
 
 // importedTopic is a topic with the configuration that has everything which the broker has.
 type importedTopic struct {
-	topology.Recognised
-	refs           []topology.HoldRef // of the ladder
+	rmqtopology.Recognised
+	refs           []rmqtopology.HoldRef // of the ladder
 	sequenceShards int
-	spec           topology.Spec
+	spec           rmqtopology.Spec
 	// defaultRetry: the default retry policy is one that the topic can have.
 	defaultRetry bool
 	lossy        bool
@@ -281,7 +282,7 @@ type importedTopic struct {
 }
 
 // imported works out what a topic is configured as: what import makes of it.
-func (v *vhostState) imported(ctx context.Context, r topology.Recognised) (importedTopic, error) {
+func (v *vhostState) imported(ctx context.Context, r rmqtopology.Recognised) (importedTopic, error) {
 	t := importedTopic{Recognised: r}
 	refs, shards := r.RecogniseLadder(v.shown)
 	drifted, missed := v.leftOfLadder(r, refs)
@@ -303,8 +304,8 @@ func (v *vhostState) imported(ctx context.Context, r topology.Recognised) (impor
 }
 
 // ladder is the spec of the topic's ladder.
-func (t *importedTopic) ladder() topology.Spec {
-	s := topology.Spec{Identity: t.Identity, SequenceShards: t.sequenceShards}
+func (t *importedTopic) ladder() rmqtopology.Spec {
+	s := rmqtopology.Spec{Identity: t.Identity, SequenceShards: t.sequenceShards}
 	shards := 0
 	for _, ref := range t.refs {
 		if ref.Shard == 0 {
@@ -313,7 +314,7 @@ func (t *importedTopic) ladder() topology.Spec {
 		shards = max(shards, ref.Shard+1)
 	}
 	if t.sequenceShards == 0 && shards > 1 {
-		s.JitterShards, s.JitterFactor = shards, topology.JitterFactorOf(t.refs)
+		s.JitterShards, s.JitterFactor = shards, rmqtopology.JitterFactorOf(t.refs)
 	}
 	return s
 }
@@ -321,34 +322,34 @@ func (t *importedTopic) ladder() topology.Spec {
 // recogniseWork works out the topic's own part, its retry policy last.
 func (v *vhostState) recogniseWork(ctx context.Context, t *importedTopic) error {
 	name := t.WorkQueueName()
-	s := topology.Spec{Identity: t.Identity, AllowMessageLoss: true}
+	s := rmqtopology.Spec{Identity: t.Identity, AllowMessageLoss: true}
 	if t.Shards > 0 {
 		name = t.ShardQueueName(0)
 		s.Sequenced, s.SequenceShards = true, t.Shards
 	}
 	live, _ := v.live(name)
-	if slices.Contains(topology.QueueTypes(t.Convention), live.Type) {
+	if slices.Contains(rmqtopology.QueueTypes(t.Convention), live.Type) {
 		s.QueueType = live.Type
 	}
-	s.DeadLetterQueue, _ = live.Arguments[topology.ArgDeadLetterKey].(string)
+	s.DeadLetterQueue, _ = live.Arguments[rmqtopology.ArgDeadLetterKey].(string)
 	if s.DeadLetterQueue == "" {
 		s.DeadLetterQueue = t.DeadLetterQueue
 	}
 	t.lossy = s.DeadLetterQueue == ""
-	try := func(change func(*topology.Spec)) {
+	try := func(change func(*rmqtopology.Spec)) {
 		tried := s
 		change(&tried)
 		if _, err := tried.BuildWorkQueue(); err == nil {
 			s = tried
 		}
 	}
-	if live.Arguments[topology.ArgSingleActiveConsumer] == true {
-		try(func(s *topology.Spec) { s.Sequenced = true })
+	if live.Arguments[rmqtopology.ArgSingleActiveConsumer] == true {
+		try(func(s *rmqtopology.Spec) { s.Sequenced = true })
 	}
-	shortest, hasMin := live.Arguments[topology.ArgDelayedRetryMin].(int64)
-	longest, hasMax := live.Arguments[topology.ArgDelayedRetryMax].(int64)
-	if live.Arguments[topology.ArgDelayedRetryType] == "all" && hasMin && hasMax && shortest > 0 {
-		try(func(s *topology.Spec) {
+	shortest, hasMin := live.Arguments[rmqtopology.ArgDelayedRetryMin].(int64)
+	longest, hasMax := live.Arguments[rmqtopology.ArgDelayedRetryMax].(int64)
+	if live.Arguments[rmqtopology.ArgDelayedRetryType] == "all" && hasMin && hasMax && shortest > 0 {
+		try(func(s *rmqtopology.Spec) {
 			s.Retry = topology.RetryPolicy{Strategy: topology.BrokerDelayed, DelayMin: time.Duration(shortest) * time.Millisecond, DelayMax: time.Duration(longest) * time.Millisecond}
 		})
 	}
@@ -359,12 +360,12 @@ func (v *vhostState) recogniseWork(ctx context.Context, t *importedTopic) error 
 		return nil //nolint:nilerr // the rest can be imported
 	}
 	computed := objects.Queues[0].Arguments
-	if limit, ok := live.Arguments[topology.ArgDeliveryLimit].(int64); ok && live.Type == topology.Quorum && limit > 0 && computed[topology.ArgDeliveryLimit] != limit {
-		try(func(s *topology.Spec) { s.DeliveryLimit = int(limit) })
+	if limit, ok := live.Arguments[rmqtopology.ArgDeliveryLimit].(int64); ok && live.Type == rmqtopology.Quorum && limit > 0 && computed[rmqtopology.ArgDeliveryLimit] != limit {
+		try(func(s *rmqtopology.Spec) { s.DeliveryLimit = int(limit) })
 	}
-	if priority, ok := live.Arguments[topology.ArgMaxPriority].(int64); ok && computed[topology.ArgMaxPriority] != priority {
+	if priority, ok := live.Arguments[rmqtopology.ArgMaxPriority].(int64); ok && computed[rmqtopology.ArgMaxPriority] != priority {
 		n := int(priority)
-		try(func(s *topology.Spec) { s.MaxPriority = &n })
+		try(func(s *rmqtopology.Spec) { s.MaxPriority = &n })
 	}
 	if err := v.recogniseBindings(ctx, t, &s, objects.Bindings, name); err != nil {
 		return err
@@ -376,8 +377,8 @@ func (v *vhostState) recogniseWork(ctx context.Context, t *importedTopic) error 
 }
 
 // recogniseBindings finds where the topic's messages come from. home are the bindings that the convention itself needs.
-func (v *vhostState) recogniseBindings(ctx context.Context, t *importedTopic, s *topology.Spec, home []topology.Binding, queue string) error {
-	var found []topology.Binding
+func (v *vhostState) recogniseBindings(ctx context.Context, t *importedTopic, s *rmqtopology.Spec, home []rmqtopology.Binding, queue string) error {
+	var found []rmqtopology.Binding
 	var err error
 	if t.Shards > 0 {
 		_, found, err = v.view.ExchangeBindings(ctx, v.name, t.SequenceExchangeName())
@@ -387,13 +388,13 @@ func (v *vhostState) recogniseBindings(ctx context.Context, t *importedTopic, s 
 	if err != nil {
 		return err
 	}
-	_, own := topology.DiffBindings(home, found)
+	_, own := rmqtopology.DiffBindings(home, found)
 	for _, b := range own {
 		if len(b.Arguments) > 0 {
 			t.notes = append(t.notes, fmt.Sprintf("the binding of exchange %q with arguments %s is left out: a redeliver_rabbitmq_binding has it", b.Source, topology.CanonicalJSON(b.Arguments)))
 			continue
 		}
-		s.Bindings = append(s.Bindings, topology.Binding{Source: b.Source, RoutingKey: b.RoutingKey})
+		s.Bindings = append(s.Bindings, rmqtopology.Binding{Source: b.Source, RoutingKey: b.RoutingKey})
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // Types of the provider's resources.
@@ -66,14 +67,14 @@ func (w *configWriter) deadEnd(t importedTopic, kind, label string, role topolog
 	if own != "" {
 		body.SetAttributeValue("name", importconfig.Text(own))
 	}
-	s := topology.Spec{Identity: t.Identity}
+	s := rmqtopology.Spec{Identity: t.Identity}
 	// Where the convention leaves the type open, that of the queue is what was asked for.
 	live := w.v.queues[name]
-	if kinds := topology.QueueTypes(t.Convention); live.Type != kinds[0] && slices.Contains(kinds, live.Type) {
+	if kinds := rmqtopology.QueueTypes(t.Convention); live.Type != kinds[0] && slices.Contains(kinds, live.Type) {
 		body.SetAttributeValue("work_queue_type", importconfig.Text(string(live.Type)))
 		s.QueueType = live.Type
 	}
-	var objects topology.Objects
+	var objects rmqtopology.Objects
 	var err error
 	if role == topology.RoleParked {
 		s.ParkedQueue = name
@@ -164,12 +165,12 @@ func (w *configWriter) work(t importedTopic, label string) {
 		w.Note(t.Topic, "%v", err)
 		return
 	}
-	work := slices.DeleteFunc(objects.Queues, func(q topology.Queue) bool { return q.Role != topology.RoleWork })
+	work := slices.DeleteFunc(objects.Queues, func(q rmqtopology.Queue) bool { return q.Role != topology.RoleWork })
 	w.beyond(body, t, work)
 }
 
 // beyond writes what the queues have beyond the contract.
-func (w *configWriter) beyond(body *hclwrite.Body, t importedTopic, queues []topology.Queue) {
+func (w *configWriter) beyond(body *hclwrite.Body, t importedTopic, queues []rmqtopology.Queue) {
 	extra, left := w.v.extra(queues)
 	if len(extra) > 0 {
 		body.SetAttributeValue("extra_arguments", importconfig.Value(map[string]any(extra)))
@@ -183,6 +184,6 @@ func (w *configWriter) beyond(body *hclwrite.Body, t importedTopic, queues []top
 }
 
 // importIDOf is the identifier that a part of a topic is imported by; name is its own where it is not derived.
-func importIDOf(id topology.Identity, name string) string {
+func importIDOf(id rmqtopology.Identity, name string) string {
 	return importconfig.ImportID(importconfig.Encoded(id.VHost)+"/"+importconfig.Encoded(id.Topic), id.Convention, id.ConsumerGroup, "name", name)
 }

@@ -7,11 +7,12 @@ import (
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // foundTopic is a topic that an account's queues show, with the names of those that belong to it; "" is one that is not there.
 type foundTopic struct {
-	topology.SQSIdentity
+	sqstopology.Identity
 	work, deadLetter, parked string
 	// other is a dead-letter queue whose name the convention does not derive from the topic.
 	other string
@@ -56,14 +57,14 @@ func (v *regionState) named(c topology.Convention, group string) map[string]foun
 	}
 	topics := map[string]foundTopic{}
 	for queue := range v.queues {
-		topic, role, fifo, ok := topology.SQSTopicOf(c, group, queue)
+		topic, role, fifo, ok := sqstopology.TopicOf(c, group, queue)
 		if !ok {
 			continue
 		}
 		id := v.where
 		id.Topic, id.Convention, id.ConsumerGroup, id.FIFO = topic, c, group, fifo
 		t := topics[id.WorkQueueName()]
-		t.SQSIdentity = id
+		t.Identity = id
 		switch role {
 		case topology.RoleDeadLetter:
 			t.deadLetter = queue
@@ -90,14 +91,14 @@ func (v *regionState) grouped(t foundTopic) foundTopic {
 	if !ok || group == "" || t.work == "" || v.queues[target] == nil {
 		return t
 	}
-	id := t.SQSIdentity
+	id := t.Identity
 	id.ConsumerGroup = group
-	other := t.SQSIdentity
+	other := t.Identity
 	other.Topic += "-" + group
 	if id.DeadLetterQueueName() != target || id.Validate(topology.RoleWork) != nil || v.queues[other.WorkQueueName()] != nil {
 		return t
 	}
-	return foundTopic{SQSIdentity: id, work: t.work, deadLetter: target}
+	return foundTopic{Identity: id, work: t.work, deadLetter: target}
 }
 
 // apart leaves out what belongs to another topic: first come topics that have a work queue.
@@ -139,7 +140,7 @@ func (v *regionState) others(all []foundTopic) {
 			if t.work == "" || v.queues[target] == nil || owner[target] != nil {
 				continue
 			}
-			if _, differs := v.end(t.SQSIdentity, topology.RoleDeadLetter, target); fits && differs != "" {
+			if _, differs := v.end(t.Identity, topology.RoleDeadLetter, target); fits && differs != "" {
 				continue
 			}
 			t.other, owner[target] = target, t
@@ -153,9 +154,9 @@ func (v *regionState) others(all []foundTopic) {
 }
 
 // end is a dead-letter or parked queue as it would be configured, and why it cannot be, where it cannot.
-func (v *regionState) end(id topology.SQSIdentity, role topology.Role, name string) (end topology.SQSDeadEnd, differs string) {
+func (v *regionState) end(id sqstopology.Identity, role topology.Role, name string) (end sqstopology.DeadEnd, differs string) {
 	live := v.queues[name]
-	end = topology.SQSDeadEnd{SQSIdentity: id, SQSQueueSettings: topology.SQSSettingsOf(live, role), Role: role}
+	end = sqstopology.DeadEnd{Identity: id, QueueSettings: sqstopology.SettingsOf(live, role), Role: role}
 	if name != end.QueueName() {
 		end.Name = name
 	}
@@ -168,13 +169,13 @@ func (v *regionState) end(id topology.SQSIdentity, role topology.Role, name stri
 }
 
 // spec is a topic as it would be configured, and why it cannot be, where it cannot.
-func (v *regionState) spec(t foundTopic) (spec topology.SQSSpec, differs string) {
+func (v *regionState) spec(t foundTopic) (spec sqstopology.Spec, differs string) {
 	live := v.queues[t.work]
-	spec = topology.SQSSpec{SQSIdentity: t.SQSIdentity, SQSQueueSettings: topology.SQSSettingsOf(live, topology.RoleWork)}
+	spec = sqstopology.Spec{Identity: t.Identity, QueueSettings: sqstopology.SettingsOf(live, topology.RoleWork)}
 	spec.Retry.Jitter = topology.DefaultJitter
 	arn, count, ok := live.RedriveTarget()
 	if spec.AllowMessageLoss = !ok; ok {
-		if _, queue, err := topology.ParseSQSARN(arn); err == nil {
+		if _, queue, err := sqstopology.ParseARN(arn); err == nil {
 			spec.DeadLetterQueue = queue
 		}
 		if spec.Retry.MaxRetries = count - 1; count > 1 {
@@ -195,9 +196,9 @@ func (v *regionState) spec(t foundTopic) (spec topology.SQSSpec, differs string)
 }
 
 // differences are those of a live queue from its configuration, on one line; "" is none.
-func differences(want, live topology.SQSAttributes) string {
+func differences(want, live sqstopology.Attributes) string {
 	var lines []string
-	for _, d := range topology.DiffSQSAttributes(want, live) {
+	for _, d := range sqstopology.DiffAttributes(want, live) {
 		lines = append(lines, d.String())
 	}
 	return strings.Join(lines, "; ")

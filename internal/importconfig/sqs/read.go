@@ -20,11 +20,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // Write recognises the topics of a region by its queues, and writes their configuration.
 func Write(ctx context.Context, broker *ops.Broker, o importconfig.Options) (*importconfig.File, error) {
-	chosen, err := o.Chosen(topology.SQSConventions())
+	chosen, err := o.Chosen(sqstopology.Conventions())
 	if err != nil {
 		return nil, err
 	}
@@ -55,9 +56,9 @@ func Write(ctx context.Context, broker *ops.Broker, o importconfig.Options) (*im
 type regionState struct {
 	*ops.Region
 	// where has region, account and partition; nothing where no queue was listed, which tells the account.
-	where topology.SQSIdentity
+	where sqstopology.Identity
 	// queues are those that could be read, by name, without their tags, and urls those of all.
-	queues map[string]topology.SQSAttributes
+	queues map[string]sqstopology.Attributes
 	urls   map[string]string
 	// unread says what could not, a sentence each.
 	unread []string
@@ -65,7 +66,7 @@ type regionState struct {
 
 // read reads the queues whose names start with a prefix, and those that they redrive to.
 func read(ctx context.Context, region *ops.Region, prefix string) (*regionState, error) {
-	v := &regionState{Region: region, queues: map[string]topology.SQSAttributes{}, urls: map[string]string{}}
+	v := &regionState{Region: region, queues: map[string]sqstopology.Attributes{}, urls: map[string]string{}}
 	if err := v.list(ctx, prefix); err != nil {
 		return nil, err
 	}
@@ -94,7 +95,7 @@ func (v *regionState) list(ctx context.Context, prefix string) error {
 		if err != nil {
 			advice := ops.Advice(ctx, "", err)
 			if denied, _ := sqsapi.Denied(err); denied {
-				advice = fmt.Sprintf("the credentials lack %s, or a policy denies it", topology.ActionListQueues)
+				advice = fmt.Sprintf("the credentials lack %s, or a policy denies it", sqstopology.ActionListQueues)
 			}
 			if advice != "" {
 				advice = "; " + advice
@@ -107,7 +108,7 @@ func (v *regionState) list(ctx context.Context, prefix string) error {
 				continue
 			}
 			v.urls[parts[len(parts)-1]] = url
-			v.where = topology.SQSIdentity{Region: v.Name, Account: parts[len(parts)-2], Partition: topology.SQSPartition(v.Name)}
+			v.where = sqstopology.Identity{Region: v.Name, Account: parts[len(parts)-2], Partition: sqstopology.PartitionOf(v.Name)}
 		}
 	}
 	return nil
@@ -144,7 +145,7 @@ func (v *regionState) read(ctx context.Context, names []string) error {
 // target is the name of the queue that a queue redrives to; "" where it is elsewhere or there is none.
 func (v *regionState) target(name string) string {
 	arn, _, _ := v.queues[name].RedriveTarget()
-	if _, target, err := topology.ParseSQSARN(arn); err == nil && v.where.ARN(target) == arn {
+	if _, target, err := sqstopology.ParseARN(arn); err == nil && v.where.ARN(target) == arn {
 		return target
 	}
 	return ""

@@ -13,6 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // Types of the provider's resources on Amazon SQS.
@@ -59,7 +60,7 @@ func (w *configWriter) topic(ctx context.Context, t foundTopic) error {
 
 // deadEnd writes a dead-letter or a parked queue. written is false where it is left out.
 func (w *configWriter) deadEnd(ctx context.Context, t foundTopic, role topology.Role, kind, label, name string) (written bool, err error) {
-	end, differs := w.v.end(t.SQSIdentity, role, name)
+	end, differs := w.v.end(t.Identity, role, name)
 	topic := ""
 	if end.Name != "" {
 		topic = t.Topic
@@ -76,7 +77,7 @@ func (w *configWriter) deadEnd(ctx context.Context, t foundTopic, role topology.
 	if end.SourceQueue != "" {
 		body.SetAttributeValue("source_queue", importconfig.Text(end.SourceQueue))
 	}
-	w.settings(body, end.SQSQueueSettings, tags)
+	w.settings(body, end.QueueSettings, tags)
 	return true, nil
 }
 
@@ -109,7 +110,7 @@ func (w *configWriter) work(ctx context.Context, t foundTopic, label string, nam
 		retry["delays"] = importconfig.Durations(s.Retry.Delays)
 	}
 	body.SetAttributeValue("retry", cty.ObjectVal(retry))
-	w.settings(body, s.SQSQueueSettings, tags)
+	w.settings(body, s.QueueSettings, tags)
 	return nil
 }
 
@@ -135,7 +136,7 @@ func (w *configWriter) tags(ctx context.Context, t foundTopic, kind, name, id, d
 		leave("it was deleted just now")
 		return nil, false, nil
 	case denied:
-		leave("its tags cannot be read, for which the credentials need %s", topology.ActionListTags)
+		leave("its tags cannot be read, for which the credentials need %s", sqstopology.ActionListTags)
 		return nil, false, nil
 	}
 	return live.Tags, err == nil, err
@@ -153,7 +154,7 @@ func (w *configWriter) resource(t foundTopic, kind, label, id, topicAttribute st
 }
 
 // settings writes those of a queue's settings that are not what they are by default.
-func (w *configWriter) settings(body *hclwrite.Body, q topology.SQSQueueSettings, tags map[string]string) {
+func (w *configWriter) settings(body *hclwrite.Body, q sqstopology.QueueSettings, tags map[string]string) {
 	for _, length := range []struct {
 		attribute string
 		value     time.Duration

@@ -9,6 +9,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // Brokers are all kinds of brokers. They are safe for concurrent use, and connected to when a topic needs it.
@@ -24,8 +26,8 @@ type broker interface {
 
 func (b Brokers) table() map[string]broker {
 	return map[string]broker{
-		topology.BrokerRabbitMQ: b.RabbitMQ,
-		topology.BrokerSQS:      b.SQS,
+		rmqtopology.Name: b.RabbitMQ,
+		sqstopology.Name: b.SQS,
 	}
 }
 

@@ -20,6 +20,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // together has many callers open each topic anew and read it, all at once.
@@ -75,13 +77,13 @@ func TestTogetherOnRabbitMQ(t *testing.T) {
 	ch := brokertest.Channel(t, broker, vhost)
 	var manifests []topology.Manifest
 	for i := range 6 {
-		id := topology.Identity{Topic: fmt.Sprintf("orders%d", i), VHost: vhost}
-		spec := topology.Spec{Identity: id, DeadLetterQueue: id.DeadLetterQueueName()}
+		id := rmqtopology.Identity{Topic: fmt.Sprintf("orders%d", i), VHost: vhost}
+		spec := rmqtopology.Spec{Identity: id, DeadLetterQueue: id.DeadLetterQueueName()}
 		m, err := spec.Manifest()
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, q := range topology.ObjectsOf(m).Queues {
+		for _, q := range rmqtopology.ObjectsOf(m).Queues {
 			if _, err := ch.QueueDeclare(q.Name, true, false, false, false, amqp091.Table(q.Arguments)); err != nil {
 				t.Fatal(err)
 			}
@@ -114,9 +116,9 @@ func TestTogetherOnSQS(t *testing.T) { // not parallel: the SDK takes credential
 	}
 	var manifests []topology.Manifest
 	for i := range 6 { // in two regions
-		id := topology.SQSIdentity{Topic: fmt.Sprintf("orders%d", i), Region: fmt.Sprintf("eu-west-%d", 1+i%2), Account: "123456789012"}
-		m, err := topology.SQSSpec{
-			SQSIdentity: id, DeadLetterQueue: id.DeadLetterQueueName(), Endpoint: service.URL, Retry: topology.RetryPolicy{MaxRetries: 3, Delays: []time.Duration{time.Minute}},
+		id := sqstopology.Identity{Topic: fmt.Sprintf("orders%d", i), Region: fmt.Sprintf("eu-west-%d", 1+i%2), Account: "123456789012"}
+		m, err := sqstopology.Spec{
+			Identity: id, DeadLetterQueue: id.DeadLetterQueueName(), Endpoint: service.URL, Retry: topology.RetryPolicy{MaxRetries: 3, Delays: []time.Duration{time.Minute}},
 		}.Manifest()
 		if err != nil {
 			t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
@@ -27,7 +28,7 @@ func advised(m topology.Manifest, queue topology.ManifestQueue, err error) error
 	switch {
 	case err == nil, errors.Is(err, amqp.ErrNoExchange), errors.Is(err, amqp.ErrUnroutable):
 		return transfer.Advise(err)
-	case errors.Is(err, topology.ErrMayLose):
+	case errors.Is(err, rmqtopology.ErrMayLose):
 		advice = elseAccept
 	case errors.Is(err, amqp.ErrForbidden):
 		advice = `the user lacks write permission on that exchange ("amq.default" is the name of the default one): ` + elseAs

@@ -11,6 +11,7 @@ import (
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
@@ -150,7 +151,7 @@ func (t *topic) guard(ctx context.Context, queue topology.ManifestQueue, options
 			return options, notes, fmt.Errorf("what is moved to a queue may be deleted with it, and %s; wait for that, %s", text, elseAccept)
 		}
 	}
-	return transfer.Guarded(t.m, queue, options, func(q topology.ManifestQueue) topology.Deliveries {
+	return transfer.Guarded(t.m, queue, options, func(q topology.ManifestQueue) rmqtopology.Deliveries {
 		known, _ := t.deliveries(ctx, q)
 		return known
 	}), notes, nil
@@ -184,7 +185,7 @@ func (t *topic) unacked(ctx context.Context, dial transfer.Dial, queue topology.
 		return nil, nil //nolint:nilnil // as above
 	}
 	n := depths[0].Unacknowledged
-	if n == 0 || queue.Type == topology.Classic {
+	if n == 0 || queue.Type == rmqtopology.Classic {
 		return &n, nil
 	}
 	_, consumers, err := transfer.Ready(ctx, dial, queue.Name)

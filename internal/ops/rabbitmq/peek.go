@@ -7,6 +7,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
@@ -21,7 +22,7 @@ const (
 
 // peek is what the broker makes of messages that are read and requeued.
 type peek struct {
-	deliveries topology.Deliveries
+	deliveries rmqtopology.Deliveries
 	// found is how many messages are there.
 	found int
 	// version is the broker's.
@@ -49,18 +50,18 @@ func (t *topic) peek(ctx context.Context, dial transfer.Dial, queue topology.Man
 }
 
 // deliveries asks the management API, which alone knows. With an error it is what the manifest says.
-func (t *topic) deliveries(ctx context.Context, queue topology.ManifestQueue) (topology.Deliveries, error) {
+func (t *topic) deliveries(ctx context.Context, queue topology.ManifestQueue) (rmqtopology.Deliveries, error) {
 	client, err := t.Admin(ctx)
 	if err != nil {
-		return topology.DeliveriesOf(queue), err
+		return rmqtopology.DeliveriesOf(queue), err
 	}
 	return client.View().Deliveries(ctx, t.m.VHost, queue)
 }
 
-func (p peek) quorum() bool { return p.deliveries.Queue.Type == topology.Quorum }
+func (p peek) quorum() bool { return p.deliveries.Queue.Type == rmqtopology.Quorum }
 
 // counts says whether each look spends a delivery: on a quorum queue, until 4.3 tells a look from a failure.
-func (p peek) counts() bool { return p.quorum() && !topology.AtLeast(p.version, "4.3") }
+func (p peek) counts() bool { return p.quorum() && !rmqtopology.AtLeast(p.version, "4.3") }
 
 // refuse is the error where a message may be lost by looking at it: a quorum queue drops what was delivered too often, and
 // messages keep their counts when they are dead-lettered.
@@ -110,7 +111,7 @@ func (p peek) notes(given int, all bool) []string {
 	}
 	switch {
 	case all:
-	case !topology.AtLeast(p.version, "4") && !limited:
+	case !rmqtopology.AtLeast(p.version, "4") && !limited:
 		out = append(out, fmt.Sprintf("RabbitMQ %s puts what is given back to a quorum queue without a delivery limit behind everything else: these messages are now the last ones.", p.version))
 	default:
 		out = append(out, "RabbitMQ puts what is given back to a quorum queue behind what was given back before, and not all messages were looked at: if some had been given back earlier, these are now behind them.")

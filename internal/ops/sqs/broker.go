@@ -21,6 +21,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // maxRetries is how often a request of the control plane is sent again: somebody waits for it.
@@ -56,7 +57,7 @@ func New(access Access) *Broker { return &Broker{access: access, regions: map[st
 func (b *Broker) Open(ctx context.Context, m topology.Manifest) (ops.Topic, error) {
 	region := b.access.Region
 	if region == "" {
-		where, _, err := topology.ParseSQSARN(m.WorkQueue.ARN)
+		where, _, err := sqstopology.ParseARN(m.WorkQueue.ARN)
 		if err != nil {
 			return nil, err
 		}
@@ -127,7 +128,7 @@ func Advice(ctx context.Context, arn string, err error) string {
 	denied, _ := sqsapi.Denied(err)
 	switch {
 	case denied:
-		return fmt.Sprintf("the credentials lack %s on %s, or a policy denies it; redeliver permissions --role operator prints what an operator needs", topology.ActionGetAttributes, arn)
+		return fmt.Sprintf("the credentials lack %s on %s, or a policy denies it; redeliver permissions --role operator prints what an operator needs", sqstopology.ActionGetAttributes, arn)
 	case sqsapi.BadCredentials(err):
 		return "the credentials are not valid here: see --profile, AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
 	case sqsapi.Unanswered(err) && ctx.Err() == nil:

@@ -17,6 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 	transfersqs "github.com/redeliver/terraform-provider-redeliver/internal/transfer/sqs"
 )
@@ -76,7 +77,7 @@ func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions)
 
 // mayPeek refuses to peek where that may move a message away: a queue with a redrive policy of its own, which no topic's
 // dead end has.
-func mayPeek(queue topology.ManifestQueue, live topology.SQSAttributes, accepted bool) error {
+func mayPeek(queue topology.ManifestQueue, live sqstopology.Attributes, accepted bool) error {
 	target, receives, redrives := live.RedriveTarget()
 	if !redrives || accepted {
 		return nil
@@ -95,7 +96,7 @@ func peekNotes(queue topology.ManifestQueue, depth sqsadmin.Depth, looked int) [
 		return out
 	}
 	out = append(out, fmt.Sprintf("SQS counts a look as a receive: the receive count of the %s has grown by one%s.", ops.MessageCount(looked), ops.Plural(looked, "", " each")))
-	if queue.Type == topology.FIFO {
+	if queue.Type == sqstopology.FIFO {
 		return append(out, "while a message of a group was looked at, nobody received others of its group; of a group with more messages than a receive returns (10), the rest was not seen.")
 	}
 	return append(out, "a standard queue has no order: another look may show other messages, or the same ones in another order.")
@@ -142,7 +143,7 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 	moved, err := move(ctx, options)
 	out.Report = reportOf(moved)
 	out.Notes = peekNotes(queue, sqsadmin.Depth{}, o.Requeued(out.Report)) // what is in flight the report counts
-	if err == nil && queue.Type == topology.FIFO && (o.DryRun || out.Skipped+out.Failed > 0) {
+	if err == nil && queue.Type == sqstopology.FIFO && (o.DryRun || out.Skipped+out.Failed > 0) {
 		out.Missed(o, func(n int) string {
 			return fmt.Sprintf("about %s %s not seen: a FIFO queue gives out nothing of a group behind a message that stays; move that one elsewhere first", ops.MessageCount(n), ops.Plural(n, "was", "were"))
 		})

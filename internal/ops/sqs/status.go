@@ -9,11 +9,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
 
 // nearlyMaxInFlight is how many messages of a queue in flight are soon too many.
-const nearlyMaxInFlight = topology.MaxInFlight * 9 / 10
+const nearlyMaxInFlight = sqstopology.MaxInFlight * 9 / 10
 
 func (t *topic) Verify(ctx context.Context) (verify.Report, error) {
 	return verify.SQS(ctx, t.Attributes, t.m)
@@ -39,7 +40,7 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 		total, visible, inFlight, delayed := int64(depth.Total()), int64(depth.Visible), int64(depth.InFlight), int64(depth.Delayed)
 		q.Messages, q.Ready, q.Unacked, q.Delayed = &total, &visible, &inFlight, &delayed
 		if q.Role == topology.RoleWork && inFlight >= nearlyMaxInFlight {
-			q.NearLimit = fmt.Sprintf("work queue %q has %s in flight, of %s that SQS allows: then it gives out no more until some are settled", q.Name, ops.MessageCount(inFlight), ops.Count(topology.MaxInFlight))
+			q.NearLimit = fmt.Sprintf("work queue %q has %s in flight, of %s that SQS allows: then it gives out no more until some are settled", q.Name, ops.MessageCount(inFlight), ops.Count(sqstopology.MaxInFlight))
 		}
 	}
 	s := ops.NewStatus(t.m, queues,

@@ -18,7 +18,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/command"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // settings are texts by the names of the provider's attributes.
@@ -190,7 +190,7 @@ var flags = map[string]string{"endpoints": "management-url"}
 // verify runs a command with these flags, and returns what it says.
 func verify(t *testing.T, given settings) string {
 	t.Helper()
-	m, err := topology.Spec{Identity: topology.Identity{Topic: "orders", VHost: "/"}, AllowMessageLoss: true}.Manifest()
+	m, err := rmqtopology.Spec{Identity: rmqtopology.Identity{Topic: "orders", VHost: "/"}, AllowMessageLoss: true}.Manifest()
 	if err != nil {
 		t.Fatal(err)
 	}

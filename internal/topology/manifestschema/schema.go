@@ -16,6 +16,9 @@ import (
 	"github.com/google/jsonschema-go/jsonschema"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology" //nolint:depguard // nothing in topology imports this package
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // ID is the schema's identity.
@@ -66,9 +69,9 @@ func scalars() map[reflect.Type]*jsonschema.Schema {
 	return map[reflect.Type]*jsonschema.Schema{
 		reflect.TypeFor[topology.Duration]():      {Type: "string", Pattern: durationPattern, MinLength: &one, Examples: []any{"500ms", "30s", "1h30m"}},
 		reflect.TypeFor[topology.Arguments]():     {Type: "object", AdditionalProperties: &jsonschema.Schema{}},
-		reflect.TypeFor[topology.SQSAttributes](): {Type: "object", AdditionalProperties: &jsonschema.Schema{Type: "string"}},
+		reflect.TypeFor[sqstopology.Attributes](): {Type: "object", AdditionalProperties: &jsonschema.Schema{Type: "string"}},
 		reflect.TypeFor[topology.Convention]():    {Type: "string", Enum: values(topology.Conventions()...)},
-		reflect.TypeFor[topology.QueueType]():     {Type: "string", Enum: values(topology.Classic, topology.Quorum, topology.Standard, topology.FIFO)},
+		reflect.TypeFor[topology.QueueType]():     {Type: "string", Enum: values(rmqtopology.Classic, rmqtopology.Quorum, sqstopology.Standard, sqstopology.FIFO)},
 		reflect.TypeFor[topology.Strategy]():      {Type: "string", Enum: values(topology.Strategies()...)},
 		reflect.TypeFor[topology.ParkMode]():      {Type: "string", Enum: values(topology.ParkReject, topology.ParkPublish)},
 		reflect.TypeFor[topology.FinalMode]():     {Type: "string", Enum: values(topology.FinalBroker, topology.FinalPublish)},
@@ -131,11 +134,11 @@ func title(name string) string {
 
 // constrain adds the limits that Go's types do not have.
 func constrain(root *jsonschema.Schema) error {
-	zero, one, name := 0.0, 1.0, topology.MaxNameBytes
+	zero, one, name := 0.0, 1.0, rmqtopology.MaxNameBytes
 	some := 1
 	for path, limit := range map[string]jsonschema.Schema{
 		"version":                  {Const: constant(topology.ManifestVersion)},
-		"broker":                   {Enum: values(topology.All.Names()...)},
+		"broker":                   {Enum: values(brokers.All.Names()...)},
 		"vhost":                    {MinLength: &some, MaxLength: &name},
 		"topic":                    {MinLength: &some, MaxLength: &name},
 		"work_queue/name":          {MinLength: &some, MaxLength: &name},
@@ -185,16 +188,16 @@ func byBroker() (condition, rabbitMQ, sqs *jsonschema.Schema) {
 			"sequence": properties(map[string]*jsonschema.Schema{"shards": {Items: q}}),
 		})
 	}
-	onRabbitMQ := queue(values(topology.Classic, topology.Quorum), []string{"arguments"}, []string{"url", "arn", "attributes"})
+	onRabbitMQ := queue(values(rmqtopology.Classic, rmqtopology.Quorum), []string{"arguments"}, []string{"url", "arn", "attributes"})
 	rabbitMQ = queues(onRabbitMQ, onRabbitMQ)
 	rabbitMQ.Required = []string{"vhost"}
-	types := values(topology.Standard, topology.FIFO)
+	types := values(sqstopology.Standard, sqstopology.FIFO)
 	sqs = queues(
 		queue(types, []string{"url", "arn", "attributes"}, []string{"arguments"}),
 		queue(types, []string{"url", "arn"}, []string{"arguments"}),
 	)
 	sqs.Properties["vhost"] = never()
-	return properties(map[string]*jsonschema.Schema{"broker": {Const: constant(topology.BrokerRabbitMQ)}}), rabbitMQ, sqs
+	return properties(map[string]*jsonschema.Schema{"broker": {Const: constant(rmqtopology.Name)}}), rabbitMQ, sqs
 }
 
 // never allows nothing: a field of this schema is absent.

@@ -11,6 +11,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
 const committed = "../../../schemas/manifest.v1.json"
@@ -172,7 +173,7 @@ func refuses(t *testing.T, golden string, replacements map[string][2]string) {
 			if schema.Validate(doc) == nil {
 				t.Errorf("valid after %q became %q", replacement[0], replacement[1])
 			}
-			if _, err := topology.All.Decode([]byte(text)); err == nil {
+			if _, err := brokers.All.Decode([]byte(text)); err == nil {
 				t.Errorf("the decoder accepts what the schema refuses: %q", replacement[1])
 			}
 		})

@@ -1,0 +1,10 @@
+package brokers
+
+import (
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+)
+
+// All are the kinds of broker that a manifest can be of. A new one adds its entry here.
+var All = topology.Brokers{rmqtopology.Broker, sqstopology.Broker}

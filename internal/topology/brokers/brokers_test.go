@@ -1,0 +1,21 @@
+package brokers
+
+import (
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
+)
+
+func TestRequire(t *testing.T) {
+	t.Parallel()
+	m := topology.Manifest{Topic: "orders", Broker: "sqs"}
+	if err := All.Require(m, "sqs"); err != nil {
+		t.Error(err)
+	}
+	topologytest.Refused(t, All.Require(m, "rabbitmq"), `"orders" is on Amazon SQS`, "not on RabbitMQ")
+	m.Broker = "kafka"
+	topologytest.Refused(t, All.Require(m, "sqs"), `on "kafka"`)
+	_, err := All.Find(m.Broker)
+	topologytest.Refused(t, err, `"kafka"`, `"rabbitmq", "sqs"`)
+}

@@ -1,0 +1,32 @@
+package rabbitmq
+
+import (
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"math"
+	"time"
+)
+
+// Broker is the broker's entry in the table of brokers.
+var Broker = topology.Broker{
+	Name: Name, Title: "RabbitMQ", Validate: validateManifest, Capabilities: capabilities, Draw: draw,
+	Grant: func(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
+		permissions, err := Permissions(m, role)
+		return topology.Grant{PermissionSet: permissions}, err
+	},
+}
+
+// capabilities are those of RabbitMQ. A topic's manifest does not know the arguments of its dead-letter and parked
+// queues, and their messages are not requeued to be counted.
+func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {
+	if role != topology.RoleWork {
+		return topology.Capabilities{MaxUnacked: topology.InPlaceBound(topology.DefaultConsumerTimeout)}
+	}
+	c := topology.Capabilities{MaxUnacked: topology.InPlaceBound(time.Duration(m.Retry.ConsumerTimeout))}
+	if m.WorkQueue.Type == Quorum {
+		c.Counts = topology.CountsRequeues
+	}
+	_, c.NativeDeadLetter = m.WorkQueue.Arguments[ArgDeadLetterExchange]
+	top, _ := m.WorkQueue.Arguments[ArgMaxPriority].(int64)
+	c.MaxPriority = uint8(max(0, min(top, math.MaxUint8)))
+	return c
+}

@@ -1,0 +1,133 @@
+package rabbitmq
+
+import (
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"time"
+)
+
+// The keys of a death in x-death, and what the headers x-first-death-* and
+// x-last-death-* end in.
+const (
+	deathQueue       = "queue"
+	deathReason      = "reason"
+	deathExchange    = "exchange"
+	deathRoutingKeys = "routing-keys"
+	deathCount       = "count"
+	deathTime        = "time"
+)
+
+// DeathExpired is the broker's reason for a message whose time to live is over:
+// how every message leaves a hold queue.
+const DeathExpired = "expired"
+
+// History is a message's x-death as it is written, or what a move kept of it.
+func History(headers map[string]any) []any {
+	entries, ok := headers[topology.HeaderDeath].([]any)
+	if !ok {
+		entries, _ = headers[topology.HeaderMovedDeath].([]any)
+	}
+	return entries
+}
+
+// Death is one entry of a message's dead-letter history.
+type Death struct {
+	// Queue is the queue it left, and Reason why: "rejected", "expired", "maxlen" or "delivery_limit".
+	Queue, Reason string
+	// Exchange and RoutingKeys are what it had been published to that queue with.
+	Exchange    string
+	RoutingKeys []string
+	// Count is how often that happened, and Time when it last did.
+	Count int64
+	Time  time.Time
+}
+
+// Deaths reads a message's dead-letter history, newest first: x-death, which
+// every version of RabbitMQ writes, or what else says how it died last. The
+// headers x-last-death-* (since 4.0) and x-first-death-* are read where a library
+// that copies messages kept only those. It takes nothing on trust: publishers can
+// send headers of these names with anything in them. Tables are plain maps.
+func Deaths(headers map[string]any) []Death {
+	var list []Death
+	for _, entry := range History(headers) {
+		table, _ := entry.(map[string]any)
+		if d := death(table); d.Reason != "" { // every death that the broker wrote has one
+			list = append(list, d)
+		}
+	}
+	if len(list) > 0 {
+		return list
+	}
+	for _, prefix := range []string{topology.PrefixLastDeath, topology.PrefixFirstDeath} {
+		if reason := topology.HeaderText(headers[prefix+deathReason]); reason != "" {
+			return []Death{{
+				Queue: topology.HeaderText(headers[prefix+deathQueue]), Reason: reason, Exchange: topology.HeaderText(headers[prefix+deathExchange]), Count: 1,
+			}}
+		}
+	}
+	return nil
+}
+
+// death reads one entry of x-death. One without a count that makes sense
+// happened once.
+func death(table map[string]any) Death {
+	d := Death{
+		Queue: topology.HeaderText(table[deathQueue]), Reason: topology.HeaderText(table[deathReason]), Exchange: topology.HeaderText(table[deathExchange]),
+	}
+	count, _ := topology.HeaderInteger(table[deathCount])
+	d.Count = max(1, count)
+	d.Time, _ = table[deathTime].(time.Time)
+	keys, _ := table[deathRoutingKeys].([]any)
+	for _, key := range keys {
+		d.RoutingKeys = append(d.RoutingKeys, topology.HeaderText(key))
+	}
+	return d
+}
+
+// Origin is where a message of a dead-letter or parked queue failed.
+type Origin struct {
+	// Queue is the queue that it failed in, Exchange and RoutingKey what it had been published with when it came there.
+	// Empty where nothing says so.
+	Queue, Exchange, RoutingKey string
+	// KeyKnown tells an empty routing key from an unknown one.
+	KeyKnown bool
+}
+
+// OriginOf reads where a message failed: in its dead-letter history, and in the
+// convention's own headers where a consumer published it.
+func OriginOf(headers map[string]any, h topology.Headers) Origin {
+	var o Origin
+	if failed, ok := failedIn(Deaths(headers), h.Error != "" && topology.HeaderText(headers[h.Error]) != ""); ok {
+		o.Queue, o.Exchange = failed.Queue, failed.Exchange
+		if len(failed.RoutingKeys) > 0 {
+			o.RoutingKey, o.KeyKnown = failed.RoutingKeys[0], true
+		}
+	}
+	for name, value := range map[string]*string{h.OriginalQueue: &o.Queue, h.OriginalExchange: &o.Exchange, h.OriginalRoutingKey: &o.RoutingKey} {
+		if header, ok := headers[name]; ok && name != "" {
+			*value = topology.HeaderText(header)
+			o.KeyKnown = o.KeyKnown || name == h.OriginalRoutingKey
+		}
+	}
+	return o
+}
+
+// failedIn is the death in the queue where the message failed. Where it only
+// ever expired, that was in a hold queue if a consumer published it in the end.
+func failedIn(deaths []Death, published bool) (Death, bool) {
+	for _, death := range deaths {
+		if death.Reason != DeathExpired {
+			return death, true
+		}
+	}
+	if len(deaths) == 0 || published {
+		return Death{}, false
+	}
+	return deaths[0], true
+}
+
+// DeliveryCount is how often RabbitMQ says in a message's headers that it was
+// delivered before. A publisher can forge it; anything that is no number is 0.
+func DeliveryCount(headers map[string]any) int64 {
+	count, _ := topology.HeaderInteger(headers[topology.HeaderDeliveryCount])
+	return count
+}

@@ -1,0 +1,66 @@
+package rabbitmq
+
+import (
+	"errors"
+	"fmt"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+const (
+	// enoughDeliveries is a delivery limit that looks and replays do not use up.
+	enoughDeliveries = 100_000
+	// limitSince4 is the delivery limit of quorum queues that state none, since RabbitMQ 4.0.
+	limitSince4 = 20
+)
+
+// ErrMayLose says that a queue may drop messages that are taken from it and given back, or that it has no room for.
+var ErrMayLose = errors.New("may lose messages")
+
+// Deliveries is what decides how often a queue delivers a message, as far as it is known.
+type Deliveries struct {
+	Queue Queue
+	// Policies are those of its vhost, and Policy is the one that the broker says it applies.
+	Policies []Policy
+	Policy   string
+}
+
+// DeliveriesOf is what the manifest alone knows.
+func DeliveriesOf(q topology.ManifestQueue) Deliveries {
+	return Deliveries{Queue: Queue{Name: q.Name, Type: q.Type, Arguments: q.Arguments}}
+}
+
+// Limit is the delivery limit on a version of RabbitMQ. 0 is a limit, and before 4.0 a negative one is that too.
+func (d Deliveries) Limit(version string) (limit int64, limited bool) {
+	if d.Queue.Type != Quorum {
+		return 0, false
+	}
+	limit, stated := d.Queue.Settings()[ArgDeliveryLimit].(int64)
+	for _, e := range d.Queue.Effects(d.Policies, d.Policy) {
+		if n, err := strconv.ParseInt(e.Effective, 10, 64); e.Key == ArgDeliveryLimit && err == nil {
+			limit, stated = n, true
+			break
+		}
+	}
+	switch {
+	case strings.HasPrefix(version, "3."):
+		return max(0, limit), stated
+	case stated:
+		return max(0, limit), limit >= 0
+	default:
+		return limitSince4, true
+	}
+}
+
+// Check is [ErrMayLose] where the limit is so low that giving a message back may drop it.
+func (d Deliveries) Check(version string) error {
+	limit, limited := d.Limit(version)
+	if !limited || limit >= enoughDeliveries {
+		return nil
+	}
+	return fmt.Errorf("reading queue %q %w: this quorum queue of RabbitMQ %s drops a message after %d deliveries, one that is given back (it was looked at, could not be moved, or the run was interrupted) was delivered, "+
+		"and what was delivered by the topic's own queue counts too. Give the queue a limit that nobody reaches, which a policy can where no argument sets a lower one (definition {\"delivery-limit\":%d} for pattern %q)",
+		d.Queue.Name, ErrMayLose, version, limit, deadEndDeliveryLimit, "^"+regexp.QuoteMeta(d.Queue.Name)+"$")
+}

@@ -1,0 +1,28 @@
+package sqs
+
+import (
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"time"
+)
+
+// Broker is the broker's entry in the table of brokers.
+var Broker = topology.Broker{
+	Name: Name, Title: "Amazon SQS", Validate: validateManifest, Capabilities: capabilities, Draw: draw,
+	Grant: func(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
+		policy, notes, err := IAMPolicy(m, role)
+		return topology.Grant{PermissionSet: topology.PermissionSet{Notes: notes}, Policy: policy}, err
+	},
+}
+
+// capabilities are those of Amazon SQS. A message that waits for its retry is invisible, and a message group waits for
+// each of its messages that is in flight.
+func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {
+	c := topology.Capabilities{
+		Counts: topology.CountsDeliveries, DelayStep: time.Second, DiscardByAck: true, NativeOrderKey: true, StopKeepsOrder: true,
+		ReceiveBatch: MaxReceiveBatch, MaxUnacked: HoldBound,
+	}
+	if role == topology.RoleWork {
+		c.NativeDeadLetter, c.Retention = m.DeadLetter != nil, Attributes(m.WorkQueue.Attributes).Retention()
+	}
+	return c
+}

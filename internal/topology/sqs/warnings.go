@@ -1,0 +1,81 @@
+package sqs
+
+import (
+	"fmt"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"time"
+)
+
+// Where a topic is warned about.
+const (
+	// fewRetries is a budget that a few receives which are nobody's fault spend.
+	fewRetries = 5
+	// longWaits is how long a message's retries take in all where many of them that wait fill the queue's room.
+	longWaits = time.Hour
+	// shortLook is the least time that somebody should have to look into a dead-letter queue.
+	shortLook = topology.Day
+)
+
+// The ids of warnings.
+const (
+	WarnFewReceives   = "few_receives"
+	WarnInFlight      = "waiting_in_flight"
+	WarnShortDeadLife = "short_dead_letter_retention"
+	WarnFIFORedrive   = "fifo_redrive"
+)
+
+// WarningIDs lists the ids of all warnings.
+func WarningIDs() []string {
+	return []string{WarnFewReceives, WarnInFlight, WarnShortDeadLife, WarnFIFORedrive}
+}
+
+// Warnings are what works and may not be meant. Those of a topic that [SQSSpec.Validate] refuses make no sense. Of a topic that
+// is to be created it is said how SQS counts, whatever its budget.
+func (s Spec) Warnings(creating bool) []Warning {
+	var out []Warning
+	if count := s.MaxReceiveCount(); count > 0 && (creating || s.Retry.MaxRetries < fewRetries) {
+		deferred := "Defer, "
+		if s.FIFO {
+			deferred = "" // waits in the same receive, as a retry does
+		}
+		out = append(out, Warning{
+			WarnFewReceives, "Every receive counts as a retry",
+			fmt.Sprintf("Topic %q dead-letters a message that was received %d times without success (retry.max_retries = %d). SQS counts every receive, also one after %sa crash, "+
+				"a shutdown that gave the message back, or a visibility timeout that was over before the handler was done: each spends one of them.",
+				s.Topic, s.Retry.MaxRetries+1, s.Retry.MaxRetries, deferred),
+		})
+	}
+	life := s.longestLife()
+	if life >= float64(longWaits) && s.Retry.MaxRetries > 0 {
+		out = append(out, Warning{
+			WarnInFlight, "Messages that wait for a retry are in flight",
+			fmt.Sprintf("A message of topic %q that always fails waits up to %s in all, and a waiting message counts against the %d messages that SQS lets be in flight in a queue. "+
+				"From %s failing messages a second on, the queue gives out no more messages until some are through.", s.Topic, topology.FormatWait(life), MaxInFlight, rate(life)),
+		})
+	}
+	if left := float64(s.DeadLetterRetention) - life; s.DeadLetterQueue != "" && s.DeadLetterRetention > 0 && !s.FIFO && left < float64(shortLook) {
+		out = append(out, Warning{
+			WarnShortDeadLife, "A dead letter may be deleted soon after it arrives",
+			fmt.Sprintf("The retries of topic %q take up to %s, and its dead-letter queue %q keeps a message for %s from when it was first sent: what used up its retries is there for %s. "+
+				"Raise the dead-letter queue's retention (up to %s).", s.Topic, topology.FormatWait(life), s.DeadLetterQueue, topology.FormatDuration(s.DeadLetterRetention),
+				topology.FormatWait(max(0, left)), topology.FormatDuration(MaxRetention)),
+		})
+	}
+	if s.FIFO && s.MaxReceiveCount() > 1 && s.deadLetterVia() == ViaRedrive {
+		out = append(out, Warning{
+			WarnFIFORedrive, "A message that failed for good may be handled again, out of order",
+			fmt.Sprintf("SQS moves a message of topic %q after %d receives, and on a FIFO queue its retries take one. The consumer that gave it up goes on with its successors, and another process "+
+				"that receives it before it is moved hands it to its handler again. With more than one consuming process, set dead_letter_via = %q.", s.Topic, s.MaxReceiveCount(), ViaSend),
+		})
+	}
+	return out
+}
+
+// rate is how many messages a second fill a queue whose messages wait so long, in nanoseconds.
+func rate(ns float64) string {
+	perSecond := MaxInFlight / (ns / float64(time.Second))
+	if perSecond >= 10 {
+		return fmt.Sprintf("%.0f", perSecond)
+	}
+	return fmt.Sprintf("%.1f", perSecond)
+}
