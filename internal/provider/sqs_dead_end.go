@@ -214,6 +214,7 @@ func (r *sqsDeadEndResource) Read(ctx context.Context, req resource.ReadRequest,
 	if imported {
 		state.recogniseSettings(live.Attributes, r.role)
 		state.recogniseTags(r.rt, live.Tags)
+		markPolicy(ctx, resp.Private, !state.AccessPolicy.IsNull(), &resp.Diagnostics)
 		if source := r.spec(&state, place).SourceQueueIn(live.Attributes); source != "" {
 			state.SourceQueue = types.StringValue(source)
 		}
@@ -232,6 +233,7 @@ func (r *sqsDeadEndResource) Update(ctx context.Context, req resource.UpdateRequ
 	if !ok {
 		return
 	}
+	disownPolicy(ctx, req, plan.AccessPolicy, queue.Attributes, &resp.Diagnostics)
 	err := r.rt.updateSQS(ctx, place, &plan.sqsPartModel, queue)
 	if addError(&resp.Diagnostics, "Could not update the "+r.noun(), err); err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)

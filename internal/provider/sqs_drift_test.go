@@ -35,6 +35,9 @@ func TestSQSDrift(t *testing.T) {
 	const fifo, kms = "fifo = true", `kms_key = "alias/orders"`
 	redriven := `dead_letter_queue = redeliver_sqs_dead_letter_queue.orders.name`
 	dead := b.service.QueueARN(b.name("-dlq"))
+	policy := func(account string) string {
+		return `{"Version":"2012-10-17","Statement":[{"Sid":"x","Effect":"Allow","Principal":{"AWS":"arn:aws:iam::` + account + `:root"},"Action":"sqs:SendMessage","Resource":"` + b.service.QueueARN(b.name("-i")) + `"}]}`
+	}
 	cases := []drifted{
 		{"-a", "", "VisibilityTimeout", map[string]string{"VisibilityTimeout": "77"}},
 		{"-b", "", "MessageRetentionPeriod", map[string]string{"MessageRetentionPeriod": "600"}},
@@ -44,7 +47,7 @@ func TestSQSDrift(t *testing.T) {
 		{"-f", "", "SqsManagedSseEnabled", map[string]string{"SqsManagedSseEnabled": "false"}},
 		{"-g", kms, "KmsMasterKeyId", map[string]string{"KmsMasterKeyId": "alias/other"}},
 		{"-h", kms, "KmsDataKeyReusePeriodSeconds", map[string]string{"KmsDataKeyReusePeriodSeconds": "60"}},
-		{"-i", "", "Policy", map[string]string{"Policy": `{"Version":"2012-10-17","Statement":[{"Sid":"x","Effect":"Allow","Principal":{"AWS":"arn:aws:iam::111122223333:root"},"Action":"sqs:SendMessage","Resource":"` + b.service.QueueARN(b.name("-i")) + `"}]}`}},
+		{"-i", "policy = " + hcl(policy("111122223333")), "Policy", map[string]string{"Policy": policy("444455556666")}},
 		{"-j", redriven, "RedrivePolicy", map[string]string{"RedrivePolicy": `{"deadLetterTargetArn":"` + dead + `","maxReceiveCount":3}`}},
 		{"-k", redriven, "RedrivePolicy", map[string]string{"RedrivePolicy": ""}},
 		{"-l", "", "RedriveAllowPolicy", map[string]string{"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`}},

@@ -110,7 +110,7 @@ func sqsPartAttributes(ctx context.Context, object, params string, retention tim
 			MarkdownDescription: "On a FIFO queue, what the limit on its throughput counts: `perQueue` (the default) or `perMessageGroupId`, which takes `deduplication_scope = \"messageGroup\"`.",
 		},
 		"policy": schema.StringAttribute{
-			Optional: true, MarkdownDescription: "The queue's access policy in JSON, for what sends to it from elsewhere, such as SNS or S3. Compared by meaning. Defaults to none: the account's own IAM policies decide.",
+			Optional: true, MarkdownDescription: "The queue's access policy in JSON, for what sends to it from elsewhere, such as SNS or S3. Compared by meaning. Removing it here removes it from the queue. Without one here, a policy that something else attached (`aws_sqs_queue_policy`) is left alone.",
 		},
 		"tags": schema.MapAttribute{
 			Optional: true, ElementType: types.StringType, MarkdownDescription: "The queue's tags, over the provider's `sqs.default_tags`.",

@@ -29,6 +29,8 @@ type sqsPlanning struct {
 	placed bool
 	// known: what names depend on is, but for what the resource has of its own.
 	known bool
+	// ownsPolicy: the queue's access policy is the resource's.
+	ownsPolicy bool
 	// replacing: this is the create of a replacement.
 	replacing bool
 	// resourceType is for the import block that a diagnostic shows.
@@ -51,6 +53,7 @@ func (rt *runtime) beginSQSPlan(ctx context.Context, req resource.ModifyPlanRequ
 			plan.AccessPolicy = before.AccessPolicy // it is written in another way
 		}
 	}
+	p.planPolicy(ctx, req)
 	p.findPlace(ctx)
 	return p
 }
@@ -102,6 +105,9 @@ func (p *sqsPlanning) settle(ctx context.Context, name string, attributes sqstop
 	if attributes == nil {
 		p.plan.Attributes = types.MapUnknown(types.StringType)
 		return
+	}
+	if !p.ownsPolicy {
+		delete(attributes, sqstopology.AttrPolicy)
 	}
 	p.rt.noteSQS(p.plan.ARN.ValueString(), attributes)
 	if p.plan.AccessPolicy.IsUnknown() {

@@ -44,6 +44,9 @@ func (rt *runtime) createSQS(ctx context.Context, place sqsPlace, m *sqsPartMode
 		return false, err
 	}
 	defer cancel()
+	if m.AccessPolicy.IsNull() {
+		delete(queue.Attributes, sqstopology.AttrPolicy)
+	}
 	key := sqsKey(queue.ARN)
 	defer rt.locks.lock(key)()
 	// SQS does not tell whether it made a queue or found one that has the same attributes.
@@ -155,7 +158,11 @@ func (rt *runtime) readSQS(ctx context.Context, m *sqsPartModel, name string, di
 	}
 	rt.noteSQS(address.ARN, live.Attributes)
 	m.ARN, m.URL = types.StringValue(address.ARN), types.StringValue(address.URL)
-	m.Attributes, m.TagsAll = stringMap(live.Attributes.Managed()), stringMap(live.Tags)
+	shown := live.Attributes.Managed()
+	if imported := m.Attributes.IsNull(); m.AccessPolicy.IsNull() && !imported {
+		delete(shown, sqstopology.AttrPolicy) // somebody else's
+	}
+	m.Attributes, m.TagsAll = stringMap(shown), stringMap(live.Tags)
 	return live, place, true, true
 }
 

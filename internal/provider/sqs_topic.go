@@ -214,6 +214,7 @@ func (r *sqsTopicResource) Read(ctx context.Context, req resource.ReadRequest, r
 	if imported {
 		state.recognise(live.Attributes)
 		state.recogniseTags(r.rt, live.Tags)
+		markPolicy(ctx, resp.Private, !state.AccessPolicy.IsNull(), &resp.Diagnostics)
 		r.recogniseParked(ctx, place, &state)
 		if spec, known := state.spec(ctx, place, &resp.Diagnostics); known && spec.Validate() == nil {
 			r.fill(&state, spec, &resp.Diagnostics)
@@ -245,6 +246,7 @@ func (r *sqsTopicResource) Update(ctx context.Context, req resource.UpdateReques
 	if !ok {
 		return
 	}
+	disownPolicy(ctx, req, plan.AccessPolicy, queue.Attributes, &resp.Diagnostics)
 	err := r.rt.updateSQS(ctx, place, &plan.sqsPartModel, queue)
 	if addError(&resp.Diagnostics, "Could not update the topic", err); err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)

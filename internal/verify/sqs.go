@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -81,8 +80,6 @@ func (q sqsQueue) look(ctx context.Context, read ReadSQS, m topology.Manifest) (
 
 // workDifferences are those of the work queue's attributes, of which a manifest has all but the access policy.
 func workDifferences(want, have sqstopology.Attributes) []topology.Difference {
-	have = maps.Clone(have)
-	delete(have, sqstopology.AttrPolicy)
 	var out []topology.Difference
 	for _, d := range sqstopology.DiffAttributes(want, have) {
 		out = append(out, topology.Difference{Key: d.Key, Want: d.Want, Live: d.Have, Meaning: topology.ChangesBehaviour, Explanation: d.Explanation})

@@ -1,0 +1,47 @@
+package provider
+
+import (
+	"strings"
+	"testing"
+)
+
+// sendFrom is an access policy that lets a service send to the test's queue.
+func (b *sqsBundle) sendFrom(service string) string {
+	return `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"Service":"` + service + `"},"Action":"sqs:SendMessage","Resource":"` + b.service.QueueARN(b.topic) + `"}]}`
+}
+
+// TestSQSPolicyOfAnother: an access policy that the topic never had configured is its owner's business, such as an
+// aws_sqs_queue_policy. One that was configured goes with its configuration.
+func TestSQSPolicyOfAnother(t *testing.T) {
+	b := setupSQS(t)
+	has := func(service string) {
+		t.Helper()
+		if policy := b.live(b.topic)["Policy"]; !strings.Contains(policy, service) || (service == "" && policy != "") {
+			t.Errorf("the policy is %q, want one for %q", policy, service)
+		}
+	}
+	c := b.commandLine(b.config(sqsOrders("")))
+	c.apply()
+	b.set(b.topic, map[string]string{"Policy": b.sendFrom("sns.amazonaws.com")})
+	expect(t, c.plan(), "No changes")
+	c.configure(b.config(sqsOrders(`visibility_timeout = "45s"`)))
+	expect(t, c.apply(), "0 added, 1 changed")
+	has("sns.amazonaws.com")
+
+	other := b.commandLine(b.config(sqsOrders("")))
+	for address, suffix := range map[string]string{"redeliver_sqs_topic.orders": "", "redeliver_sqs_dead_letter_queue.orders": "-dlq", "redeliver_sqs_parked_queue.orders": "-parked"} {
+		other.must("import", "-no-color", "-input=false", address, b.name(suffix))
+	}
+	expect(t, other.apply(), "keeps its access policy")
+	expect(t, other.plan(), "No changes")
+	has("sns.amazonaws.com")
+
+	c.configure(b.config(sqsOrders("policy = " + hcl(b.sendFrom("events.amazonaws.com")))))
+	expect(t, c.apply(), "0 added, 1 changed")
+	has("events.amazonaws.com")
+	c.configure(b.config(sqsOrders("")))
+	expect(t, c.apply(), "0 added, 1 changed")
+	has("")
+	expect(t, c.plan(), "No changes")
+	c.apply("-destroy")
+}
