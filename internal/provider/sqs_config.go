@@ -53,7 +53,15 @@ func (rt *runtime) configureSQS(ctx context.Context, object types.Object, versio
 		}
 		rt.sqs.defaultTags = m.DefaultTags
 	}
-	for _, value := range []attr.Value{m.Region, m.Profile, m.Endpoint, m.AccessKey, m.SecretKey, m.SessionToken, m.AssumeRole, m.AccountID, m.MaxRetries} {
+	switch {
+	case !fullyKnown(m.IgnoreTags):
+		rt.sqs.defaultTags = types.MapUnknown(types.StringType) // nor are the tags of any queue known
+	case !m.IgnoreTags.IsNull():
+		var ignored ignoreTagsModel
+		diags.Append(m.IgnoreTags.As(ctx, &ignored, basetypes.ObjectAsOptions{})...)
+		rt.sqs.cfg.IgnoreTags = sqsadmin.IgnoreTags{Keys: stringsOf(ctx, ignored.Keys), Prefixes: stringsOf(ctx, ignored.KeyPrefixes)}
+	}
+	for _, value := range []attr.Value{m.Region, m.Profile, m.Endpoint, m.AccessKey, m.SecretKey, m.SessionToken, m.AssumeRole, m.AccountID, m.MaxRetries, m.IgnoreTags} {
 		rt.sqs.unknown = rt.sqs.unknown || !fullyKnown(value)
 	}
 	if rt.sqs.unknown {
@@ -62,7 +70,7 @@ func (rt *runtime) configureSQS(ctx context.Context, object types.Object, versio
 	rt.sqs.cfg = sqsadmin.Config{
 		Region: m.Region.ValueString(), Profile: m.Profile.ValueString(), Endpoint: m.Endpoint.ValueString(),
 		AccessKey: m.AccessKey.ValueString(), SecretKey: m.SecretKey.ValueString(), SessionToken: m.SessionToken.ValueString(),
-		Account: m.AccountID.ValueString(), UserAgentVersion: version,
+		Account: m.AccountID.ValueString(), UserAgentVersion: version, IgnoreTags: rt.sqs.cfg.IgnoreTags,
 		Logf:      func(ctx context.Context, msg string, fields map[string]any) { tflog.Debug(ctx, msg, fields) },
 		Progressf: func(ctx context.Context, msg string, fields map[string]any) { tflog.Info(ctx, msg, fields) },
 	}
@@ -159,7 +167,8 @@ func (rt *runtime) sqsReader(ctx context.Context, diags *diag.Diagnostics) (sqsP
 	return place, false
 }
 
-// mergedTags are the default tags with a resource's own over them; unknown while any is not known.
+// mergedTags are the default tags with a resource's own over them, without those that are ignored; unknown while any is
+// not known.
 func (rt *runtime) mergedTags(own types.Map) types.Map {
 	if !fullyKnown(own) || !fullyKnown(rt.sqs.defaultTags) {
 		return types.MapUnknown(types.StringType)
@@ -167,7 +176,7 @@ func (rt *runtime) mergedTags(own types.Map) types.Map {
 	merged := map[string]attr.Value{}
 	for _, tags := range []types.Map{rt.sqs.defaultTags, own} {
 		for key, value := range tags.Elements() {
-			if !value.IsNull() { // as if it were not written, so that a condition can leave out a tag
+			if !value.IsNull() && !rt.sqs.cfg.IgnoreTags.Match(key) { // as if it were not written, so that a condition can leave out a tag
 				merged[key] = value
 			}
 		}

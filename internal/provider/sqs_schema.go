@@ -22,6 +22,12 @@ type sqsConfigModel struct {
 	AccountID    types.String `tfsdk:"account_id"`
 	MaxRetries   types.Int64  `tfsdk:"max_retries"`
 	DefaultTags  types.Map    `tfsdk:"default_tags"`
+	IgnoreTags   types.Object `tfsdk:"ignore_tags"`
+}
+
+type ignoreTagsModel struct {
+	Keys        types.Set `tfsdk:"keys"`
+	KeyPrefixes types.Set `tfsdk:"key_prefixes"`
 }
 
 type assumeRoleModel struct {
@@ -73,6 +79,13 @@ func sqsSchema() schema.Attribute {
 			},
 			"default_tags": schema.MapAttribute{
 				Optional: true, ElementType: types.StringType, MarkdownDescription: "Tags that every queue gets; a resource's own `tags` come first.",
+			},
+			"ignore_tags": schema.SingleNestedAttribute{
+				Optional: true, MarkdownDescription: "Tags that something else looks after, such as an organisation's tagger: they are neither set, shown nor removed, also where `tags` or `default_tags` has them.",
+				Attributes: map[string]schema.Attribute{
+					"keys":         schema.SetAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "Their keys."},
+					"key_prefixes": schema.SetAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "What their keys start with."},
+				},
 			},
 		},
 	}

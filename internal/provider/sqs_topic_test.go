@@ -217,5 +217,14 @@ resource "redeliver_sqs_parked_queue" "orders" {
 	expect(t, c.plan(), `"stranger"`, `"other" -> "shop"`)
 	c.apply()
 	want(map[string]string{"team": "shop", "stage": "test"})
+
+	b.provider = b.block(`default_tags = { team = "shop", stage = "test" }
+    ignore_tags  = { keys = ["stage"], key_prefixes = ["org:"] }`)
+	c.configure(config(""))
+	b.tag(b.name("-parked"), map[string]string{"org:owner": "finance", "stage": "live"})
+	expect(t, c.plan(), "No changes")
+	b.tag(b.name("-parked"), map[string]string{"stranger": "x"})
+	c.apply()
+	want(map[string]string{"team": "shop", "stage": "live", "org:owner": "finance"})
 	c.apply("-destroy")
 }

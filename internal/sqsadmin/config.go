@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,6 +44,8 @@ type Config struct {
 	Account string
 	// MaxRetries is how often a request is sent again; nil is the default.
 	MaxRetries *int
+	// IgnoreTags are the tags of queues that others look after.
+	IgnoreTags IgnoreTags
 	// UserAgentVersion is the product's version, for the User-Agent header.
 	UserAgentVersion string
 	// Logf takes a line for every request, and Progressf one for every read of a wait; nil is silence. No secret is in them.
@@ -51,6 +54,14 @@ type Config struct {
 
 // AssumeRole is a role to assume.
 type AssumeRole struct{ ARN, SessionName, ExternalID string }
+
+// IgnoreTags names tags that are neither set, seen nor removed: by their keys, and by what their keys start with.
+type IgnoreTags struct{ Keys, Prefixes []string }
+
+// Match reports whether a tag is one of them.
+func (i IgnoreTags) Match(key string) bool {
+	return slices.Contains(i.Keys, key) || slices.ContainsFunc(i.Prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+}
 
 // Validate refuses what no client can be made of.
 func (cfg Config) Validate() error {

@@ -21,7 +21,7 @@ type Address struct{ Name, URL, ARN string }
 type LiveQueue struct {
 	// Attributes are all that SQS returns.
 	Attributes sqstopology.Attributes
-	// Tags are the queue's, without those of AWS itself, which nobody can change.
+	// Tags are the queue's, without those of AWS itself, which nobody can change, and those that are ignored.
 	Tags map[string]string
 }
 
@@ -90,7 +90,7 @@ func (c *Client) tags(ctx context.Context, q Address) (map[string]string, error)
 		return nil, refused("read the tags of", q.ARN, sqstopology.ActionListTags, err)
 	}
 	tags := maps.Clone(answer.Tags)
-	maps.DeleteFunc(tags, func(key, _ string) bool { return strings.HasPrefix(key, "aws:") })
+	maps.DeleteFunc(tags, func(key, _ string) bool { return strings.HasPrefix(key, "aws:") || c.cfg.IgnoreTags.Match(key) })
 	return tags, nil
 }
 

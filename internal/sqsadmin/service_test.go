@@ -122,11 +122,18 @@ func (l *lines) has(texts ...string) bool {
 
 // attributes is the answer to GetQueueAttributes.
 func attributes(pairs ...string) answer {
+	return answer{body: map[string]any{"Attributes": mapped(pairs)}}
+}
+
+// tagged is the answer to ListQueueTags.
+func tagged(pairs ...string) answer { return answer{body: map[string]any{"Tags": mapped(pairs)}} }
+
+func mapped(pairs []string) map[string]string {
 	values := map[string]string{}
 	for i := 0; i < len(pairs); i += 2 {
 		values[pairs[i]] = pairs[i+1]
 	}
-	return answer{body: map[string]any{"Attributes": values}}
+	return values
 }
 
 // missing is the answer to whatever asks for a queue that is not there.

@@ -152,8 +152,10 @@ func (c *Client) awaitWritten(ctx context.Context, q Queue) error {
 		if len(differences) > 0 {
 			return differences[0].String(), nil
 		}
-		if !maps.Equal(q.Tags, live.Tags) {
-			return fmt.Sprintf("the tags %v", live.Tags), nil
+		for key, value := range q.Tags { // others may tag the queue at any time
+			if live.Tags[key] != value {
+				return fmt.Sprintf("the tags %v", live.Tags), nil
+			}
 		}
 		return "", nil
 	})

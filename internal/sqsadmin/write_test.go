@@ -98,13 +98,12 @@ func TestOtherAccount(t *testing.T) {
 // TestUpdate sets what differs and nothing else, tags included.
 func TestUpdate(t *testing.T) {
 	t.Parallel()
-	tags := func(pairs map[string]string) answer { return answer{body: map[string]any{"Tags": pairs}} }
 	s := newService(t, map[string][]answer{
 		"GetQueueAttributes": {
 			attributes(sqstopology.AttrVisibilityTimeout, "30", sqstopology.AttrDelay, "7", sqstopology.AttrKMSKey, "alias/k", sqstopology.AttrPolicy, `{"Statement":[]}`),
 			attributes(sqstopology.AttrVisibilityTimeout, "60"),
 		},
-		"ListQueueTags": {tags(map[string]string{"old": "1", "same": "2", "aws:cloudformation:stack": "x"}), tags(map[string]string{"new": "3", "same": "2"})},
+		"ListQueueTags": {tagged("old", "1", "same", "2", "aws:cloudformation:stack", "x"), tagged("new", "3", "same", "2")},
 	})
 	q := sixty(s)
 	q.Attributes[sqstopology.AttrManagedSSE], q.Attributes[sqstopology.AttrKMSKey], q.Attributes[sqstopology.AttrDelay] = "true", "", "0"
@@ -137,5 +136,42 @@ func TestUpdate(t *testing.T) {
 	}
 	if calls := s.calls[before:]; len(calls) != 2 {
 		t.Errorf("nothing to do takes %q", calls)
+	}
+}
+
+// TestTagsOfOthers: a tag that somebody else puts on a queue at once keeps no write waiting.
+func TestTagsOfOthers(t *testing.T) {
+	t.Parallel()
+	s := newService(t, map[string][]answer{
+		"CreateQueue":        {{body: map[string]any{"QueueUrl": "http://x/123456789012/orders"}}},
+		"GetQueueAttributes": {attributes(sqstopology.AttrVisibilityTimeout, "60")},
+		"ListQueueTags":      {tagged(), tagged("team", "a", "owner", "finance")},
+	})
+	q := sixty(s)
+	q.Tags = map[string]string{"team": "a"}
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	if _, err := s.client(&lines{}).Create(ctx, q); err != nil {
+		t.Fatal(err)
+	}
+	if n := s.count("ListQueueTags"); n != 4 {
+		t.Errorf("%d reads, want 4: the first does not show the queue's own tag", n)
+	}
+}
+
+// TestIgnoredTags are neither seen nor removed.
+func TestIgnoredTags(t *testing.T) {
+	t.Parallel()
+	s := newService(t, map[string][]answer{
+		"GetQueueAttributes": {attributes(sqstopology.AttrVisibilityTimeout, "60")},
+		"ListQueueTags":      {tagged("owner", "finance", "org:unit", "7", "old", "1"), tagged("owner", "finance", "org:unit", "7")},
+	})
+	c := s.client(&lines{})
+	c.cfg.IgnoreTags = IgnoreTags{Keys: []string{"owner"}, Prefixes: []string{"org:"}}
+	if err := c.Update(t.Context(), sixty(s)); err != nil {
+		t.Fatal(err)
+	}
+	if got := s.inputs["UntagQueue"]; len(got) != 1 || !reflect.DeepEqual(got[0]["TagKeys"], []any{"old"}) {
+		t.Errorf("removed: %v", got)
 	}
 }
