@@ -65,13 +65,13 @@ func expect(v variant, doc topology.Manifest, cfg redeliver.Config, s story) end
 				finally()
 			}
 		case redeliver.OutcomeDefer:
-			if v.fifo { // a message that is in order is retried instead
+			if v.sequenced { // a message that is in order is retried instead
 				e.pause(v.retryWait(count, o.Delay()))
 				e.stats.Retried++
 				count++
 				break
 			}
-			if v.sqs() { // where every delivery counts
+			if v.can.Counts == topology.CountsDeliveries {
 				if count >= budget {
 					e.stats.Exhausted++
 					finally()

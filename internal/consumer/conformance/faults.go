@@ -10,14 +10,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// faults are scenes in which something is missing or ends. Amazon SQS has no
-// connections that could: what can be missing or end there is redeliver/sqs's to
-// test.
+// faults are scenes in which something is missing or ends, for brokers with queues that are published to and with
+// connections.
 func faults() []scene {
 	return []scene{
 		{name: "hold queue missing", skip: func(v variant) bool { return !v.holds() }, act: holdQueueMissing},
-		{name: "dead-letter queue missing", skip: variant.sqs, act: deadLetterQueueMissing},
-		{name: "parked queue missing", skip: func(v variant) bool { return v.sqs() || !v.convention.HasParkedQueue() }, topic: func(s *rmqtopology.Spec) {
+		{name: "dead-letter queue missing", act: deadLetterQueueMissing},
+		{name: "parked queue missing", skip: func(v variant) bool { return !v.convention.HasParkedQueue() }, topic: func(s *rmqtopology.Spec) {
 			s.ParkedQueue, s.Park = s.ParkedQueueName(), topology.ParkPublish
 		}, act: parkedQueueMissing},
 		{name: "session lost while held", skip: func(v variant) bool {
@@ -28,7 +27,7 @@ func faults() []scene {
 				s.HoldDelays, s.Retry.HoldFrom = s.Retry.Delays, 55*time.Second
 			}
 		}, act: lostWhileHeld},
-		{name: "session lost while handled", skip: variant.sqs, act: lostWhileHandled},
+		{name: "session lost while handled", act: lostWhileHandled},
 	}
 }
 

@@ -20,9 +20,8 @@ func ordered() []scene {
 			skip:  func(v variant) bool { return v.strategy != topology.InPlace && !v.fifo || v.convention != "" },
 			topic: func(s *rmqtopology.Spec) { s.Sequenced = true },
 			act: func(w *world) {
-				w.v.queueType = rmqtopology.Classic // a retry stays in the consumer, as where nothing is counted
 				sequence := redeliver.Sequence{Key: redeliver.KeyFromHeader(keyHeader), OnFailure: onFailure}
-				if w.v.sqs() { // which knows the key: the message group
+				if w.v.can.NativeOrderKey {
 					sequence.Key = nil
 				}
 				act(w, redeliver.Config{Sequence: &sequence})

@@ -1,9 +1,9 @@
 package conformance
 
 import (
+	"cmp"
 	"errors"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -45,28 +45,14 @@ type story struct {
 
 func (s story) says(call int) redeliver.Outcome { return s.outcomes[min(call, len(s.outcomes)-1)] }
 
-// sent is the story's message on Amazon SQS, which has few properties: its body says which it is.
-func (s story) sent(fifo bool) redeliver.Message {
-	m := redeliver.Message{ID: s.id, Body: []byte(`"` + s.id + `"`), Headers: s.headers}
-	if s.oversized {
-		m.Body = append(m.Body, strings.Repeat("x", maxSize+1)...)
-	}
-	if m.RoutingKey = s.key; fifo && s.key == "" {
-		m.RoutingKey = "group of " + s.id
-	}
-	return m
-}
-
-// storyOf is the id of the story of a message.
-func (v variant) storyOf(m *redeliver.Message) string {
-	if !v.sqs() {
-		return m.ID
-	}
+// storyOf is the id of the story of a message. Its body says so, because not every broker keeps a message's id.
+func storyOf(m *redeliver.Message) string {
 	parts := strings.SplitN(string(m.Body), `"`, 3)
 	return parts[min(1, len(parts)-1)]
 }
 
-func (s story) message(now time.Time) redeliver.Message {
+// message is the story's message, as far as the broker has such properties.
+func (s story) message(v variant, now time.Time) redeliver.Message {
 	m := redeliver.Message{
 		ID: s.id, Body: []byte(`"` + s.id + `"`), Headers: s.headers, Priority: s.priority, ContentType: "application/json",
 		Type: "order", CorrelationID: "correlation", AppID: "conformance",
@@ -75,10 +61,13 @@ func (s story) message(now time.Time) redeliver.Message {
 		m.Timestamp = now.Add(-giveUpAfter - time.Hour)
 	}
 	if s.oversized {
-		m.Body = []byte(strings.Repeat("x", maxSize+1))
+		m.Body = append(m.Body, strings.Repeat("x", maxSize+1)...)
 	}
 	if s.key != "" {
 		m.Headers = map[string]any{keyHeader: s.key}
+	}
+	if v.fifo {
+		m.RoutingKey = cmp.Or(s.key, "group of "+s.id)
 	}
 	return m
 }
@@ -101,7 +90,6 @@ func stories(v variant, doc topology.Manifest) []story {
 		{id: "reject", outcomes: says(redeliver.Reject(errBoom))},
 		{id: "retried, then rejected", outcomes: says(retry, redeliver.Reject(errBoom))},
 		{id: "permanent", outcomes: says(redeliver.Retry(redeliver.Permanent(errBoom)))},
-		{id: "too old", outcomes: says(retry), old: true},
 		{id: "defer", outcomes: says(redeliver.Defer(), redeliver.Defer(), ack)},
 		{id: "retried, deferred, retried", outcomes: says(retry, redeliver.Defer(), retry, ack)},
 		{id: "defer for", outcomes: says(redeliver.DeferFor(5*tick), ack)},
@@ -116,15 +104,18 @@ func stories(v variant, doc topology.Manifest) []story {
 	} else {
 		all = append(all, story{id: "delay too long", loose: true, outcomes: says(redeliver.RetryAfter(v.tooLong(), errBoom))})
 	}
-	if v.sqs() {
-		all = slices.DeleteFunc(all, func(s story) bool { return s.old }) // nobody can say that a message is older than it is
-		return append(all, attributes(doc)...)
-	}
+	return append(all, v.own(doc)...)
+}
+
+// aged are messages that say how old they are.
+func aged(doc topology.Manifest) []story {
+	retry, ack := redeliver.Retry(errBoom), redeliver.Ack()
+	all := []story{{id: "too old", outcomes: says(retry), old: true}}
 	if doc.Headers.FirstSeen != "" {
 		long := map[string]any{doc.Headers.FirstSeen: int64(1_600_000_000_000)} // in 2020
 		all = append(all, story{id: "first seen long ago", seen: true, headers: long, outcomes: says(retry, ack)})
 	}
-	return append(all, forgeries(doc)...)
+	return all
 }
 
 // attributes are messages of Amazon SQS with attributes: whatever they say, the service counts.

@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -59,7 +60,8 @@ func Run(t *testing.T, since43 bool, open, twin Open) {
 			})
 			continue
 		}
-		v.run(t, func(t *testing.T, spec rmqtopology.Spec) stage {
+		v.own = func(doc topology.Manifest) []story { return append(aged(doc), forgeries(doc)...) }
+		v.run(t, slices.Concat(outcomes(), faults(), ordered()), func(t *testing.T, spec rmqtopology.Spec) stage {
 			t.Helper()
 			doc, err := spec.Manifest()
 			return newStage(t, spec, doc, err, open, twin)
@@ -67,10 +69,11 @@ func Run(t *testing.T, since43 bool, open, twin Open) {
 	}
 }
 
-// RunSQS is Run for Amazon SQS.
+// RunSQS is Run for Amazon SQS. It has no connections: what can be missing or end there is redeliver/sqs's to test.
 func RunSQS(t *testing.T, open, twin OpenSQS) {
 	for _, v := range sqsVariants() {
-		v.run(t, func(t *testing.T, common rmqtopology.Spec) stage {
+		v.own, v.newIDs = attributes, true
+		v.run(t, slices.Concat(outcomes(), ordered()), func(t *testing.T, common rmqtopology.Spec) stage {
 			t.Helper()
 			spec := v.sqsSpec(common)
 			doc, err := spec.Manifest()
@@ -98,11 +101,11 @@ func newStage[S any](t *testing.T, spec S, doc topology.Manifest, err error, ope
 	return s
 }
 
-// run plays every scene, on the stage that is set for its topic.
-func (v variant) run(t *testing.T, set func(t *testing.T, spec rmqtopology.Spec) stage) {
+// run plays the scenes, each on the stage that is set for its topic.
+func (v variant) run(t *testing.T, scenes []scene, set func(t *testing.T, spec rmqtopology.Spec) stage) {
 	t.Run(v.name, func(t *testing.T) {
 		t.Parallel()
-		for _, c := range cases() {
+		for _, c := range scenes {
 			if c.skip != nil && c.skip(v) {
 				continue
 			}
@@ -146,12 +149,4 @@ func (c scene) play(t *testing.T, v variant, doc topology.Manifest, b Broker) *s
 	w := newWorld(t, v, doc, b)
 	c.act(w)
 	return &w.seen
-}
-
-// cases are all scenes.
-func cases() []scene {
-	var all []scene
-	all = append(all, outcomes()...)
-	all = append(all, faults()...)
-	return append(all, ordered()...)
 }

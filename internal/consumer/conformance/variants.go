@@ -19,10 +19,16 @@ type variant struct {
 	// unit scales the delays: those of a convention that knows whole seconds only are not as short as others can be.
 	unit    time.Duration
 	since43 bool
-	// via is how what failed for good reaches the dead-letter queue on Amazon SQS; "" is RabbitMQ. fifo: its queues are FIFO
-	// queues.
+	// via is how what failed for good reaches the dead-letter queue on Amazon SQS. fifo: its queues are FIFO queues.
 	via  sqstopology.DeadLetterVia
 	fifo bool
+	// own are stories that only this kind of broker can tell. newIDs: it gives messages ids of its own.
+	own    func(doc topology.Manifest) []story
+	newIDs bool
+
+	// can is what the broker does for the topic of a scene, and sequenced says that its messages are in order.
+	can       topology.Capabilities
+	sequenced bool
 }
 
 const milliseconds = 25 * time.Millisecond
@@ -53,8 +59,6 @@ func sqsVariants() []variant {
 		{name: "fifo/send", via: sqstopology.ViaSend, unit: second, fifo: true},
 	}
 }
-
-func (v variant) sqs() bool { return v.via != "" }
 
 const (
 	maxRetries  = 3
@@ -120,21 +124,13 @@ func (v variant) holds() bool {
 	return v.strategy == topology.Republish || v.strategy == topology.Hybrid
 }
 
-// counts says that the broker counts what is given back.
+// counts says that a retry is one that the broker counts.
 func (v variant) counts() bool {
-	if v.sqs() {
-		return !v.fifo
-	}
-	return v.queueType == rmqtopology.Quorum && v.strategy != topology.Republish
+	return v.can.Counts != topology.CountsNothing && v.strategy != topology.Republish && !v.sequenced
 }
 
 // tooLong is a delay that nothing in a consumer can wait.
-func (v variant) tooLong() time.Duration {
-	if v.sqs() {
-		return 13 * time.Hour
-	}
-	return time.Hour
-}
+func (v variant) tooLong() time.Duration { return v.can.MaxUnacked + time.Hour }
 
 // place is where a wait happens.
 type place uint8
@@ -173,7 +169,7 @@ func (v variant) retryWait(count int, asked time.Duration) wait {
 
 // deferWait is the wait after a deferral.
 func (v variant) deferWait(count int, asked time.Duration) wait {
-	if v.sqs() { // where every delivery counts
+	if v.can.Counts == topology.CountsDeliveries {
 		return v.wait(requeued, v.delays()[0], asked)
 	}
 	if v.strategy == topology.BrokerDelayed {
@@ -190,8 +186,8 @@ func (v variant) wait(in place, tier, asked time.Duration) wait {
 	if asked > 0 {
 		lasts = asked
 	}
-	if v.sqs() && in == requeued {
-		lasts = topology.RoundUp(lasts, time.Second)
+	if in == requeued {
+		lasts = topology.RoundUp(lasts, v.can.DelayStep)
 	}
 	if !v.holds() || v.strategy == topology.Hybrid && lasts < v.holdFrom() {
 		return wait{place: in, lasts: lasts}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -35,7 +35,8 @@ type world struct {
 
 // seen is what happened to messages, by their ids.
 type seen struct {
-	doc topology.Manifest
+	doc    topology.Manifest
+	newIDs bool
 	// calls are those of the handler.
 	calls map[string][]call
 	// order is that of all calls.
@@ -54,9 +55,10 @@ type call struct {
 
 func newWorld(t *testing.T, v variant, doc topology.Manifest, b Broker) *world {
 	t.Helper()
+	v.can, v.sequenced = brokers.All.Capabilities(doc, topology.RoleWork), doc.Sequence != nil
 	return &world{
 		Broker: b, t: t, v: v, doc: doc, ended: make(map[string]fate), told: make(chan struct{}),
-		seen: seen{doc: doc, calls: make(map[string][]call), setAside: make(map[string]redeliver.Message), loose: make(map[string]bool)},
+		seen: seen{doc: doc, newIDs: v.newIDs, calls: make(map[string][]call), setAside: make(map[string]redeliver.Message), loose: make(map[string]bool)},
 	}
 }
 
@@ -70,7 +72,7 @@ func (w *world) consume(cfg redeliver.Config, all ...story) Consumer {
 	cfg.MaxMessageSize = maxSize
 	cfg.OnEvent = w.note
 	return w.Consume(cfg, redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
-		o := byID[w.v.storyOf(m)].says(w.called(m))
+		o := byID[storyOf(m)].says(w.called(m))
 		if o.Err() == errPanic { //nolint:errorlint // the very one
 			panic(errPanic)
 		}
@@ -81,16 +83,12 @@ func (w *world) consume(cfg redeliver.Config, all ...story) Consumer {
 // publish publishes a story's message.
 func (w *world) publish(s story) {
 	w.t.Helper()
-	if w.v.sqs() {
-		w.Publish(s.sent(w.v.fifo))
-	} else {
-		w.Publish(s.message(w.Now()))
-	}
+	w.Publish(s.message(w.v, w.Now()))
 }
 
 // called notes a call, and returns how many there were of the message before.
 func (w *world) called(m *redeliver.Message) int {
-	at, id := w.Now(), w.v.storyOf(m)
+	at, id := w.Now(), storyOf(m)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.seen.calls[id] = append(w.seen.calls[id], call{at, *m})
@@ -104,13 +102,13 @@ func (w *world) note(e redeliver.Event) {
 	w.events = append(w.events, e)
 	switch e.Kind {
 	case redeliver.EventAcked:
-		w.ended[w.v.storyOf(e.Message)] = acked
+		w.ended[storyOf(e.Message)] = acked
 	case redeliver.EventDeadLettered:
-		w.ended[w.v.storyOf(e.Message)] = dead
+		w.ended[storyOf(e.Message)] = dead
 	case redeliver.EventParked:
-		w.ended[w.v.storyOf(e.Message)] = parked
+		w.ended[storyOf(e.Message)] = parked
 	case redeliver.EventDiscarded:
-		w.ended[w.v.storyOf(e.Message)] = discarded
+		w.ended[storyOf(e.Message)] = discarded
 	}
 	close(w.told)
 	w.told = make(chan struct{})
@@ -214,13 +212,13 @@ func (w *world) find(target *topology.ManifestTarget, ids []string) {
 		found = w.Messages(target.Name)
 		var have []string
 		for i := range found {
-			have = append(have, w.v.storyOf(&found[i]))
+			have = append(have, storyOf(&found[i]))
 		}
 		slices.Sort(have)
 		return slices.Equal(have, ids), fmt.Sprintf("queue %q has %q, want %q", target.Name, have, ids)
 	})
 	for i := range found {
-		w.seen.setAside[w.v.storyOf(&found[i])] = found[i]
+		w.seen.setAside[storyOf(&found[i])] = found[i]
 	}
 }
 
@@ -317,7 +315,7 @@ func (s *seen) same(t *testing.T, what string, got, memory redeliver.Message) {
 // comparable is a message without what differs from run to run.
 func (s *seen) comparable(m redeliver.Message) redeliver.Message {
 	m.Timestamp, m.FirstSeen = time.Time{}, time.Time{}
-	if s.doc.Broker == sqstopology.Name { // which gives a message its id
+	if s.newIDs {
 		m.ID = ""
 	}
 	h := s.doc.Headers
