@@ -33,7 +33,9 @@ func ordered() []scene {
 		w.tell(cfg, story{id: "a1", key: "a", outcomes: says(retry, retry, ack)}, story{id: "a2", key: "a", outcomes: says(ack)},
 			story{id: "b1", key: "b", outcomes: says(ack)})
 		w.inOrder("a1", "a1", "a1", "a2")
-		w.inOrder("b1", "a2") // another key does not wait
+		if w.Exact() { // else b1 may be published when a1's retries are over
+			w.inOrder("b1", "a2") // another key does not wait
+		}
 	})
 	sequenced("skip", redeliver.SkipFailed, func(w *world, cfg redeliver.Config) {
 		w.tell(cfg, story{id: "a1", key: "a", outcomes: says(retry, redeliver.Reject(errBoom))}, story{id: "a2", key: "a", outcomes: says(ack)},
