@@ -121,9 +121,9 @@ func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, res
 		loss = "What was given back may have been dropped (accept_loss)"
 	}
 	if errors.Is(err, rmqtopology.ErrMayLose) {
-		addError(&resp.Diagnostics, "Could not replay", fmt.Errorf("%w; or set accept_loss", err))
+		addBrokerError(&resp.Diagnostics, "Could not replay", fmt.Errorf("%w; or set accept_loss", err))
 	} else if err != nil {
-		addError(&resp.Diagnostics, "The replay ended early",
+		addBrokerError(&resp.Diagnostics, "The replay ended early",
 			fmt.Errorf("replaying queue %q: %w.\nUntil then: %s. %s: invoke it again to go on", options.Source, transfer.Advise(err), report, loss))
 	}
 }
@@ -150,11 +150,11 @@ func (a *replayAction) options(ctx context.Context, m *replayModel, diags *diag.
 	if err == nil {
 		err = a.rt.rabbitMQ.unreachable
 	}
-	if addError(diags, "Could not replay", err); err != nil {
+	if addBrokerError(diags, "Could not replay", err); err != nil {
 		return transfer.Options{}, false
 	}
 	broker, err := migration.Broker(client, manifest.VHost)
-	if addError(diags, "Could not replay", err); err != nil {
+	if addBrokerError(diags, "Could not replay", err); err != nil {
 		return transfer.Options{}, false
 	}
 	options := transfer.Replay(manifest, transfer.Options{
@@ -163,7 +163,7 @@ func (a *replayAction) options(ctx context.Context, m *replayModel, diags *diag.
 	if !m.AcceptLoss.ValueBool() {
 		options = transfer.Guarded(manifest, from.ManifestQueue, options, func(q topology.ManifestQueue) rmqtopology.Deliveries {
 			known, err := client.View().Deliveries(ctx, manifest.VHost, q)
-			addError(diags, "Could not read the queue's limits", err)
+			addBrokerError(diags, "Could not read the queue's limits", err)
 			return known
 		})
 	}

@@ -104,7 +104,7 @@ func (d *queueDataSource) Read(ctx context.Context, req datasource.ReadRequest, 
 	if err == nil {
 		err = m.fill(ctx, view, live)
 	}
-	if addError(&resp.Diagnostics, "Could not read the queue", err); err == nil {
+	if addBrokerError(&resp.Diagnostics, "Could not read the queue", err); err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
 	}
 }

@@ -23,7 +23,7 @@ func (d *dataSource) Configure(_ context.Context, req datasource.ConfigureReques
 // view returns the view of the broker, without which a data source has nothing to say.
 func (d *dataSource) view(diags *diag.Diagnostics) (*rabbitmqadmin.View, bool) {
 	view, err := d.rt.view()
-	addError(diags, "Could not read from RabbitMQ", err)
+	addBrokerError(diags, "Could not read from RabbitMQ", err)
 	return view, err == nil
 }
 
@@ -87,14 +87,6 @@ func overridesOf(effects []rmqtopology.Effect) types.List {
 		})
 	}
 	return types.ListValueMust(overrideType, elements)
-}
-
-// optionalText is null where there is no text.
-func optionalText(text string) types.String {
-	if text == "" {
-		return types.StringNull()
-	}
-	return types.StringValue(text)
 }
 
 // whenRead says when the data sources are read, for their documentation.

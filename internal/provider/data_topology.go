@@ -115,7 +115,7 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 		return
 	}
 	report, err := verify.Manifest(ctx, view, manifest)
-	if addError(&resp.Diagnostics, "Could not hold the manifest against the broker", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Could not hold the manifest against the broker", err); err != nil {
 		return
 	}
 	m.VHost, m.Topic, m.InOrder = types.StringValue(report.VHost), types.StringValue(report.Topic), types.BoolValue(report.InOrder())

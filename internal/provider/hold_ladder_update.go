@@ -71,7 +71,7 @@ func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequ
 		return
 	}
 	admin, err := r.rt.admin()
-	if addError(&resp.Diagnostics, "Could not update the hold ladder", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Could not update the hold ladder", err); err != nil {
 		return
 	}
 	change := plan.change(&state, objects, stringsOf(ctx, plan.IgnoreArguments))
@@ -80,7 +80,7 @@ func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequ
 		return
 	}
 	old, err := r.objects(ctx, &state, nil)
-	if addError(&resp.Diagnostics, "Invalid hold ladder", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Invalid hold ladder", err); err != nil {
 		return
 	}
 	request := r.createRequest(ctx, &plan, objects, &resp.Diagnostics)
@@ -88,7 +88,7 @@ func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequ
 	defer cancel()
 
 	if err := r.apply(ctx, admin, request, old, change, plan.DeleteNonEmpty.ValueBool()); err != nil {
-		addError(&resp.Diagnostics, "Could not update the hold ladder", err)
+		addBrokerError(&resp.Diagnostics, "Could not update the hold ladder", err)
 		// What is owned by now is kept in state, so that the next apply goes on from here.
 		afterwards, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 		defer cancel()

@@ -5,6 +5,9 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // importID is the identifier that every resource is imported by and shows as
@@ -92,4 +95,13 @@ func parseImportID(text, form string, params ...string) (importID, error) {
 		id.params[key] = decoded
 	}
 	return id, nil
+}
+
+// namesParams are the parameters of an import id that tell a topic's names from the default.
+func namesParams(convention, consumerGroup types.String) map[string]string {
+	params := map[string]string{"consumer_group": consumerGroup.ValueString()}
+	if c := convention.ValueString(); c != string(topology.Redeliver) {
+		params["convention"] = c
+	}
+	return params
 }

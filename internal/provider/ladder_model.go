@@ -2,10 +2,8 @@ package provider
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -39,29 +37,6 @@ type holdRefModel struct {
 var holdRefType = types.ObjectType{AttrTypes: map[string]attr.Type{
 	"delay": types.StringType, "name": types.StringType, "shard": types.Int64Type,
 }}
-
-// durations reads a list of durations; known is false where any is not known yet.
-func durations(ctx context.Context, list types.List) (delays []time.Duration, known bool, err error) {
-	if list.IsUnknown() {
-		return nil, false, nil
-	}
-	var texts []types.String
-	list.ElementsAs(ctx, &texts, false)
-	for i, text := range texts {
-		if text.IsUnknown() {
-			return nil, false, nil
-		}
-		if text.IsNull() {
-			return nil, true, fmt.Errorf("delay number %d is null: leave it out, or write it as 500ms, 5s, 2m, 1h30m or 1d", i+1)
-		}
-		delay, err := topology.ParseDuration(text.ValueString())
-		if err != nil {
-			return nil, true, err
-		}
-		delays = append(delays, delay)
-	}
-	return delays, true, nil
-}
 
 func holdRefList(refs []rmqtopology.HoldRef) types.List {
 	elements := make([]attr.Value, len(refs))

@@ -32,12 +32,6 @@ type listResource struct {
 	byConvention bool
 }
 
-// managedResource is a resource that can be imported, and so listed.
-type managedResource interface {
-	resource.ResourceWithConfigure
-	resource.ResourceWithImportState
-}
-
 var (
 	_ list.ListResourceWithConfigure = (*listResource)(nil)
 
@@ -181,11 +175,11 @@ func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag
 	}
 	part := partModel{VHost: m.VHost, Convention: m.Convention, ConsumerGroup: m.ConsumerGroup}
 	if !part.resolve(l.rt, nil) {
-		addError(diags, "Could not list", errUnknown)
+		addBrokerError(diags, "Could not list", errUnknown)
 		return nil
 	}
 	ids, err := l.found(ctx, view, part.identityOf(types.StringNull()))
-	addError(diags, "Could not list", err)
+	addBrokerError(diags, "Could not list", err)
 	return ids
 }
 
@@ -201,16 +195,4 @@ func (l *listResource) result(ctx context.Context, req list.ListRequest, id impo
 		includeResource(ctx, l.managed, id.String(), &result)
 	}
 	return result
-}
-
-// includeResource adds what an import of a resource would have in state.
-func includeResource(ctx context.Context, managed managedResource, id string, result *list.ListResult) {
-	imported := resource.ImportStateResponse{State: tfsdk.State{Raw: result.Resource.Raw, Schema: result.Resource.Schema}}
-	managed.ImportState(ctx, resource.ImportStateRequest{ID: id}, &imported)
-	read := resource.ReadResponse{State: imported.State, Diagnostics: imported.Diagnostics}
-	if !read.Diagnostics.HasError() {
-		managed.Read(ctx, resource.ReadRequest{State: imported.State}, &read)
-	}
-	result.Diagnostics.Append(read.Diagnostics...)
-	result.Resource.Raw = read.State.Raw
 }

@@ -78,7 +78,7 @@ func mover(from string, target resource.ResourceWithImportState, form identityFo
 			text, err = id(source)
 		}
 		if err != nil {
-			addError(&resp.Diagnostics, "Could not move the state", fmt.Errorf("state of %s %q: %w.\n"+
+			addBrokerError(&resp.Diagnostics, "Could not move the state", fmt.Errorf("state of %s %q: %w.\n"+
 				"Move it in by hand: a removed block with destroy = false for the one, an import block for the other", from, source.Name, err))
 			return
 		}

@@ -114,7 +114,7 @@ func (c *creation) look(ctx context.Context) error {
 			if differences := queueDifferences(q, mirrorArguments(*live[i]), c.ignore); len(differences) > 0 {
 				return fmt.Errorf("queue %q in vhost %q exists and cannot be adopted, because RabbitMQ cannot change a queue's arguments:\n%s\n"+
 					"Accept a difference with ignore_arguments, or import the queue to have it replaced:\n%s",
-					q.Name, c.vhost, describe(differences), c.importBlock())
+					q.Name, c.vhost, describe(differences), importBlock(c.resourceType, c.importID))
 			}
 		}
 	}
@@ -318,12 +318,8 @@ func (c *creation) existsError(want rmqtopology.Queue, live rabbitmqadmin.LiveQu
 		cause = "This very apply made it for another resource: two resources have one name. Give one of them another name, or remove it."
 	}
 	return fmt.Errorf("queue %q in vhost %q exists already, so it was not created and nothing was changed.\n%s\n%s\n"+
-		"To manage it from here on, import it:\n%s\nor set adopt_existing = true", want.Name, c.vhost, compared("Its arguments", want, live, c.ignore), cause, c.importBlock())
+		"To manage it from here on, import it:\n%s\nor set adopt_existing = true", want.Name, c.vhost, compared("Its arguments", want, live, c.ignore), cause, importBlock(c.resourceType, c.importID))
 }
-
-// existsCause is why a queue may be there before it was created.
-const existsCause = "It may have been made by hand, by an application, or by an earlier apply that was killed; or create_before_destroy, which a resource also inherits from one that depends on it, " +
-	"creates the new queue while the old one of the same name is still there: remove that lifecycle setting, a queue can only be destroyed before it is created."
 
 // compared says how a queue that is there differs from the one that is wanted; arguments is the subject of the sentence.
 func compared(arguments string, want rmqtopology.Queue, live rabbitmqadmin.LiveQueue, ignore []string) string {
@@ -332,10 +328,6 @@ func compared(arguments string, want rmqtopology.Queue, live rabbitmqadmin.LiveQ
 		return arguments + " are those of the configuration."
 	}
 	return arguments + " differ from the configuration:\n" + describe(differences)
-}
-
-func (req createRequest) importBlock() string {
-	return fmt.Sprintf("  import {\n    to = %s.NAME\n    id = %q\n  }", req.resourceType, req.importID)
 }
 
 func queueNames(queues []rmqtopology.Queue) []string {

@@ -1,20 +1,13 @@
 package provider
 
 import (
-	"context"
 	"maps"
-	"regexp"
-	"strings"
-	"unicode"
-	"unicode/utf8"
 
-	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
-	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -97,18 +90,6 @@ func argumentsAttribute(of string) schema.Attribute {
 	}
 }
 
-func warningsAttribute(ids ...string) schema.Attribute {
-	list := make([]string, len(ids))
-	for i, id := range ids {
-		list[i] = "`" + id + "`"
-	}
-	return schema.SetAttribute{
-		Optional: true, ElementType: types.StringType,
-		Validators:          []validator.Set{setvalidator.ValueStringsAre(oneOf(ids)...)},
-		MarkdownDescription: "Standing warnings that were read and are accepted, so that plans show them no more: " + strings.Join(list, ", ") + ".",
-	}
-}
-
 // resolve fills in what the configuration leaves to the provider's defaults. known is false while any of it is not known.
 func (m *partModel) resolve(rt *runtime, state *partModel) (known bool) {
 	m.VHost, m.Convention, m.ConsumerGroup = rt.identity(m, state)
@@ -135,11 +116,7 @@ func (m *partModel) identityOf(topic types.String) rmqtopology.Identity {
 
 // params are the import id's parameters that tell the identity from the default.
 func (m *partModel) params() map[string]string {
-	params := map[string]string{"consumer_group": m.ConsumerGroup.ValueString()}
-	if c := m.Convention.ValueString(); c != string(topology.Redeliver) {
-		params["convention"] = c
-	}
-	return params
+	return namesParams(m.Convention, m.ConsumerGroup)
 }
 
 // extra reads extra_arguments. known is false while they, or what is to be ignored of them, are not known.
@@ -193,37 +170,6 @@ func nullPart() partModel {
 	}
 }
 
-func stringsOf(ctx context.Context, set types.Set) []string {
-	var out []string
-	set.ElementsAs(ctx, &out, false)
-	return out
-}
-
-func mapOf(ctx context.Context, m types.Map) map[string]string {
-	if m.IsNull() || m.IsUnknown() {
-		return nil
-	}
-	out := map[string]string{}
-	m.ElementsAs(ctx, &out, false)
-	return out
-}
-
-func stringSet(values []string) types.Set {
-	elements := make([]attr.Value, len(values))
-	for i, v := range values {
-		elements[i] = types.StringValue(v)
-	}
-	return types.SetValueMust(types.StringType, elements)
-}
-
-func stringMap(values map[string]string) types.Map {
-	elements := make(map[string]attr.Value, len(values))
-	for key, v := range values {
-		elements[key] = types.StringValue(v)
-	}
-	return types.MapValueMust(types.StringType, elements)
-}
-
 func bindingSet(bindings []rmqtopology.Binding) types.Set {
 	elements := make([]attr.Value, len(bindings))
 	for i, b := range bindings {
@@ -240,48 +186,4 @@ func exchangeNames(exchanges []rmqtopology.Exchange) []string {
 		names[i] = e.Name
 	}
 	return names
-}
-
-// sentence writes an error as the detail of a diagnostic.
-func sentence(err error) string {
-	text := err.Error()
-	first, size := utf8.DecodeRuneInString(text)
-	word, _, _ := strings.Cut(text, " ")
-	if unicode.IsLower(first) && !strings.ContainsAny(word, "._") && !strings.HasPrefix(word, "x-") { // an attribute or argument stays what it is
-		text = string(unicode.ToUpper(first)) + text[size:]
-	}
-	if text != "" && !strings.ContainsAny(text[len(text)-1:], ".!?}") {
-		text += "."
-	}
-	return text
-}
-
-// attributeForm is how a rule's error begins that is about one attribute: with its name, which says where it is.
-var attributeForm = regexp.MustCompile(`^([a-z]+(?:_[a-z]+)*)(?:\.([a-z_]+))?:?$`)
-
-// attributeOf is the attribute that an error begins with. One word alone may be any word, and is none.
-func attributeOf(err error) (path.Path, bool) {
-	word, _, _ := strings.Cut(err.Error(), " ")
-	parts := attributeForm.FindStringSubmatch(word)
-	if parts == nil || !strings.ContainsAny(word, "._") {
-		return path.Empty(), false
-	}
-	at := path.Root(parts[1])
-	if parts[2] != "" {
-		at = at.AtName(parts[2])
-	}
-	return at, true
-}
-
-// addError adds an error of doing something to an object, at the attribute that it begins with.
-func addError(diags *diag.Diagnostics, summary string, err error) {
-	if err == nil {
-		return
-	}
-	detail := sentence(err) + whichAttribute(err)
-	if at, ok := attributeOf(err); ok {
-		diags.AddAttributeError(at, summary, detail)
-	} else {
-		diags.AddError(summary, detail)
-	}
 }

@@ -2,7 +2,6 @@ package provider
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,19 +16,6 @@ import (
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
-// planModels reads what a plan is about. plan is nil where the resource is to be destroyed, state where there is none.
-func planModels[T any](ctx context.Context, req resource.ModifyPlanRequest, diags *diag.Diagnostics) (config, plan, state *T) {
-	read := func(isNull bool, get func(context.Context, any) diag.Diagnostics) *T {
-		if isNull {
-			return nil
-		}
-		model := new(T)
-		diags.Append(get(ctx, model)...)
-		return model
-	}
-	return read(req.Config.Raw.IsNull(), req.Config.Get), read(req.Plan.Raw.IsNull(), req.Plan.Get), read(req.State.Raw.IsNull(), req.State.Get)
-}
-
 // planIdentity fills in the identity of a part of a topic, as m has it from the configuration, passes delete_non_empty
 // on to Delete, and asks for a replacement where the part becomes another one.
 func (rt *runtime) planIdentity(ctx context.Context, m, state *partModel, resp *resource.ModifyPlanResponse) (known bool) {
@@ -42,26 +28,6 @@ func (rt *runtime) planIdentity(ctx context.Context, m, state *partModel, resp *
 		})
 	}
 	return known
-}
-
-// replaceChanged asks for a replacement where an attribute is not, or may turn out not to be, what the state has.
-func replaceChanged(resp *resource.ModifyPlanResponse, values map[string][2]attr.Value) {
-	for name, pair := range values {
-		if !pair[0].Equal(pair[1]) {
-			resp.RequiresReplace = append(resp.RequiresReplace, path.Root(name))
-		}
-	}
-}
-
-// replaceUnknown asks for a replacement of an existing queue where its arguments depend on something that is not known
-// yet. They may turn out to be the same, but an apply can do no more than its plan said. The command line marks no
-// dynamic attribute as the reason, so that the arguments are named too.
-func replaceUnknown(resp *resource.ModifyPlanResponse, values map[string]attr.Value) {
-	for name, value := range values {
-		if !fullyKnown(value) {
-			resp.RequiresReplace = append(resp.RequiresReplace, path.Root(name), path.Root("arguments"))
-		}
-	}
 }
 
 // planQueue plans the arguments of a resource's only queue. have is what the state has, null where there is no queue
@@ -189,62 +155,4 @@ func (rt *runtime) warnOfPointing(ctx context.Context, diags *diag.Diagnostics, 
 		fmt.Sprintf("In vhost %q these queues dead-letter to %q: %q. Apply will refuse to delete it, because what they dead-letter meanwhile would be lost, "+
 			"unless they are destroyed or replaced in the same run (terraform apply -replace=ADDRESS names further resources). "+
 			"To replace it under them, stop their consumers and set delete_non_empty = true.", vhost, queue, by))
-}
-
-// isSecondPlan reports whether what is planned without a state is the create of a replacement: the private state of what
-// it replaces is still there.
-func isSecondPlan(ctx context.Context, private privateState) bool {
-	passed, _ := private.GetKey(ctx, passedKey)
-	return len(passed) > 0
-}
-
-// passedKey is where a plan leaves delete_non_empty (delete_in_use of an exchange) for the Delete of a
-// replacement, which sees the state from before the plan only.
-const passedKey = "delete_anyway"
-
-// privateState is the part of the framework's private state that is used here.
-type privateState interface {
-	GetKey(ctx context.Context, key string) ([]byte, diag.Diagnostics)
-	SetKey(ctx context.Context, key string, value []byte) diag.Diagnostics
-}
-
-func passToDelete(ctx context.Context, private privateState, value types.Bool, diags *diag.Diagnostics) {
-	text := "false"
-	if value.ValueBool() {
-		text = "true"
-	}
-	diags.Append(private.SetKey(ctx, passedKey, []byte(text))...)
-}
-
-// deleteAnyway is what the configuration that led to a Delete said.
-func deleteAnyway(ctx context.Context, private privateState, state types.Bool) bool {
-	passed, _ := private.GetKey(ctx, passedKey)
-	switch string(passed) {
-	case "true":
-		return true
-	case "false":
-		return false
-	default:
-		return state.ValueBool()
-	}
-}
-
-// clearPassed makes a refused Delete forget what its plan passed.
-func clearPassed(ctx context.Context, private privateState, diags *diag.Diagnostics) {
-	diags.Append(private.SetKey(ctx, passedKey, []byte("null"))...)
-}
-
-// addRefusal adds the error of a Delete, and what a refusal of it takes.
-func addRefusal(diags *diag.Diagnostics, summary string, err error) {
-	var notEmpty *rabbitmqadmin.NotEmptyError
-	var pointedAt *rabbitmqadmin.PointedAtError
-	if errors.As(err, &pointedAt) {
-		err = fmt.Errorf("%w.\nWhere the queues that point at it are topics of this configuration, replace them in the same run, which destroys them first: "+
-			"terraform apply -replace=%s.NAME", err, topicTypeName)
-	}
-	if errors.As(err, &notEmpty) || errors.As(err, &pointedAt) {
-		err = fmt.Errorf("%w.\ndelete_non_empty = true lets it through, with the loss: in the same apply where the resource is replaced; "+
-			"where it is destroyed, after an apply of its own (terraform apply -target=ADDRESS, then destroy again)", err)
-	}
-	addError(diags, summary, err)
 }

@@ -43,13 +43,6 @@ type planned struct {
 	resourceType, importID string
 }
 
-// asksLive reports whether a plan may ask the broker. An apply plans every resource again, and need not ask: it is told by
-// what it writes and, before that, by an existing resource that this run did not refresh. What an apply creates before
-// its first write cannot be told from a plan, and is looked at again: at most as many resources as go side by side.
-func (rt *runtime) asksLive(exists bool) bool {
-	return !rt.applying.Load() && (!exists || rt.refreshed.Load())
-}
-
 // checkPlan holds what is planned against the live broker, and adds what is wrong: with errors what the broker cannot
 // carry, with warnings what would turn out otherwise than the configuration says. What cannot be asked is said once.
 func (rt *runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnostics) (ok bool) {
@@ -149,7 +142,7 @@ func (p planned) checkExisting(ctx context.Context, rt *runtime, view *rabbitmqa
 	if len(names) == 0 {
 		return nil
 	}
-	block := createRequest{resourceType: p.resourceType, importID: p.importID}.importBlock()
+	block := importBlock(p.resourceType, p.importID)
 	switch {
 	case !p.adopt:
 		diags.AddWarning(fmt.Sprintf("Queue %q exists already", names[0]),

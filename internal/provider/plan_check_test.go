@@ -403,7 +403,7 @@ func TestAppliesReadNothingPerTopic(t *testing.T) {
 
 func TestAppliesAskNothingToPlan(t *testing.T) {
 	t.Parallel()
-	rt := newRuntime(types.StringNull(), types.StringNull())
+	rt := newRuntime(newRun(types.StringNull(), types.StringNull()))
 	if !rt.asksLive(false) || rt.asksLive(true) {
 		t.Error("before anything: what is new is looked at, and what exists was not refreshed")
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/function"
 	"github.com/hashicorp/terraform-plugin-framework/list"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/provider"
 	"github.com/hashicorp/terraform-plugin-framework/provider/schema"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -19,9 +20,6 @@ import (
 
 // Address is where Terraform finds the provider.
 const Address = "registry.terraform.io/redeliver/redeliver"
-
-// TypeName is what every resource's name starts with.
-const TypeName = "redeliver"
 
 var (
 	_ provider.Provider              = (*redeliverProvider)(nil)
@@ -44,12 +42,8 @@ type redeliverProvider struct {
 	statistics time.Duration
 }
 
-type providerModel struct {
-	Convention    types.String `tfsdk:"convention"`
-	ConsumerGroup types.String `tfsdk:"consumer_group"`
-	RabbitMQ      types.Object `tfsdk:"rabbitmq"`
-	SQS           types.Object `tfsdk:"sqs"`
-}
+// services are the brokers. A new one adds its entry here.
+func services() []Service { return []Service{rabbitMQService(), sqsService()} }
 
 func (p *redeliverProvider) Metadata(_ context.Context, _ provider.MetadataRequest, resp *provider.MetadataResponse) {
 	resp.TypeName = TypeName
@@ -71,45 +65,53 @@ func (p *redeliverProvider) Schema(_ context.Context, _ provider.SchemaRequest, 
 				Optional:            true,
 				MarkdownDescription: "The consumer group of resources that name none. Only the `shove` convention has consumer groups.",
 			},
-			"rabbitmq": rabbitMQSchema(),
-			"sqs":      sqsSchema(),
 		},
+	}
+	for _, service := range services() {
+		resp.Schema.Attributes[service.Name] = service.Schema()
 	}
 }
 
 func (p *redeliverProvider) Configure(ctx context.Context, req provider.ConfigureRequest, resp *provider.ConfigureResponse) {
-	var model providerModel
-	if resp.Diagnostics.Append(req.Config.Get(ctx, &model)...); resp.Diagnostics.HasError() {
-		return
+	setup := Setup{Version: p.version, Getenv: p.getenv, Statistics: p.statistics}
+	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("convention"), &setup.Convention)...)
+	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("consumer_group"), &setup.ConsumerGroup)...)
+	var runtimes []any
+	for _, service := range services() {
+		var attribute types.Object
+		resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root(service.Name), &attribute)...)
+		rt, diags := service.Configure(ctx, attribute, setup)
+		resp.Diagnostics.Append(diags...)
+		runtimes = append(runtimes, rt)
 	}
-	rt := newRuntime(model.Convention, model.ConsumerGroup)
-	rt.rabbitMQ.statistics = p.statistics
-	resp.Diagnostics.Append(rt.configureRabbitMQ(ctx, model.RabbitMQ, p.getenv, p.version)...)
-	resp.Diagnostics.Append(rt.configureSQS(ctx, model.SQS, p.version)...)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	resp.ResourceData, resp.DataSourceData, resp.ListResourceData, resp.ActionData = rt, rt, rt, rt
+	resp.ResourceData, resp.DataSourceData, resp.ListResourceData, resp.ActionData = runtimes, runtimes, runtimes, runtimes
 }
 
 func (p *redeliverProvider) Resources(context.Context) []func() resource.Resource {
-	return []func() resource.Resource{
-		newTopicResource, newHoldLadderResource, newDeadLetterQueueResource, newParkedQueueResource,
-		newExchangeResource, newBindingResource,
-		newSQSTopicResource, newSQSDeadLetterQueueResource, newSQSParkedQueueResource,
-	}
+	return ofAll(func(s Service) []func() resource.Resource { return s.Resources })
 }
 
 func (p *redeliverProvider) DataSources(context.Context) []func() datasource.DataSource {
-	return []func() datasource.DataSource{newQueueDataSource, newTopologyDataSource}
+	return ofAll(func(s Service) []func() datasource.DataSource { return s.DataSources })
 }
 
 func (p *redeliverProvider) ListResources(context.Context) []func() list.ListResource {
-	return append(listResources(), sqsListResources()...)
+	return ofAll(func(s Service) []func() list.ListResource { return s.ListResources })
 }
 
 func (p *redeliverProvider) Actions(context.Context) []func() action.Action {
-	return []func() action.Action{newReplayAction}
+	return ofAll(func(s Service) []func() action.Action { return s.Actions })
+}
+
+// ofAll joins what the services have of one kind.
+func ofAll[T any](of func(Service) []T) (all []T) {
+	for _, service := range services() {
+		all = append(all, of(service)...)
+	}
+	return all
 }
 
 func (p *redeliverProvider) Functions(context.Context) []func() function.Function {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
 
@@ -111,17 +110,4 @@ func settingTexts(value attr.Value) []string {
 		return []string{string(text)}
 	}
 	return []string{value.String()}
-}
-
-// whichAttribute says where to look when no broker answered.
-func whichAttribute(err error) string {
-	var unreachable *rabbitmqadmin.UnreachableError
-	if !errors.As(err, &unreachable) {
-		return ""
-	}
-	attribute := "endpoints"
-	if len(unreachable.Endpoints) > 0 && strings.HasPrefix(unreachable.Endpoints[0], "amqp") {
-		attribute = "amqp_endpoints"
-	}
-	return fmt.Sprintf("\nThe addresses are the provider's rabbitmq.%s (or the environment variable %s).", attribute, config.EnvName(attribute))
 }

@@ -51,7 +51,7 @@ func configOf(t *testing.T, given attributes, env map[string]string) rabbitmqadm
 // configuredWith is a runtime that has this configuration, and what was said about it.
 func configuredWith(t *testing.T, given attributes, env map[string]string) (*runtime, diag.Diagnostics) {
 	t.Helper()
-	rt := newRuntime(types.StringNull(), types.StringNull())
+	rt := newRuntime(newRun(types.StringNull(), types.StringNull()))
 	diags := rt.configureRabbitMQ(t.Context(), given.object(t), variables(env), "test")
 	return rt, diags
 }
@@ -224,7 +224,7 @@ func TestEveryAttributeNamesItsVariable(t *testing.T) {
 	}
 	asked := map[string]bool{}
 	var diags diag.Diagnostics
-	rt := newRuntime(types.StringNull(), types.StringNull())
+	rt := newRuntime(newRun(types.StringNull(), types.StringNull()))
 	diags.Append(rt.configureRabbitMQ(t.Context(), types.ObjectNull(nil), func(name string) string {
 		asked[name] = true
 		if name == config.EnvName("username") {

@@ -163,7 +163,7 @@ func (r *bindingResource) warnOfExisting(ctx context.Context, plan *bindingResou
 		return
 	}
 	fate := "Apply will refuse to create it, and change nothing; it may belong to a topic's bindings, or to another resource.\nTo manage it from here on, import it:\n" +
-		createRequest{resourceType: bindingTypeName, importID: plan.ID.ValueString()}.importBlock() + "\nor set adopt_existing = true."
+		importBlock(bindingTypeName, plan.ID.ValueString()) + "\nor set adopt_existing = true."
 	summary := fmt.Sprintf("Binding from exchange %q to %q exists already", b.Source, b.Destination)
 	if plan.AdoptExisting.ValueBool() {
 		fate = "adopt_existing is true: apply takes it over."
@@ -180,7 +180,7 @@ func (r *bindingResource) Create(ctx context.Context, req resource.CreateRequest
 		return
 	}
 	if err := r.create(ctx, &plan); err != nil {
-		addError(&resp.Diagnostics, "Could not create the binding", err)
+		addBrokerError(&resp.Diagnostics, "Could not create the binding", err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
@@ -208,7 +208,7 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 		return fmt.Errorf("the binding from exchange %q to %s %q with key %q in vhost %q exists already, so it was not created and nothing was changed; "+
 			"it may belong to a topic's bindings, or to another resource.\nTo manage it from here on, import it:\n%s\nor set adopt_existing = true",
 			b.Source, b.DestinationType, b.Destination, b.RoutingKey, plan.VHost.ValueString(),
-			createRequest{resourceType: bindingTypeName, importID: plan.ID.ValueString()}.importBlock())
+			importBlock(bindingTypeName, plan.ID.ValueString()))
 	}
 	if found {
 		r.rt.noteAdopted(objectKey("binding", plan.VHost.ValueString(), plan.ID.ValueString()))
@@ -249,13 +249,13 @@ func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, re
 		return
 	}
 	b, _, err := state.binding()
-	if addError(&resp.Diagnostics, "Could not read the binding", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Could not read the binding", err); err != nil {
 		return
 	}
 	r.rt.see(objectKey("binding", state.VHost.ValueString(), state.ID.ValueString()))
 	found, err := findBinding(ctx, admin, state.VHost.ValueString(), b)
 	if err != nil && !errors.Is(err, rabbitmqadmin.ErrNotFound) {
-		addError(&resp.Diagnostics, "Could not read the binding", err)
+		addBrokerError(&resp.Diagnostics, "Could not read the binding", err)
 		return
 	}
 	if !found {
@@ -291,7 +291,7 @@ func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest
 			err = admin.Unbind(ctx, state.VHost.ValueString(), atSwitch(b))
 		}
 	}
-	addError(&resp.Diagnostics, "Could not delete the binding", err)
+	addBrokerError(&resp.Diagnostics, "Could not delete the binding", err)
 }
 
 func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
@@ -300,7 +300,7 @@ func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportSt
 		return
 	}
 	id, err := parseImportID(bindingForm.importText(ctx, req, &resp.Diagnostics), "VHOST/SOURCE/DESTINATION_TYPE/DESTINATION", "routing_key", "arguments")
-	if addError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 		return
 	}
 	m := bindingResourceModel{
@@ -310,7 +310,7 @@ func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportSt
 	}
 	if text := id.params["arguments"]; text != "" {
 		m.Arguments, err = dynamicOf(text)
-		if addError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+		if addBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 			return
 		}
 	}
@@ -318,7 +318,7 @@ func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportSt
 	if err == nil && b.DestinationType != rmqtopology.BindingToQueue && b.DestinationType != rmqtopology.BindingToExchange {
 		err = fmt.Errorf("import id %q: the destination's type is %q; it is %q or %q", id, b.DestinationType, rmqtopology.BindingToQueue, rmqtopology.BindingToExchange)
 	}
-	if addError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 		return
 	}
 	m.ID = types.StringValue(m.importID(b.Arguments))

@@ -178,7 +178,7 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 	} else {
 		objects, err := r.objects(plan, extra)
 		if err != nil {
-			addError(&resp.Diagnostics, "Invalid "+r.noun(), err)
+			addBrokerError(&resp.Diagnostics, "Invalid "+r.noun(), err)
 			return
 		}
 		r.fill(plan, objects)
@@ -244,7 +244,7 @@ func (r *deadEndResource) fill(m *deadEndModel, objects rmqtopology.Objects) {
 func (r *deadEndResource) finish(ctx context.Context, plan *deadEndModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
 	plan.settleVia(defaultVia())
 	if !plan.settle(r.rt) {
-		addError(diags, "Could not apply the "+r.noun(), errUnknown)
+		addBrokerError(diags, "Could not apply the "+r.noun(), errUnknown)
 		return rmqtopology.Objects{}, false
 	}
 	if plan.Name.IsUnknown() {
@@ -252,12 +252,12 @@ func (r *deadEndResource) finish(ctx context.Context, plan *deadEndModel, diags 
 	}
 	extra, _ := plan.extra(diags)
 	objects, err := r.objects(plan, extra)
-	if addError(diags, "Invalid "+r.noun(), err); diags.HasError() {
+	if addBrokerError(diags, "Invalid "+r.noun(), err); diags.HasError() {
 		return objects, false
 	}
 	r.fill(plan, objects)
 	objects, err = r.rt.withPolicies(ctx, &plan.partModel, stringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
-	if addError(diags, "Could not read the policies to merge", err); diags.HasError() {
+	if addBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
 		return objects, false
 	}
 	if plan.Arguments.IsUnknown() {
@@ -281,7 +281,7 @@ func (r *deadEndResource) Create(ctx context.Context, req resource.CreateRequest
 		vhost: plan.VHost.ValueString(), objects: objects, adopt: plan.AdoptExisting.ValueBool(), merge: plan.MergePolicy.ValueBool(), ignore: stringsOf(ctx, plan.IgnoreArguments),
 		resourceType: r.typeName(), importID: plan.ID.ValueString(), diags: &resp.Diagnostics,
 	})
-	addError(&resp.Diagnostics, "Could not create the "+r.noun(), err)
+	addBrokerError(&resp.Diagnostics, "Could not create the "+r.noun(), err)
 	if err == nil || len(left) > 0 {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
@@ -305,7 +305,7 @@ func (r *deadEndResource) Read(ctx context.Context, req resource.ReadRequest, re
 	if err == nil || gone {
 		migrating, err = rabbitmqadmin.IsMigrating(ctx, admin, vhost, state.Name.ValueString())
 	}
-	if addError(&resp.Diagnostics, "Could not read the "+r.noun(), err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Could not read the "+r.noun(), err); err != nil {
 		return
 	}
 	if state.keepWhileMigrating(migrating, state.Arguments) {
@@ -321,21 +321,21 @@ func (r *deadEndResource) Read(ctx context.Context, req resource.ReadRequest, re
 	}
 	if state.Arguments.IsNull() { // it is being imported
 		err := r.recognise(ctx, admin, &state, live)
-		if addError(&resp.Diagnostics, "Could not import the "+r.noun(), err); err != nil {
+		if addBrokerError(&resp.Diagnostics, "Could not import the "+r.noun(), err); err != nil {
 			return
 		}
 	}
 	policies, err := state.readPolicies(ctx, admin, []string{live.Name})
-	if addError(&resp.Diagnostics, "Could not read the policy of the "+r.noun(), err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Could not read the policy of the "+r.noun(), err); err != nil {
 		return
 	}
 	state.Arguments, state.Policy = stringMap(mirrorArguments(live)), state.policyOf(policies, live.Name)
 	objects, err := r.objects(&state, nil)
-	if addError(&resp.Diagnostics, "Invalid "+r.noun(), err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Invalid "+r.noun(), err); err != nil {
 		return
 	}
 	exchanges, bindings, err := mirrorRoutes(ctx, admin, vhost, objects)
-	if addError(&resp.Diagnostics, "Could not read the "+r.noun(), err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Could not read the "+r.noun(), err); err != nil {
 		return
 	}
 	state.Exchanges, state.Bindings = stringSet(exchanges), bindingSet(bindings)
@@ -379,7 +379,7 @@ func (r *deadEndResource) Update(ctx context.Context, req resource.UpdateRequest
 		err = r.rt.repairPolicies(ctx, plan.VHost.ValueString(), plan.MergePolicy.ValueBool(), plan.DeleteNonEmpty.ValueBool(), objects.Queues)
 	}
 	if err != nil {
-		addError(&resp.Diagnostics, "Could not update the "+r.noun(), err)
+		addBrokerError(&resp.Diagnostics, "Could not update the "+r.noun(), err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
@@ -394,7 +394,7 @@ func (r *deadEndResource) Delete(ctx context.Context, req resource.DeleteRequest
 		return
 	}
 	objects, err := r.objects(&state, nil)
-	if addError(&resp.Diagnostics, "Invalid "+r.noun(), err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Invalid "+r.noun(), err); err != nil {
 		return
 	}
 	err = r.rt.removeMigrated(ctx, &state.migrateModel, rabbitmqadmin.SafeDelete{
@@ -414,7 +414,7 @@ func (r *deadEndResource) ImportState(ctx context.Context, req resource.ImportSt
 	}
 	m := deadEndModel{partModel: nullPart(), migrateModel: nullMigrate(), AcknowledgeWarnings: types.SetNull(types.StringType), Arguments: types.MapNull(types.StringType), Policy: types.MapNull(types.StringType), Bindings: types.SetNull(bindingType)}
 	id, topic, err := m.importPart(deadEndForm.importText(ctx, req, &resp.Diagnostics), "name")
-	if addError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 		return
 	}
 	m.Topic = topic
@@ -422,7 +422,7 @@ func (r *deadEndResource) ImportState(ctx context.Context, req resource.ImportSt
 		m.Name = types.StringValue(name)
 	}
 	objects, err := r.objects(&m, nil)
-	if addError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 		return
 	}
 	m.Name = types.StringValue(objects.Queues[0].Name)

@@ -181,7 +181,7 @@ func (r *exchangeResource) warnOfExisting(ctx context.Context, plan *exchangeMod
 		diags.AddWarning(fmt.Sprintf("Exchange %q exists already", name),
 			fmt.Sprintf("In vhost %q it is %s, and the configuration says %s. Apply will refuse to create it, and change nothing. It may have been made by hand, by an application, or by another resource of this name.\n"+
 				"To manage it from here on, import it:\n%s\nor set adopt_existing = true.", vhost, describeExchange(live), describeExchange(want),
-				createRequest{resourceType: exchangeTypeName, importID: plan.importID()}.importBlock()))
+				importBlock(exchangeTypeName, plan.importID())))
 	case describeExchange(live) != describeExchange(want):
 		diags.AddWarning(fmt.Sprintf("Exchange %q exists and cannot be adopted", name),
 			fmt.Sprintf("In vhost %q it is %s, and the configuration says %s: RabbitMQ cannot change an exchange, and apply will refuse it.", vhost, describeExchange(live), describeExchange(want)))
@@ -211,7 +211,7 @@ func (r *exchangeResource) Create(ctx context.Context, req resource.CreateReques
 		return
 	}
 	if err := r.create(ctx, &plan); err != nil {
-		addError(&resp.Diagnostics, "Could not create the exchange", err)
+		addBrokerError(&resp.Diagnostics, "Could not create the exchange", err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
@@ -250,7 +250,7 @@ func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) erro
 		return fmt.Errorf("exchange %q in vhost %q exists already as %s, so it was not created and nothing was changed.\n"+
 			"It may have been made by hand, by an application, or by another resource of this name; create_before_destroy, which a resource also inherits, "+
 			"creates the new exchange while the old one is still there.\nTo manage it from here on, import it:\n%s\nor set adopt_existing = true",
-			name, vhost, describeExchange(live), createRequest{resourceType: exchangeTypeName, importID: plan.importID()}.importBlock())
+			name, vhost, describeExchange(live), importBlock(exchangeTypeName, plan.importID()))
 	case describeExchange(live) != describeExchange(want):
 		return fmt.Errorf("exchange %q in vhost %q exists and cannot be adopted: it is %s and the configuration says %s; RabbitMQ cannot change an exchange",
 			name, vhost, describeExchange(live), describeExchange(want))
@@ -296,7 +296,7 @@ func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, r
 		resp.State.RemoveResource(ctx)
 		return
 	}
-	if addError(&resp.Diagnostics, "Could not read the exchange", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Could not read the exchange", err); err != nil {
 		return
 	}
 	state.ID = types.StringValue(state.importID())
@@ -326,7 +326,7 @@ func (r *exchangeResource) Delete(ctx context.Context, req resource.DeleteReques
 	}
 	err := r.delete(ctx, &state, deleteAnyway(ctx, req.Private, state.DeleteInUse))
 	if err != nil {
-		addError(&resp.Diagnostics, "Could not delete the exchange", err)
+		addBrokerError(&resp.Diagnostics, "Could not delete the exchange", err)
 		clearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
@@ -372,7 +372,7 @@ func (r *exchangeResource) ImportState(ctx context.Context, req resource.ImportS
 		return
 	}
 	id, err := parseImportID(exchangeForm.importText(ctx, req, &resp.Diagnostics), "VHOST/NAME")
-	if addError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 		return
 	}
 	m := exchangeModel{

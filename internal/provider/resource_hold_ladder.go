@@ -156,7 +156,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 	} else {
 		objects, err := r.objects(ctx, plan, extra)
 		if err != nil {
-			addError(&resp.Diagnostics, "Invalid hold ladder", err)
+			addBrokerError(&resp.Diagnostics, "Invalid hold ladder", err)
 			return
 		}
 		r.fill(plan, objects)
@@ -239,17 +239,17 @@ func (r *holdLadderResource) fill(m *holdLadderModel, objects rmqtopology.Object
 func (r *holdLadderResource) finish(ctx context.Context, plan *holdLadderModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
 	plan.settleVia(defaultVia())
 	if !plan.settle(r.rt) {
-		addError(diags, "Could not apply the hold ladder", errUnknown)
+		addBrokerError(diags, "Could not apply the hold ladder", errUnknown)
 		return rmqtopology.Objects{}, false
 	}
 	extra, _ := plan.extra(diags)
 	objects, err := r.objects(ctx, plan, extra)
-	if addError(diags, "Invalid hold ladder", err); diags.HasError() {
+	if addBrokerError(diags, "Invalid hold ladder", err); diags.HasError() {
 		return objects, false
 	}
 	r.fill(plan, objects)
 	objects, err = r.rt.withPolicies(ctx, &plan.partModel, stringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
-	if addError(diags, "Could not read the policies to merge", err); diags.HasError() {
+	if addBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
 		return objects, false
 	}
 	plan.Policies = plan.policiesOf(plannedPolicies(objects.Queues))
@@ -281,7 +281,7 @@ func (r *holdLadderResource) Create(ctx context.Context, req resource.CreateRequ
 		return
 	}
 	left, err := r.rt.create(ctx, r.createRequest(ctx, &plan, objects, &resp.Diagnostics))
-	addError(&resp.Diagnostics, "Could not create the hold ladder", err)
+	addBrokerError(&resp.Diagnostics, "Could not create the hold ladder", err)
 	if err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	} else if len(left) > 0 {
@@ -311,7 +311,7 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 	imported := state.Arguments.IsNull()
 	if state.Delays.IsNull() {
 		found, err := r.recognise(ctx, admin, &state, &resp.Diagnostics)
-		if addError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
+		if addBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
 			return
 		}
 		if !found {
@@ -321,13 +321,13 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 	}
 	r.rt.see(queueKeys(vhost, ownedQueues(&state))...)
 	live, err := readArguments(ctx, admin, vhost, ownedQueues(&state))
-	if addError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
 		return
 	}
 	settings, copied := live, topology.Arguments(nil)
 	if imported {
 		settings, copied, err = state.recogniseVia(ctx, admin, live)
-		if addError(&resp.Diagnostics, "Could not import the hold ladder", err); err != nil {
+		if addBrokerError(&resp.Diagnostics, "Could not import the hold ladder", err); err != nil {
 			return
 		}
 	}
@@ -337,19 +337,19 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 		resp.State.RemoveResource(ctx)
 		return
 	}
-	if addError(&resp.Diagnostics, "Could not read the policies of the hold ladder", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Could not read the policies of the hold ladder", err); err != nil {
 		return
 	}
 	state.Arguments, state.Policies = argumentsMap(live), state.policiesOf(policies)
 	objects, err := r.objects(ctx, &state, nil)
-	if addError(&resp.Diagnostics, "Invalid hold ladder", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Invalid hold ladder", err); err != nil {
 		return
 	}
 	if imported {
 		state.recogniseExtra(objects.Queues, settings, copied)
 	}
 	exchanges, bindings, err := mirrorRoutes(ctx, admin, vhost, objects)
-	if addError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
 		return
 	}
 	state.Exchanges, state.Bindings = stringSet(exchanges), bindingSet(bindings)
@@ -392,7 +392,7 @@ func (r *holdLadderResource) Delete(ctx context.Context, req resource.DeleteRequ
 		return
 	}
 	objects, err := r.objects(ctx, &state, nil)
-	if addError(&resp.Diagnostics, "Invalid hold ladder", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Invalid hold ladder", err); err != nil {
 		return
 	}
 	queues := ownedQueues(&state)
@@ -417,13 +417,13 @@ func (r *holdLadderResource) ImportState(ctx context.Context, req resource.Impor
 		Timeouts: timeouts.Value{Object: types.ObjectNull(map[string]attr.Type{"update": types.StringType})},
 	}
 	id, topic, err := m.importPart(ladderForm.importText(ctx, req, &resp.Diagnostics), "delays")
-	if addError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 		return
 	}
 	m.Topic = topic
 	m.ID = types.StringValue(r.importID(&m))
 	if err := r.importDelays(ctx, &m, id.params["delays"]); err != nil {
-		addError(&resp.Diagnostics, "Invalid import id", err)
+		addBrokerError(&resp.Diagnostics, "Invalid import id", err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)

@@ -22,8 +22,6 @@ const topicTypeName = TypeName + "_rabbitmq_topic"
 
 // The warnings that a topic's acknowledge_warnings accepts.
 const (
-	// warningForeignDeadEnd: the topic is meant to share another topic's dead-letter or parked queue.
-	warningForeignDeadEnd = "foreign_dead_end"
 	// warningClassicInPlace: retries that start anew with every lost connection are accepted.
 	warningClassicInPlace = "in_place_on_classic"
 	// warningUnusedHoldQueues: the hold queues are for delays that handlers ask for.
@@ -73,12 +71,12 @@ func topicQueues(ctx context.Context, m *topicModel) []string {
 func (r *topicResource) fill(ctx context.Context, m *topicModel, spec rmqtopology.Spec, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
 	objects, err := spec.BuildWorkQueue()
 	if err != nil {
-		addError(diags, "Invalid topic", err)
+		addBrokerError(diags, "Invalid topic", err)
 		return objects, false
 	}
 	manifest, err := spec.Manifest()
 	if err != nil {
-		addError(diags, "Invalid topic", err)
+		addBrokerError(diags, "Invalid topic", err)
 		return objects, false
 	}
 	m.ID = types.StringValue(r.importID(m))
@@ -87,7 +85,7 @@ func (r *topicResource) fill(ctx context.Context, m *topicModel, spec rmqtopolog
 	m.Exchanges = stringSet(exchangeNames(objects.Exchanges))
 	home, err := m.home()
 	if err != nil {
-		addError(diags, "Invalid topic", err)
+		addBrokerError(diags, "Invalid topic", err)
 		return objects, false
 	}
 	m.HomeBindings = homeBindings(home, home)
@@ -102,12 +100,12 @@ func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, di
 	plan.takeConfigured(config)
 	plan.settleVia(plan.defaultVia(ctx))
 	if !plan.settle(r.rt) {
-		addError(diags, "Could not apply the topic", errUnknown)
+		addBrokerError(diags, "Could not apply the topic", errUnknown)
 		return rmqtopology.Objects{}, false
 	}
 	spec, _ := plan.spec(ctx, diags)
 	admin, err := r.rt.admin()
-	if addError(diags, "Could not apply the topic", err); diags.HasError() {
+	if addBrokerError(diags, "Could not apply the topic", err); diags.HasError() {
 		return rmqtopology.Objects{}, false
 	}
 	objects, ok := r.fill(ctx, plan, spec, diags)
@@ -115,7 +113,7 @@ func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, di
 		return objects, false
 	}
 	objects, err = r.rt.withPolicies(ctx, &plan.partModel, stringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
-	if addError(diags, "Could not read the policies to merge", err); diags.HasError() {
+	if addBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
 		return objects, false
 	}
 	computed := map[string]map[string]string{}
@@ -139,7 +137,7 @@ func check(ctx context.Context, admin *rabbitmqadmin.Client, spec rmqtopology.Sp
 	broker, err := admin.Ping(ctx)
 	if err != nil {
 		if must {
-			addError(diags, "Could not ask the broker what it can carry", err)
+			addBrokerError(diags, "Could not ask the broker what it can carry", err)
 		}
 		return !must
 	}
@@ -163,11 +161,11 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 		return
 	}
 	if err := r.checkDeadEnds(ctx, plan.Manifest.ValueString()); err != nil {
-		addError(&resp.Diagnostics, "Could not create the topic", err)
+		addBrokerError(&resp.Diagnostics, "Could not create the topic", err)
 		return
 	}
 	left, err := r.rt.create(ctx, r.createRequest(ctx, &plan, objects, &resp.Diagnostics))
-	addError(&resp.Diagnostics, "Could not create the topic", err)
+	addBrokerError(&resp.Diagnostics, "Could not create the topic", err)
 	if err == nil || len(left) > 0 {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
@@ -212,10 +210,6 @@ func (r *topicResource) checkDeadEnds(ctx context.Context, manifest string) erro
 	return nil
 }
 
-// routeWait is how long a topic waits for a dead end that the same apply makes at the same time, because the
-// configuration spells its name instead of referring to it.
-const routeWait = 10 * time.Second
-
 // awaitRoute reports whether a dead end is bound to where the topic sends to it.
 func awaitRoute(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, route rmqtopology.Binding) (bool, error) {
 	for deadline := time.Now().Add(routeWait); ; {
@@ -250,18 +244,18 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	noteImported(ctx, imported, resp)
 	if imported {
 		err := r.recogniseShards(ctx, admin, &state)
-		if addError(&resp.Diagnostics, "Could not import the topic", err); err != nil {
+		if addBrokerError(&resp.Diagnostics, "Could not import the topic", err); err != nil {
 			return
 		}
 	}
 	shown, err := readArguments(ctx, admin, vhost, state.workQueues())
-	if addError(&resp.Diagnostics, "Could not read the topic", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Could not read the topic", err); err != nil {
 		return
 	}
 	migrating := false
 	if state.SequenceShards.ValueInt64() == 0 { // shards are never migrated
 		migrating, err = rabbitmqadmin.IsMigrating(ctx, admin, vhost, state.Name.ValueString())
-		if addError(&resp.Diagnostics, "Could not read the topic", err); err != nil {
+		if addBrokerError(&resp.Diagnostics, "Could not read the topic", err); err != nil {
 			return
 		}
 	}
@@ -275,23 +269,23 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		resp.State.RemoveResource(ctx)
 		return
 	}
-	if addError(&resp.Diagnostics, "Could not read the topic's policies", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Could not read the topic's policies", err); err != nil {
 		return
 	}
 	if imported {
 		err := r.recognise(ctx, admin, &state, shown)
-		if addError(&resp.Diagnostics, "Could not import the topic", err); err != nil {
+		if addBrokerError(&resp.Diagnostics, "Could not import the topic", err); err != nil {
 			return
 		}
 	}
 	state.show(shown)
 	state.showPolicies(policies)
 	objects, err := state.routes(ctx)
-	if addError(&resp.Diagnostics, "Invalid topic", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Invalid topic", err); err != nil {
 		return
 	}
 	exchanges, found, err := mirrorRoutes(ctx, admin, vhost, objects)
-	if addError(&resp.Diagnostics, "Could not read the topic's routes", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err); err != nil {
 		return
 	}
 	if state.Manifest.IsNull() {
@@ -301,7 +295,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		}
 	}
 	home, err := state.home()
-	if addError(&resp.Diagnostics, "Invalid topic", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Invalid topic", err); err != nil {
 		return
 	}
 	state.Exchanges, state.HomeBindings = stringSet(exchanges), homeBindings(home, found)
@@ -350,7 +344,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 		err = r.dropExchanges(ctx, &state, objects)
 	}
 	if err != nil {
-		addError(&resp.Diagnostics, "Could not update the topic", err)
+		addBrokerError(&resp.Diagnostics, "Could not update the topic", err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
@@ -409,7 +403,7 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 		return
 	}
 	objects, err := state.routes(ctx)
-	if addError(&resp.Diagnostics, "Invalid topic", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Invalid topic", err); err != nil {
 		return
 	}
 	err = r.rt.removeMigrated(ctx, &state.migrateModel, rabbitmqadmin.SafeDelete{

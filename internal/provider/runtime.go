@@ -2,25 +2,23 @@ package provider
 
 import (
 	"errors"
-	"fmt"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // runtime is what every resource of one run shares. It lives as long as the
 // provider's process, which is one plan or one apply.
 type runtime struct {
-	// vhost, convention and consumerGroup are the provider's defaults; any of them may be unknown while planning.
-	vhost, convention, consumerGroup types.String
+	*run
+
+	// vhost is the provider's default; it may be unknown while planning.
+	vhost types.String
 
 	rabbitMQ struct {
 		client     *rabbitmqadmin.Client // nil where it is not configured, or not known yet
@@ -32,42 +30,23 @@ type runtime struct {
 		said        sync.Once
 	}
 
-	sqs sqsRuntime
-
-	locks keyedLocks
-
-	// refreshed: this run reads what is there, so that it is a plan. applying: it writes.
-	refreshed, applying atomic.Bool
-
 	// unchecked: that a plan could not ask the broker was said.
 	unchecked sync.Once
 
 	mu sync.Mutex
-	// seen are the queues, exchanges and bindings that the state has, as far as they were refreshed.
-	seen map[string]bool
 	// circles are those in which dead letters go that a plan said something about.
 	circles map[string]bool
 	// plans are what this run plans, by vhost.
 	plans map[string]*rabbitmqadmin.Plan
-	// created are the queues and exchanges that this run made, to tell "two resources with one name" from "it was there".
-	created map[string]bool
-	// adopted are the objects that this run took over, and does not delete: under create_before_destroy a replacement adopts
-	// the very object that its predecessor is then told to destroy.
-	adopted sync.Map
 	// carried are the bindings that went with what this run deleted, by its name: a replacement gets them back.
 	carried map[string][]rmqtopology.Binding
 }
 
-func newRuntime(convention, consumerGroup types.String) *runtime {
-	rt := &runtime{
-		vhost: types.StringValue(rmqtopology.DefaultVHost), convention: convention, consumerGroup: consumerGroup,
-		seen: map[string]bool{}, circles: map[string]bool{}, plans: map[string]*rabbitmqadmin.Plan{}, created: map[string]bool{},
-		carried: map[string][]rmqtopology.Binding{},
+func newRuntime(defaults *run) *runtime {
+	return &runtime{
+		run: defaults, vhost: types.StringValue(rmqtopology.DefaultVHost),
+		circles: map[string]bool{}, plans: map[string]*rabbitmqadmin.Plan{}, carried: map[string][]rmqtopology.Binding{},
 	}
-	if convention.IsNull() {
-		rt.convention = types.StringValue(string(topology.Redeliver))
-	}
-	return rt
 }
 
 var (
@@ -104,7 +83,7 @@ func (rt *runtime) reader(diags *diag.Diagnostics) (*rabbitmqadmin.View, bool) {
 	case err != nil:
 		rt.refuseUnconfigured(diags)
 	case rt.rabbitMQ.unreachable != nil:
-		rt.rabbitMQ.said.Do(func() { addError(diags, "RabbitMQ does not answer", rt.rabbitMQ.unreachable) })
+		rt.rabbitMQ.said.Do(func() { addBrokerError(diags, "RabbitMQ does not answer", rt.rabbitMQ.unreachable) })
 	default:
 		return client.View(), true
 	}
@@ -114,7 +93,7 @@ func (rt *runtime) reader(diags *diag.Diagnostics) (*rabbitmqadmin.View, bool) {
 // refuseUnconfigured says once that there is no RabbitMQ, which every resource needs.
 func (rt *runtime) refuseUnconfigured(diags *diag.Diagnostics) {
 	if _, err := rt.client(); errors.Is(err, errNotConfigured) {
-		rt.rabbitMQ.said.Do(func() { addError(diags, "RabbitMQ is not configured", err) })
+		rt.rabbitMQ.said.Do(func() { addBrokerError(diags, "RabbitMQ is not configured", err) })
 	}
 }
 
@@ -136,49 +115,6 @@ func (rt *runtime) view() (*rabbitmqadmin.View, error) {
 	return client.View(), nil
 }
 
-// see notes that the state has objects.
-func (rt *runtime) see(keys ...string) {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	for _, key := range keys {
-		rt.seen[key] = true
-	}
-}
-
-func (rt *runtime) wasSeen(key string) bool {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	return rt.seen[key]
-}
-
-// objectKey names a queue or exchange across the run.
-func objectKey(kind, vhost, name string) string { return kind + "\x00" + vhost + "\x00" + name }
-
-func (rt *runtime) noteCreated(key string) {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	rt.created[key] = true
-}
-
-func (rt *runtime) forgetCreated(key string) {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	delete(rt.created, key)
-}
-
-func (rt *runtime) wasCreated(key string) bool {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	return rt.created[key]
-}
-
-func (rt *runtime) noteAdopted(key string) { rt.adopted.Store(key, true) }
-
-func (rt *runtime) wasAdopted(key string) bool {
-	_, adopted := rt.adopted.Load(key)
-	return adopted
-}
-
 // carry keeps the bindings of something deleted for whatever is created under its name later in this run.
 func (rt *runtime) carry(key string, bindings []rmqtopology.Binding) {
 	rt.forgetCreated(key)
@@ -198,37 +134,6 @@ func (rt *runtime) takeCarried(key string) []rmqtopology.Binding {
 	return bindings
 }
 
-// keyedLocks serialises work on objects of one name.
-type keyedLocks struct {
-	mu    sync.Mutex
-	locks map[string]*sync.Mutex
-}
-
-// lock takes the locks of all keys, in one order so that two callers never wait for each other, and returns their release.
-func (k *keyedLocks) lock(keys ...string) (release func()) {
-	keys = slices.Compact(slices.Sorted(slices.Values(keys)))
-	held := make([]*sync.Mutex, 0, len(keys))
-	for _, key := range keys {
-		k.mu.Lock()
-		if k.locks == nil {
-			k.locks = map[string]*sync.Mutex{}
-		}
-		l, ok := k.locks[key]
-		if !ok {
-			l = &sync.Mutex{}
-			k.locks[key] = l
-		}
-		k.mu.Unlock()
-		l.Lock()
-		held = append(held, l)
-	}
-	return func() {
-		for _, l := range held {
-			l.Unlock()
-		}
-	}
-}
-
 // identity is what a part of a topic is identified by besides the topic, as far as it is known: what m says first, then
 // the provider's defaults. While a default is not known, what the state has is kept, or every queue would be replaced.
 func (rt *runtime) identity(m, state *partModel) (vhost, convention, group types.String) {
@@ -236,11 +141,7 @@ func (rt *runtime) identity(m, state *partModel) (vhost, convention, group types
 		state = &partModel{VHost: types.StringUnknown(), Convention: types.StringUnknown(), ConsumerGroup: types.StringUnknown()}
 	}
 	vhost = defaulted(m.VHost, rt.vhost, state.VHost)
-	convention = defaulted(m.Convention, rt.convention, state.Convention)
-	group = m.ConsumerGroup
-	if convention.IsUnknown() || topology.Convention(convention.ValueString()).HasConsumerGroups() {
-		group = defaulted(group, rt.consumerGroup, state.ConsumerGroup)
-	}
+	convention, group = rt.names(m.Convention, m.ConsumerGroup, state.Convention, state.ConsumerGroup)
 	return vhost, convention, group
 }
 
@@ -254,32 +155,10 @@ func (rt *runtime) plannedVHost(config types.String, state *types.String, diags 
 	return defaulted(config, rt.vhost, have)
 }
 
-// defaulted is an attribute as it is configured, or else the provider's default, or else what the state has.
-func defaulted(configured, fallback, state types.String) types.String {
-	switch {
-	case !configured.IsNull():
-		return configured
-	case !fallback.IsUnknown():
-		return fallback
-	default:
-		return state
-	}
-}
-
 // configured is what the framework hands every resource.
 type configured struct{ rt *runtime }
 
-func (c *configured) configure(data any, diags *diag.Diagnostics) {
-	if data == nil {
-		return // validation runs without a configured provider, and nothing else does
-	}
-	rt, ok := data.(*runtime)
-	if !ok {
-		diags.AddError("Unexpected provider data", fmt.Sprintf("The provider handed a resource %T. This is a bug in the provider.", data))
-		return
-	}
-	c.rt = rt
-}
+func (c *configured) configure(data any, diags *diag.Diagnostics) { runtimeOf(data, &c.rt, diags) }
 
 // canImport refuses an import while no broker can be read: every one of them, since it would otherwise go on with a state in
 // which nothing is, and fail for a reason that is none.
@@ -292,9 +171,9 @@ func (c *configured) canImport(diags *diag.Diagnostics) bool {
 	case errors.Is(err, errUnknown): // the refresh says so
 		return true
 	case err != nil:
-		addError(diags, "RabbitMQ is not configured", err)
+		addBrokerError(diags, "RabbitMQ is not configured", err)
 	case c.rt.rabbitMQ.unreachable != nil:
-		addError(diags, "RabbitMQ does not answer", c.rt.rabbitMQ.unreachable)
+		addBrokerError(diags, "RabbitMQ does not answer", c.rt.rabbitMQ.unreachable)
 	default:
 		return true
 	}

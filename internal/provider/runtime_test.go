@@ -43,7 +43,7 @@ func TestKeyedLocksLetOtherNamesThrough(t *testing.T) {
 
 func TestCarriedBindingsAreGivenBackOnce(t *testing.T) {
 	t.Parallel()
-	rt := newRuntime(types.StringNull(), types.StringNull())
+	rt := newRuntime(newRun(types.StringNull(), types.StringNull()))
 	key := objectKey("queue", "/", "orders")
 	rt.noteCreated(key)
 	rt.carry(key, []rmqtopology.Binding{{Source: "x"}})
@@ -94,7 +94,7 @@ func TestIdentityDefaults(t *testing.T) {
 			text("p"), text("shove"), null, model(unknown, null, null), model(text("s"), text("shove"), null), model(unknown, text("shove"), null),
 		},
 	} {
-		rt := newRuntime(test.convention, test.group)
+		rt := newRuntime(newRun(test.convention, test.group))
 		rt.vhost = test.vhost
 		vhost, convention, group := rt.identity(test.config, test.state)
 		if !vhost.Equal(test.want.VHost) || !convention.Equal(test.want.Convention) || !group.Equal(test.want.ConsumerGroup) {

@@ -20,6 +20,8 @@ import (
 // sqsRuntime is what the SQS resources of one run share. Its client is made by the first that needs it: a configuration without
 // any never touches AWS.
 type sqsRuntime struct {
+	*run
+
 	cfg sqsadmin.Config
 	// defaultTags may be unknown while planning, or have unknown values.
 	defaultTags types.Map
@@ -29,8 +31,9 @@ type sqsRuntime struct {
 	once   sync.Once
 	client *sqsadmin.Client
 	err    error
-	// noted are the attributes of queues, by ARN, as this run read or plans them.
-	noted map[string]sqstopology.Attributes
+	mu     sync.Mutex
+	// attributes are those of queues, by ARN, as this run read or plans them.
+	attributes map[string]sqstopology.Attributes
 
 	// said: why SQS cannot be used was reported. unchecked: that a plan could not ask was said.
 	said, unchecked sync.Once
@@ -39,11 +42,11 @@ type sqsRuntime struct {
 var errSQSUnknown = errors.New("the provider's SQS configuration is not known yet: it comes from a resource that was not applied; apply that first (terraform apply -target=...)")
 
 // configureSQS reads the configuration. It looks for nothing: what it leaves out the client looks for, once there is one.
-func (rt *runtime) configureSQS(ctx context.Context, object types.Object, version string) diag.Diagnostics {
+func (rt *sqsRuntime) configureSQS(ctx context.Context, object types.Object, version string) diag.Diagnostics {
 	var diags diag.Diagnostics
-	rt.sqs.defaultTags = types.MapNull(types.StringType)
+	rt.defaultTags = types.MapNull(types.StringType)
 	if object.IsUnknown() {
-		rt.sqs.unknown, rt.sqs.defaultTags = true, types.MapUnknown(types.StringType)
+		rt.unknown, rt.defaultTags = true, types.MapUnknown(types.StringType)
 		return diags
 	}
 	var m sqsConfigModel
@@ -51,39 +54,39 @@ func (rt *runtime) configureSQS(ctx context.Context, object types.Object, versio
 		if diags.Append(object.As(ctx, &m, basetypes.ObjectAsOptions{})...); diags.HasError() {
 			return diags
 		}
-		rt.sqs.defaultTags = m.DefaultTags
+		rt.defaultTags = m.DefaultTags
 	}
 	switch {
 	case !fullyKnown(m.IgnoreTags):
-		rt.sqs.defaultTags = types.MapUnknown(types.StringType) // nor are the tags of any queue known
+		rt.defaultTags = types.MapUnknown(types.StringType) // nor are the tags of any queue known
 	case !m.IgnoreTags.IsNull():
 		var ignored ignoreTagsModel
 		diags.Append(m.IgnoreTags.As(ctx, &ignored, basetypes.ObjectAsOptions{})...)
-		rt.sqs.cfg.IgnoreTags = sqsadmin.IgnoreTags{Keys: stringsOf(ctx, ignored.Keys), Prefixes: stringsOf(ctx, ignored.KeyPrefixes)}
+		rt.cfg.IgnoreTags = sqsadmin.IgnoreTags{Keys: stringsOf(ctx, ignored.Keys), Prefixes: stringsOf(ctx, ignored.KeyPrefixes)}
 	}
 	for _, value := range []attr.Value{m.Region, m.Profile, m.Endpoint, m.AccessKey, m.SecretKey, m.SessionToken, m.AssumeRole, m.AccountID, m.MaxRetries, m.IgnoreTags} {
-		rt.sqs.unknown = rt.sqs.unknown || !fullyKnown(value)
+		rt.unknown = rt.unknown || !fullyKnown(value)
 	}
-	if rt.sqs.unknown {
+	if rt.unknown {
 		return diags
 	}
-	rt.sqs.cfg = sqsadmin.Config{
+	rt.cfg = sqsadmin.Config{
 		Region: m.Region.ValueString(), Profile: m.Profile.ValueString(), Endpoint: m.Endpoint.ValueString(),
 		AccessKey: m.AccessKey.ValueString(), SecretKey: m.SecretKey.ValueString(), SessionToken: m.SessionToken.ValueString(),
-		Account: m.AccountID.ValueString(), UserAgentVersion: version, IgnoreTags: rt.sqs.cfg.IgnoreTags,
+		Account: m.AccountID.ValueString(), UserAgentVersion: version, IgnoreTags: rt.cfg.IgnoreTags,
 		Logf:      func(ctx context.Context, msg string, fields map[string]any) { tflog.Debug(ctx, msg, fields) },
 		Progressf: func(ctx context.Context, msg string, fields map[string]any) { tflog.Info(ctx, msg, fields) },
 	}
 	if !m.MaxRetries.IsNull() {
 		n := int(m.MaxRetries.ValueInt64())
-		rt.sqs.cfg.MaxRetries = &n
+		rt.cfg.MaxRetries = &n
 	}
 	if !m.AssumeRole.IsNull() {
 		var role assumeRoleModel
 		diags.Append(m.AssumeRole.As(ctx, &role, basetypes.ObjectAsOptions{})...)
-		rt.sqs.cfg.AssumeRole = sqsadmin.AssumeRole{ARN: role.RoleARN.ValueString(), SessionName: role.SessionName.ValueString(), ExternalID: role.ExternalID.ValueString()}
+		rt.cfg.AssumeRole = sqsadmin.AssumeRole{ARN: role.RoleARN.ValueString(), SessionName: role.SessionName.ValueString(), ExternalID: role.ExternalID.ValueString()}
 	}
-	if err := rt.sqs.cfg.Validate(); err != nil {
+	if err := rt.cfg.Validate(); err != nil {
 		diags.AddAttributeError(path.Root("sqs"), "Invalid SQS configuration", sentence(err))
 	}
 	return diags
@@ -98,21 +101,21 @@ type sqsPlace struct {
 }
 
 // sqsPlace says where queues are. Who only plans can go on without.
-func (rt *runtime) sqsPlace(ctx context.Context) (sqsPlace, error) {
-	if rt.sqs.unknown {
+func (rt *sqsRuntime) sqsPlace(ctx context.Context) (sqsPlace, error) {
+	if rt.unknown {
 		return sqsPlace{}, errSQSUnknown
 	}
-	rt.sqs.once.Do(func() { rt.sqs.client, rt.sqs.err = sqsadmin.New(context.WithoutCancel(ctx), rt.sqs.cfg) })
-	if rt.sqs.err != nil {
-		return sqsPlace{}, rt.sqs.err
+	rt.once.Do(func() { rt.client, rt.err = sqsadmin.New(context.WithoutCancel(ctx), rt.cfg) })
+	if rt.err != nil {
+		return sqsPlace{}, rt.err
 	}
-	account, err := rt.sqs.client.Account(ctx)
+	account, err := rt.client.Account(ctx)
 	if err != nil {
 		return sqsPlace{}, err
 	}
-	region := rt.sqs.client.Region()
+	region := rt.client.Region()
 	return sqsPlace{
-		client: rt.sqs.client, endpoint: rt.sqs.client.Endpoint(),
+		client: rt.client, endpoint: rt.client.Endpoint(),
 		where: sqstopology.Identity{Region: region, Account: account, Partition: sqstopology.PartitionOf(region)},
 	}, nil
 }
@@ -148,12 +151,12 @@ func (p sqsPlace) refuseElsewhere(arn string) error {
 }
 
 // saySQS says once why SQS cannot be used, which every resource needs.
-func (rt *runtime) saySQS(diags *diag.Diagnostics, err error) {
-	rt.sqs.said.Do(func() { addError(diags, "SQS cannot be used", err) })
+func (rt *sqsRuntime) saySQS(diags *diag.Diagnostics, err error) {
+	rt.said.Do(func() { addError(diags, "SQS cannot be used", err) })
 }
 
 // sqsReader returns where queues are for a refresh. While that is not known, or cannot be, the state is kept as it is.
-func (rt *runtime) sqsReader(ctx context.Context, diags *diag.Diagnostics) (sqsPlace, bool) {
+func (rt *sqsRuntime) sqsReader(ctx context.Context, diags *diag.Diagnostics) (sqsPlace, bool) {
 	rt.refreshed.Store(true)
 	place, err := rt.sqsPlace(ctx)
 	switch {
@@ -169,17 +172,22 @@ func (rt *runtime) sqsReader(ctx context.Context, diags *diag.Diagnostics) (sqsP
 
 // mergedTags are the default tags with a resource's own over them, without those that are ignored; unknown while any is
 // not known.
-func (rt *runtime) mergedTags(own types.Map) types.Map {
-	if !fullyKnown(own) || !fullyKnown(rt.sqs.defaultTags) {
+func (rt *sqsRuntime) mergedTags(own types.Map) types.Map {
+	if !fullyKnown(own) || !fullyKnown(rt.defaultTags) {
 		return types.MapUnknown(types.StringType)
 	}
 	merged := map[string]attr.Value{}
-	for _, tags := range []types.Map{rt.sqs.defaultTags, own} {
+	for _, tags := range []types.Map{rt.defaultTags, own} {
 		for key, value := range tags.Elements() {
-			if !value.IsNull() && !rt.sqs.cfg.IgnoreTags.Match(key) { // as if it were not written, so that a condition can leave out a tag
+			if !value.IsNull() && !rt.cfg.IgnoreTags.Match(key) { // as if it were not written, so that a condition can leave out a tag
 				merged[key] = value
 			}
 		}
 	}
 	return types.MapValueMust(types.StringType, merged)
 }
+
+// sqsConfigured is what the framework hands every resource.
+type sqsConfigured struct{ rt *sqsRuntime }
+
+func (c *sqsConfigured) configure(data any, diags *diag.Diagnostics) { runtimeOf(data, &c.rt, diags) }

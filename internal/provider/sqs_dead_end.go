@@ -19,7 +19,7 @@ import (
 
 // sqsDeadEndResource is the dead-letter queue or the parked queue of a topic on SQS. The two differ in nothing but their role.
 type sqsDeadEndResource struct {
-	configured
+	sqsConfigured
 	role topology.Role
 }
 
@@ -46,7 +46,7 @@ type sqsDeadEndModel struct {
 }
 
 // noun is what the queue is called in text.
-func (r *sqsDeadEndResource) noun() string { return (&deadEndResource{role: r.role}).noun() }
+func (r *sqsDeadEndResource) noun() string { return r.role.Text() }
 
 func (r *sqsDeadEndResource) typeName() string {
 	return TypeName + "_sqs_" + strings.NewReplacer("-", "_", " ", "_").Replace(r.noun())

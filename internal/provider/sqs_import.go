@@ -92,7 +92,7 @@ func parseSQSImport(text string, params ...string) (sqsImport, error) {
 }
 
 // importSQS reads an import id into the attributes of the identity, and says whose topic's the queue is.
-func (m *sqsPartModel) importSQS(ctx context.Context, rt *runtime, text string, role topology.Role) (topic types.String, err error) {
+func (m *sqsPartModel) importSQS(ctx context.Context, rt *sqsRuntime, text string, role topology.Role) (topic types.String, err error) {
 	params := []string{"convention", "consumer_group"}
 	if role != topology.RoleWork {
 		params = append(params, "topic")

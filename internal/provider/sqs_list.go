@@ -18,7 +18,7 @@ import (
 // sqsListResource finds the resources of one type that an account has in a region, for terraform query: by the names that a
 // convention gives queues, whoever made them.
 type sqsListResource struct {
-	configured
+	sqsConfigured
 	managed managedResource
 	form    identityForm
 	// description is the documentation's.

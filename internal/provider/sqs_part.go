@@ -17,7 +17,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
@@ -157,21 +156,17 @@ func nullSQSPart() sqsPartModel {
 }
 
 // resolve fills in what the configuration leaves to the provider's defaults. known is false while any of it is not known.
-func (m *sqsPartModel) resolve(rt *runtime, state *sqsPartModel) (known bool) {
-	part := func(m *sqsPartModel) *partModel {
-		return &partModel{VHost: types.StringValue(rmqtopology.DefaultVHost), Convention: m.Convention, ConsumerGroup: m.ConsumerGroup}
-	}
-	resolved, before := part(m), (*partModel)(nil)
+func (m *sqsPartModel) resolve(rt *sqsRuntime, state *sqsPartModel) (known bool) {
+	before := &sqsPartModel{Convention: types.StringUnknown(), ConsumerGroup: types.StringUnknown()}
 	if state != nil {
-		before = part(state)
+		before = state
 	}
-	known = resolved.resolve(rt, before)
-	m.Convention, m.ConsumerGroup = resolved.Convention, resolved.ConsumerGroup
-	return known && !m.FIFO.IsUnknown()
+	m.Convention, m.ConsumerGroup = rt.names(m.Convention, m.ConsumerGroup, before.Convention, before.ConsumerGroup)
+	return !m.Convention.IsUnknown() && !m.ConsumerGroup.IsUnknown() && !m.FIFO.IsUnknown()
 }
 
 // settle is resolve once everything can be known: what the plan knew is kept.
-func (m *sqsPartModel) settle(rt *runtime) (known bool) {
+func (m *sqsPartModel) settle(rt *sqsRuntime) (known bool) {
 	for _, attribute := range []*types.String{&m.Convention, &m.ConsumerGroup} {
 		if attribute.IsUnknown() {
 			*attribute = types.StringNull()
@@ -189,8 +184,7 @@ func (m *sqsPartModel) identityOf(topic types.String) sqstopology.Identity {
 
 // params are the import id's parameters that tell the identity from the default.
 func (m *sqsPartModel) params() map[string]string {
-	part := partModel{Convention: m.Convention, ConsumerGroup: m.ConsumerGroup}
-	return part.params()
+	return namesParams(m.Convention, m.ConsumerGroup)
 }
 
 // settings reads the configured settings of the queue, its tags among them. known is false while any of them is not known,
@@ -255,9 +249,9 @@ func (m *sqsPartModel) recogniseSettings(live sqstopology.Attributes, role topol
 }
 
 // recogniseTags fills in the tags of a queue that is being imported: those that no default tag explains.
-func (m *sqsPartModel) recogniseTags(rt *runtime, live map[string]string) {
+func (m *sqsPartModel) recogniseTags(rt *sqsRuntime, live map[string]string) {
 	own := maps.Clone(live)
-	for key, value := range rt.sqs.defaultTags.Elements() {
+	for key, value := range rt.defaultTags.Elements() {
 		if text, ok := value.(types.String); ok && own[key] == text.ValueString() {
 			delete(own, key)
 		}

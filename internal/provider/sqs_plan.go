@@ -20,7 +20,7 @@ import (
 
 // sqsPlanning is the plan of one queue on its way.
 type sqsPlanning struct {
-	rt   *runtime
+	rt   *sqsRuntime
 	resp *resource.ModifyPlanResponse
 	// plan is the queue's part of what is planned, and before that of the state; nil where there is none.
 	plan, before *sqsPartModel
@@ -39,7 +39,7 @@ type sqsPlanning struct {
 
 // beginSQSPlan computes anew from the configuration what all queues have in common, so that removing an attribute unsets
 // it, and asks for a replacement where the queue becomes another one.
-func (rt *runtime) beginSQSPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse, config, plan, before *sqsPartModel, resourceType string) *sqsPlanning {
+func (rt *sqsRuntime) beginSQSPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse, config, plan, before *sqsPartModel, resourceType string) *sqsPlanning {
 	p := &sqsPlanning{rt: rt, resp: resp, plan: plan, before: before, resourceType: resourceType, replacing: before == nil && isSecondPlan(ctx, req.Private)}
 	passToDelete(ctx, resp.Private, plan.DeleteNonEmpty, &resp.Diagnostics)
 	plan.Convention, plan.ConsumerGroup = config.Convention, config.ConsumerGroup
@@ -157,26 +157,22 @@ func comparedSQS(want, live sqstopology.Attributes) string {
 	return strings.Join(lines, "\n")
 }
 
-func importBlock(resourceType, id string) string {
-	return createRequest{resourceType: resourceType, importID: id}.importBlock()
-}
-
 // sqsKey names a queue across the run.
 func sqsKey(arn string) string { return objectKey("sqs", "", arn) }
 
 // saySQSUnchecked says once what a plan could not look at, and why.
-func (rt *runtime) saySQSUnchecked(diags *diag.Diagnostics, err error) {
+func (rt *sqsRuntime) saySQSUnchecked(diags *diag.Diagnostics, err error) {
 	if rt.applying.Load() {
 		return // said by whatever is written
 	}
-	rt.sqs.unchecked.Do(func() {
+	rt.unchecked.Do(func() {
 		diags.AddWarning("The plan was not checked against SQS", sentence(err)+
 			" So this plan does not say, or not in full, whether its queues exist already and what they hold. Apply still refuses to take over what exists, and to delete what holds messages.")
 	})
 }
 
 // warnOfSQSMessages says how many messages a destroy or a replacement meets, and what will happen.
-func (rt *runtime) warnOfSQSMessages(ctx context.Context, diags *diag.Diagnostics, state *sqsPartModel, name string, deleteNonEmpty bool, fate string) {
+func (rt *sqsRuntime) warnOfSQSMessages(ctx context.Context, diags *diag.Diagnostics, state *sqsPartModel, name string, deleteNonEmpty bool, fate string) {
 	place, err := rt.sqsPlace(ctx)
 	if err != nil || rt.applying.Load() || place.refuseElsewhere(state.ARN.ValueString()) != nil {
 		return
@@ -194,7 +190,7 @@ func (rt *runtime) warnOfSQSMessages(ctx context.Context, diags *diag.Diagnostic
 
 // warnOfRedriving says which queues still redrive to one that is to be replaced. They may be led elsewhere before it is
 // deleted, which a plan of one resource cannot know.
-func (rt *runtime) warnOfRedriving(ctx context.Context, diags *diag.Diagnostics, name string, deleteNonEmpty bool) {
+func (rt *sqsRuntime) warnOfRedriving(ctx context.Context, diags *diag.Diagnostics, name string, deleteNonEmpty bool) {
 	place, err := rt.sqsPlace(ctx)
 	if err != nil || deleteNonEmpty || rt.applying.Load() {
 		return
@@ -208,13 +204,13 @@ func (rt *runtime) warnOfRedriving(ctx context.Context, diags *diag.Diagnostics,
 }
 
 // noteSQS notes what this run read or plans of a queue, for the topics that point at it.
-func (rt *runtime) noteSQS(arn string, attributes sqstopology.Attributes) {
+func (rt *sqsRuntime) noteSQS(arn string, attributes sqstopology.Attributes) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	if rt.sqs.noted == nil {
-		rt.sqs.noted = map[string]sqstopology.Attributes{}
+	if rt.attributes == nil {
+		rt.attributes = map[string]sqstopology.Attributes{}
 	}
-	rt.sqs.noted[arn] = attributes
+	rt.attributes[arn] = attributes
 }
 
 // warnOfRetention says of a dead-letter queue that it is to keep messages for a shorter time than the live queue that redrives
@@ -241,7 +237,7 @@ func (p *sqsPlanning) warnOfRetention(ctx context.Context, source string, retent
 func (p *sqsPlanning) deadLetterRetention(ctx context.Context, queue string) time.Duration {
 	address := p.place.address(queue)
 	p.rt.mu.Lock()
-	noted, ok := p.rt.sqs.noted[address.ARN]
+	noted, ok := p.rt.attributes[address.ARN]
 	p.rt.mu.Unlock()
 	if ok {
 		return noted.Retention()

@@ -15,7 +15,7 @@ import (
 
 // finishSQS computes, with everything known, what a plan may have left unknown of what all queues have in common, and says
 // where the queue is. Whoever calls it is about to write.
-func (rt *runtime) finishSQS(ctx context.Context, plan *sqsPartModel) (sqsPlace, error) {
+func (rt *sqsRuntime) finishSQS(ctx context.Context, plan *sqsPartModel) (sqsPlace, error) {
 	rt.applying.Store(true)
 	plan.TagsAll = rt.mergedTags(plan.Tags)
 	if !plan.settle(rt) || plan.TagsAll.IsUnknown() {
@@ -38,7 +38,7 @@ func (m *sqsPartModel) finished(ctx context.Context, address sqsadmin.Address, a
 }
 
 // createSQS makes a queue, or takes over the one that is there. made says that it is the resource's now, whatever else failed.
-func (rt *runtime) createSQS(ctx context.Context, place sqsPlace, m *sqsPartModel, queue sqsadmin.Queue, resourceType string) (made bool, err error) {
+func (rt *sqsRuntime) createSQS(ctx context.Context, place sqsPlace, m *sqsPartModel, queue sqsadmin.Queue, resourceType string) (made bool, err error) {
 	ctx, cancel, err := withTimeout(ctx, m.Timeouts.Create)
 	if err != nil {
 		return false, err
@@ -79,7 +79,7 @@ func (rt *runtime) createSQS(ctx context.Context, place sqsPlace, m *sqsPartMode
 }
 
 // updateSQS sets what differs.
-func (rt *runtime) updateSQS(ctx context.Context, place sqsPlace, m *sqsPartModel, queue sqsadmin.Queue) error {
+func (rt *sqsRuntime) updateSQS(ctx context.Context, place sqsPlace, m *sqsPartModel, queue sqsadmin.Queue) error {
 	if err := place.refuseElsewhere(m.ARN.ValueString()); err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (rt *runtime) updateSQS(ctx context.Context, place sqsPlace, m *sqsPartMode
 }
 
 // deleteSQS deletes the queue that the state has.
-func (rt *runtime) deleteSQS(ctx context.Context, state *sqsPartModel, name string, deleteNonEmpty bool) error {
+func (rt *sqsRuntime) deleteSQS(ctx context.Context, state *sqsPartModel, name string, deleteNonEmpty bool) error {
 	rt.applying.Store(true)
 	place, err := rt.sqsPlace(ctx)
 	if err != nil {
@@ -130,7 +130,7 @@ func withTimeout(ctx context.Context, of func(context.Context, time.Duration) (t
 }
 
 // readSQS reads the queue that the state has and shows it there. found is false where it is gone, ok where nothing was read.
-func (rt *runtime) readSQS(ctx context.Context, m *sqsPartModel, name string, diags *diag.Diagnostics) (live sqsadmin.LiveQueue, place sqsPlace, found, ok bool) {
+func (rt *sqsRuntime) readSQS(ctx context.Context, m *sqsPartModel, name string, diags *diag.Diagnostics) (live sqsadmin.LiveQueue, place sqsPlace, found, ok bool) {
 	place, ok = rt.sqsReader(ctx, diags)
 	if !ok {
 		return live, place, false, false

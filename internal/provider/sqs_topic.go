@@ -21,7 +21,7 @@ import (
 
 const sqsTopicTypeName = TypeName + "_sqs_topic"
 
-type sqsTopicResource struct{ configured }
+type sqsTopicResource struct{ sqsConfigured }
 
 var (
 	_ resource.ResourceWithConfigure   = (*sqsTopicResource)(nil)

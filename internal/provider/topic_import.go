@@ -133,7 +133,7 @@ func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStat
 		HomeBindings: types.SetNull(bindingType),
 	}
 	_, topic, err := m.importPart(topicForm.importText(ctx, req, &resp.Diagnostics))
-	if addError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+	if addBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 		return
 	}
 	m.Name = topic

@@ -157,7 +157,7 @@ func (r *topicResource) planArguments(ctx context.Context, plan, state *topicMod
 	}
 	objects, err := spec.BuildWorkQueue()
 	if err != nil {
-		addError(&resp.Diagnostics, "Invalid topic", err)
+		addBrokerError(&resp.Diagnostics, "Invalid topic", err)
 		return
 	}
 	objects, unmerged := r.rt.withPolicies(ctx, &plan.partModel, stringsOf(ctx, plan.AcknowledgeWarnings), objects, &resp.Diagnostics)

@@ -25,7 +25,7 @@ func TestErrorsPointAtTheirAttribute(t *testing.T) {
 		"retry strategy \"in_place\" waits in delivery": path.Empty(),
 	} {
 		var diags diag.Diagnostics
-		addError(&diags, "Invalid topic", errors.New(text))
+		addBrokerError(&diags, "Invalid topic", errors.New(text))
 		at := path.Empty()
 		if d, ok := diags[0].(diag.DiagnosticWithPath); ok {
 			at = d.Path()
