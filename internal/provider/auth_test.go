@@ -126,7 +126,7 @@ provider "redeliver" {
     vhost          = %q
   }
 }
-`, p.URL, ca.pem, cert, key, b.vhost) + shop
+`, p.URL, ca.PEM, cert, key, b.vhost) + shop
 	}
 	b.run(
 		resource.TestStep{Config: config("terraform"), Check: b.there("exchanges/%s/shop")},

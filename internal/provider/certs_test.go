@@ -21,14 +21,14 @@ type authority struct {
 	t    *testing.T
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
-	// pem is the authority's own certificate.
-	pem string
+	// PEM is the authority's own certificate.
+	PEM string
 }
 
 func newAuthority(t *testing.T) *authority {
 	t.Helper()
 	a := &authority{t: t}
-	a.cert, a.key, a.pem, _ = a.issue("authority", func(c *x509.Certificate) {
+	a.cert, a.key, a.PEM, _ = a.issue("authority", func(c *x509.Certificate) {
 		c.IsCA, c.BasicConstraintsValid, c.KeyUsage = true, true, x509.KeyUsageCertSign
 	})
 	return a

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
@@ -71,7 +72,7 @@ func TestExamplesAreImported(t *testing.T) {
 			c := exampleLine(t, filepath.Join(filepath.Dir(path), "resource.tf"))
 			c.apply()
 			c.must("state", "rm", string(command[1]))
-			id := encodeSegment(c.b.vhost) + "/" + string(command[2])
+			id := tfutil.EncodeSegment(c.b.vhost) + "/" + string(command[2])
 			if len(command[3]) > 0 {
 				id = string(command[3])
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/function"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
@@ -31,7 +32,7 @@ func newOptions(value types.Dynamic) options {
 	if value.IsNull() || value.IsUnderlyingValueNull() {
 		return o
 	}
-	decoded, _, err := dynamicValue(value.UnderlyingValue())
+	decoded, _, err := tfutil.DynamicValue(value.UnderlyingValue())
 	if err != nil {
 		o.err = err
 		return o
@@ -126,7 +127,7 @@ func (o *options) finish() error {
 }
 
 func argumentError(position int64, err error) *function.FuncError {
-	return function.NewArgumentFuncError(position, strings.TrimSuffix(sentence(err), ".")) // the command line adds the full stop
+	return function.NewArgumentFuncError(position, strings.TrimSuffix(tfutil.Sentence(err), ".")) // the command line adds the full stop
 }
 
 // buildNamesFunction computes a topic's names.

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/knownvalue"
 	"github.com/hashicorp/terraform-plugin-testing/statecheck"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
@@ -82,7 +83,7 @@ func TestBuildNames(t *testing.T) {
 			t.Errorf("%s: %v", name, funcErr)
 			continue
 		}
-		decoded, _, err := dynamicValue(got)
+		decoded, _, err := tfutil.DynamicValue(got)
 		if text := topology.CanonicalJSON(decoded); err != nil || text != test.want {
 			t.Errorf("%s:\n got %s\nwant %s (%v)", name, text, test.want, err)
 		}
@@ -152,7 +153,7 @@ func TestBuildSchedule(t *testing.T) {
 			t.Errorf("%s: %v", want, funcErr)
 			continue
 		}
-		decoded, _, err := dynamicValue(got)
+		decoded, _, err := tfutil.DynamicValue(got)
 		if text := topology.CanonicalJSON(decoded); err != nil || text != want {
 			t.Errorf("got %s, want %s (%v)", text, want, err)
 		}
@@ -201,7 +202,7 @@ func TestBuildPermissionsOfAConsumerInPlace(t *testing.T) {
 	if funcErr != nil {
 		t.Fatal(funcErr)
 	}
-	decoded, _, err := dynamicValue(got)
+	decoded, _, err := tfutil.DynamicValue(got)
 	if text := topology.CanonicalJSON(decoded); err != nil || text != `{"configure":"^$","notes":[],"read":"^orders$","write":"^$"}` {
 		t.Errorf("got %s (%v)", text, err)
 	}
@@ -219,7 +220,7 @@ func TestFunctionsOnAManifestOfSQS(t *testing.T) {
 	if funcErr != nil {
 		t.Fatal(funcErr)
 	}
-	decoded, _, err := dynamicValue(got)
+	decoded, _, err := tfutil.DynamicValue(got)
 	policy, _ := decoded.(map[string]any)
 	document, _ := policy["document"].(string)
 	canonical, policyErr := sqstopology.CanonicalPolicy(document)

@@ -114,23 +114,23 @@ func TestHTTPProxyToTLS(t *testing.T) {
 	// The certificate is for 127.0.0.1, which the proxy is asked for on a port where nobody is.
 	env := func(password string) map[string]string {
 		return map[string]string{
-			"ENDPOINTS": "https://127.0.0.1:1", "USERNAME": b.broker.Username(), "PASSWORD": b.broker.Password(), "CA_CERT": ca.pem, "MAX_RETRIES": "0",
+			"ENDPOINTS": "https://127.0.0.1:1", "USERNAME": b.broker.Username(), "PASSWORD": b.broker.Password(), "CA_CERT": ca.PEM, "MAX_RETRIES": "0",
 			"HTTP_PROXY": forward.url("user", password),
 		}
 	}
 	rt, diags := configuredWith(t, nil, env("t0p secret"))
-	if _, ok := rt.reader(&diags); !ok || len(diags) > 0 || forward.requests.Load() == 0 {
+	if _, ok := rt.Reader(&diags); !ok || len(diags) > 0 || forward.requests.Load() == 0 {
 		t.Errorf("%d requests, %v", forward.requests.Load(), diags)
 	}
 	rt, diags = configuredWith(t, nil, env("wr0ng-secret"))
-	if _, ok := rt.reader(&diags); ok || len(diags) != 1 {
+	if _, ok := rt.Reader(&diags); ok || len(diags) != 1 {
 		t.Fatalf("with a wrong password: %v", diags)
 	}
 	expect(t, diags[0].Detail(), "the HTTP proxy wants credentials")
 	expectNot(t, diags[0].Detail(), "wr0ng-secret")
 	forward.Close()
 	rt, diags = configuredWith(t, nil, env("wr0ng-secret"))
-	if _, ok := rt.reader(&diags); ok || len(diags) != 1 {
+	if _, ok := rt.Reader(&diags); ok || len(diags) != 1 {
 		t.Fatalf("without the proxy: %v", diags)
 	}
 	expect(t, diags[0].Detail(), "that is the HTTP proxy")

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
 // odd are names that a path, a query, a regular expression or HCL may get wrong.
@@ -93,7 +94,7 @@ output "ids" {
 	}
 	// Any encoding will do that can be read back.
 	imports += "import {\n  for_each = local.names\n  to       = redeliver_rabbitmq_topic.odd[each.key]\n  id       = \"" +
-		importID{segments: []string{b.vhost}}.String() + "/${replace(urlencode(each.key), \"+\", \"%20\")}?convention=shove\"\n}\n"
+		tfutil.ImportID{Segments: []string{b.vhost}}.String() + "/${replace(urlencode(each.key), \"+\", \"%20\")}?convention=shove\"\n}\n"
 	other := b.commandLine(config + imports)
 	// All that is left to change is what no broker knows: delete_non_empty, and the retry policy.
 	n := len(odd)

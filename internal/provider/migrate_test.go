@@ -15,6 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/migration"
+	rmqprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
@@ -336,7 +337,7 @@ func TestTimeoutsBoundAMigration(t *testing.T) {
 func TestProgressIsLogged(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
-	progress := logProgress(tflogtest.RootLogger(t.Context(), &out), "orders")
+	progress := rmqprovider.LogProgress(tflogtest.RootLogger(t.Context(), &out), "orders")
 	for _, p := range []migration.Progress{
 		{Step: migration.StepEmpty, Left: 5},
 		{Step: migration.StepEmpty, Moved: 2, Left: 3},
@@ -372,7 +373,7 @@ func TestMovedTopicIsRefusedWhileItHoldsMessages(t *testing.T) {
 		"to another name":  func(*bundle, string) string { return `name = "purchases"` },
 		"to another vhost": func(_ *bundle, other string) string { return fmt.Sprintf("name = \"orders\"\n vhost = %q", other) },
 	} {
-		for _, on := range []string{onChangeReplace, onChangeMigrate} {
+		for _, on := range []string{rmqprovider.OnChangeReplace, rmqprovider.OnChangeMigrate} {
 			t.Run(name+", "+on, func(t *testing.T) {
 				b := setup(t)
 				config := func(identity string) string {

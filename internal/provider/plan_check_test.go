@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	rmqprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
@@ -403,16 +405,16 @@ func TestAppliesReadNothingPerTopic(t *testing.T) {
 
 func TestAppliesAskNothingToPlan(t *testing.T) {
 	t.Parallel()
-	rt := newRuntime(newRun(types.StringNull(), types.StringNull()))
-	if !rt.asksLive(false) || rt.asksLive(true) {
+	rt := rmqprovider.NewRuntime(tfutil.NewRun(types.StringNull(), types.StringNull()))
+	if !rt.AsksLive(false) || rt.AsksLive(true) {
 		t.Error("before anything: what is new is looked at, and what exists was not refreshed")
 	}
-	_, _ = rt.reader(&diag.Diagnostics{})
-	if !rt.asksLive(true) {
+	_, _ = rt.Reader(&diag.Diagnostics{})
+	if !rt.AsksLive(true) {
 		t.Error("what was refreshed is not looked at")
 	}
-	_, _ = rt.admin()
-	if rt.asksLive(false) || rt.asksLive(true) {
+	_, _ = rt.Admin()
+	if rt.AsksLive(false) || rt.AsksLive(true) {
 		t.Error("an apply looks")
 	}
 }

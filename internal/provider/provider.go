@@ -15,6 +15,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	rmqprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/rabbitmq"
+	sqsprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -43,10 +46,12 @@ type redeliverProvider struct {
 }
 
 // services are the brokers. A new one adds its entry here.
-func services() []Service { return []Service{rabbitMQService(), sqsService()} }
+func services() []tfutil.Service {
+	return []tfutil.Service{rmqprovider.Service(), sqsprovider.Service()}
+}
 
 func (p *redeliverProvider) Metadata(_ context.Context, _ provider.MetadataRequest, resp *provider.MetadataResponse) {
-	resp.TypeName = TypeName
+	resp.TypeName = tfutil.TypeName
 	resp.Version = p.version
 }
 
@@ -59,7 +64,7 @@ func (p *redeliverProvider) Schema(_ context.Context, _ provider.SchemaRequest, 
 				Optional: true,
 				MarkdownDescription: "The naming and argument scheme of resources that name none: `redeliver` (the default), `shove`, `acemq`, `rabbitkit` " +
 					"or `queuey`. The others are those of the libraries they are named after, so that their topology can be moved into Terraform without renaming a queue.",
-				Validators: oneOf(topology.Conventions()),
+				Validators: tfutil.OneOf(topology.Conventions()),
 			},
 			"consumer_group": schema.StringAttribute{
 				Optional:            true,
@@ -73,7 +78,7 @@ func (p *redeliverProvider) Schema(_ context.Context, _ provider.SchemaRequest, 
 }
 
 func (p *redeliverProvider) Configure(ctx context.Context, req provider.ConfigureRequest, resp *provider.ConfigureResponse) {
-	setup := Setup{Version: p.version, Getenv: p.getenv, Statistics: p.statistics}
+	setup := tfutil.Setup{Version: p.version, Getenv: p.getenv, Statistics: p.statistics}
 	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("convention"), &setup.Convention)...)
 	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("consumer_group"), &setup.ConsumerGroup)...)
 	var runtimes []any
@@ -91,23 +96,23 @@ func (p *redeliverProvider) Configure(ctx context.Context, req provider.Configur
 }
 
 func (p *redeliverProvider) Resources(context.Context) []func() resource.Resource {
-	return ofAll(func(s Service) []func() resource.Resource { return s.Resources })
+	return ofAll(func(s tfutil.Service) []func() resource.Resource { return s.Resources })
 }
 
 func (p *redeliverProvider) DataSources(context.Context) []func() datasource.DataSource {
-	return ofAll(func(s Service) []func() datasource.DataSource { return s.DataSources })
+	return ofAll(func(s tfutil.Service) []func() datasource.DataSource { return s.DataSources })
 }
 
 func (p *redeliverProvider) ListResources(context.Context) []func() list.ListResource {
-	return ofAll(func(s Service) []func() list.ListResource { return s.ListResources })
+	return ofAll(func(s tfutil.Service) []func() list.ListResource { return s.ListResources })
 }
 
 func (p *redeliverProvider) Actions(context.Context) []func() action.Action {
-	return ofAll(func(s Service) []func() action.Action { return s.Actions })
+	return ofAll(func(s tfutil.Service) []func() action.Action { return s.Actions })
 }
 
 // ofAll joins what the services have of one kind.
-func ofAll[T any](of func(Service) []T) (all []T) {
+func ofAll[T any](of func(tfutil.Service) []T) (all []T) {
 	for _, service := range services() {
 		all = append(all, of(service)...)
 	}

@@ -16,6 +16,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
+	rmqprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 )
@@ -40,7 +42,7 @@ func variables(env map[string]string) func(string) string {
 // configOf reads a configuration, with these environment variables.
 func configOf(t *testing.T, given attributes, env map[string]string) rabbitmqadmin.Config {
 	t.Helper()
-	settings, unknown := rabbitMQSettings(given.object(t), variables(env))
+	settings, unknown := rmqprovider.RabbitMQSettings(given.object(t), variables(env))
 	cfg, wrong := settings.Read()
 	if len(unknown) > 0 || len(wrong) > 0 {
 		t.Fatalf("unknown %v, wrong %v", unknown, wrong)
@@ -49,10 +51,10 @@ func configOf(t *testing.T, given attributes, env map[string]string) rabbitmqadm
 }
 
 // configuredWith is a runtime that has this configuration, and what was said about it.
-func configuredWith(t *testing.T, given attributes, env map[string]string) (*runtime, diag.Diagnostics) {
+func configuredWith(t *testing.T, given attributes, env map[string]string) (*rmqprovider.Runtime, diag.Diagnostics) {
 	t.Helper()
-	rt := newRuntime(newRun(types.StringNull(), types.StringNull()))
-	diags := rt.configureRabbitMQ(t.Context(), given.object(t), variables(env), "test")
+	rt := rmqprovider.NewRuntime(tfutil.NewRun(types.StringNull(), types.StringNull()))
+	diags := rt.ConfigureRabbitMQ(t.Context(), given.object(t), variables(env), "test")
 	return rt, diags
 }
 
@@ -71,13 +73,13 @@ func TestConfigurationComesFromAttributesOrTheEnvironment(t *testing.T) {
 	configured := attributes{
 		"endpoints": stringList("https://a:1", "https://b:2/mq/"), "amqp_endpoints": stringList("amqps://a:3"),
 		"username": types.StringValue("user"), "password": types.StringValue("pass,word"),
-		"ca_cert": types.StringValue(ca.pem), "client_cert": types.StringValue(cert), "client_key": types.StringValue(key), "insecure": types.BoolValue(true),
+		"ca_cert": types.StringValue(ca.PEM), "client_cert": types.StringValue(cert), "client_key": types.StringValue(key), "insecure": types.BoolValue(true),
 		"headers":         types.MapValueMust(types.StringType, map[string]attr.Value{"X-Proxy": types.StringValue("secret")}),
 		"request_timeout": types.StringValue("1m30s"), "max_retries": types.Int64Value(0),
 	}
 	environment := map[string]string{
 		"ENDPOINTS": "https://a:1, https://b:2/mq/,", "AMQP_ENDPOINTS": "amqps://a:3", "USERNAME": "user", "PASSWORD": "pass,word",
-		"CA_CERT": file(t, "ca.pem", ca.pem), "CLIENT_CERT": file(t, "cert.pem", cert), "CLIENT_KEY": file(t, "key.pem", key), "INSECURE": "true",
+		"CA_CERT": file(t, "ca.pem", ca.PEM), "CLIENT_CERT": file(t, "cert.pem", cert), "CLIENT_KEY": file(t, "key.pem", key), "INSECURE": "true",
 		"HEADERS": `{"x-proxy": "secret"}`, "REQUEST_TIMEOUT": "90s", "MAX_RETRIES": "0",
 	}
 	other := map[string]string{
@@ -169,8 +171,8 @@ func TestConfigurationThatIsNotKnownYet(t *testing.T) {
 		"request_timeout": {"request_timeout": types.StringUnknown()},
 		"client_key":      {"client_cert": types.StringValue(cert), "client_key": types.StringUnknown()},
 	} {
-		if rt, diags := configuredWith(t, model, nil); !rt.rabbitMQ.unknown || diags.HasError() {
-			t.Errorf("%s: unknown %v, %v", name, rt.rabbitMQ.unknown, diags)
+		if rt, diags := configuredWith(t, model, nil); !rt.RabbitMQ.Unknown || diags.HasError() {
+			t.Errorf("%s: unknown %v, %v", name, rt.RabbitMQ.Unknown, diags)
 		}
 	}
 }
@@ -198,7 +200,7 @@ func TestEndpointsThatAreWrong(t *testing.T) {
 		given := attributes{"endpoints": stringList("http://127.0.0.1:1"), "username": types.StringValue("user"), "password": types.StringValue("p")}
 		given[test.attribute] = test.value
 		rt, diags := configuredWith(t, given, nil)
-		if rt.rabbitMQ.client != nil || len(diags) != 1 {
+		if rt.RabbitMQ.Client != nil || len(diags) != 1 {
 			t.Errorf("%s: %v", name, diags)
 			continue
 		}
@@ -224,8 +226,8 @@ func TestEveryAttributeNamesItsVariable(t *testing.T) {
 	}
 	asked := map[string]bool{}
 	var diags diag.Diagnostics
-	rt := newRuntime(newRun(types.StringNull(), types.StringNull()))
-	diags.Append(rt.configureRabbitMQ(t.Context(), types.ObjectNull(nil), func(name string) string {
+	rt := rmqprovider.NewRuntime(tfutil.NewRun(types.StringNull(), types.StringNull()))
+	diags.Append(rt.ConfigureRabbitMQ(t.Context(), types.ObjectNull(nil), func(name string) string {
 		asked[name] = true
 		if name == config.EnvName("username") {
 			return "user" // without one, no password is read

@@ -79,7 +79,7 @@ func TestTLSWithAnOwnAuthorityAndAClientCertificate(t *testing.T) {
 	// One of the three is given as text, the others as files.
 	b.run(resource.TestStep{
 		Config: b.blockAt(p.URL, b.broker.Username(), b.broker.Password(), fmt.Sprintf("ca_cert = %q\nclient_cert = %q\nclient_key = %q",
-			file(t, "ca.pem", ca.pem), cert, file(t, "key.pem", key))) + shop,
+			file(t, "ca.pem", ca.PEM), cert, file(t, "key.pem", key))) + shop,
 		Check: b.there("exchanges/%s/shop"),
 	})
 }
@@ -131,7 +131,7 @@ func TestWhatIsWrongWithTheConnectionIsSaidOnce(t *testing.T) {
 				t.Errorf("%s: %v", name, diags)
 			}
 			for range 3 {
-				if _, ok := rt.reader(&diags); ok {
+				if _, ok := rt.Reader(&diags); ok {
 					t.Errorf("%s: a resource went on", name)
 				}
 			}
@@ -173,17 +173,17 @@ func TestWhatIsWrongWithTLSIsSaid(t *testing.T) {
 		env  map[string]string
 		says string // "" works
 	}{
-		"an authority that is trusted":     {map[string]string{"ENDPOINTS": open, "CA_CERT": ca.pem}, ""},
+		"an authority that is trusted":     {map[string]string{"ENDPOINTS": open, "CA_CERT": ca.PEM}, ""},
 		"any certificate":                  {map[string]string{"ENDPOINTS": open, "INSECURE": "true"}, ""},
 		"an authority that is not trusted": {map[string]string{"ENDPOINTS": open}, "give its CA certificate"},
-		"another authority":                {map[string]string{"ENDPOINTS": open, "CA_CERT": stranger.pem}, "give its CA certificate"},
-		"no client certificate":            {map[string]string{"ENDPOINTS": closed, "CA_CERT": ca.pem}, "does it want a client certificate"},
-		"a stranger's client certificate":  {map[string]string{"ENDPOINTS": closed, "CA_CERT": ca.pem, "CLIENT_CERT": strangerCert, "CLIENT_KEY": strangerKey}, "does it want a client certificate"},
-		"an expired client certificate":    {map[string]string{"ENDPOINTS": closed, "CA_CERT": ca.pem, "CLIENT_CERT": expired, "CLIENT_KEY": expiredKey}, "does it want a client certificate"},
+		"another authority":                {map[string]string{"ENDPOINTS": open, "CA_CERT": stranger.PEM}, "give its CA certificate"},
+		"no client certificate":            {map[string]string{"ENDPOINTS": closed, "CA_CERT": ca.PEM}, "does it want a client certificate"},
+		"a stranger's client certificate":  {map[string]string{"ENDPOINTS": closed, "CA_CERT": ca.PEM, "CLIENT_CERT": strangerCert, "CLIENT_KEY": strangerKey}, "does it want a client certificate"},
+		"an expired client certificate":    {map[string]string{"ENDPOINTS": closed, "CA_CERT": ca.PEM, "CLIENT_CERT": expired, "CLIENT_KEY": expiredKey}, "does it want a client certificate"},
 	} {
 		test.env["USERNAME"], test.env["PASSWORD"], test.env["MAX_RETRIES"] = b.broker.Username(), b.broker.Password(), "0"
 		rt, diags := configuredWith(t, nil, test.env)
-		_, ok := rt.reader(&diags)
+		_, ok := rt.Reader(&diags)
 		switch {
 		case test.says == "":
 			if !ok || len(diags) > 0 {
@@ -206,7 +206,7 @@ func TestRequestsAreRetriedAsConfigured(t *testing.T) {
 	for retries, want := range map[string]int32{"0": 1, "2": 3} {
 		requests.Store(0)
 		rt, diags := configuredWith(t, nil, map[string]string{"ENDPOINTS": failing.URL, "USERNAME": "u", "PASSWORD": "p", "MAX_RETRIES": retries})
-		if _, ok := rt.reader(&diags); ok || len(diags) != 1 || requests.Load() != want {
+		if _, ok := rt.Reader(&diags); ok || len(diags) != 1 || requests.Load() != want {
 			t.Errorf("max_retries = %s: %d requests, want %d; %v", retries, requests.Load(), want, diags)
 		}
 	}
@@ -219,7 +219,7 @@ func TestRequestsTakeNoLongerThanConfigured(t *testing.T) {
 	rt, diags := configuredWith(t, nil, map[string]string{
 		"ENDPOINTS": hanging.URL, "USERNAME": "u", "PASSWORD": "p", "MAX_RETRIES": "0", "REQUEST_TIMEOUT": "100ms",
 	})
-	if _, ok := rt.reader(&diags); ok || len(diags) != 1 || !strings.Contains(diags[0].Detail(), "no answer within 100ms") {
+	if _, ok := rt.Reader(&diags); ok || len(diags) != 1 || !strings.Contains(diags[0].Detail(), "no answer within 100ms") {
 		t.Errorf("%v", diags)
 	}
 }

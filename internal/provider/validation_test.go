@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
+	rmqprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/rabbitmq"
 )
 
 // TestErrorsPointAtTheirAttribute, which the command line then shows with its line.
@@ -25,7 +26,7 @@ func TestErrorsPointAtTheirAttribute(t *testing.T) {
 		"retry strategy \"in_place\" waits in delivery": path.Empty(),
 	} {
 		var diags diag.Diagnostics
-		addBrokerError(&diags, "Invalid topic", errors.New(text))
+		rmqprovider.AddBrokerError(&diags, "Invalid topic", errors.New(text))
 		at := path.Empty()
 		if d, ok := diags[0].(diag.DiagnosticWithPath); ok {
 			at = d.Path()

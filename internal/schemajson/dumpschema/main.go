@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/providerserver"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/schemajson"
 )
 
@@ -24,7 +25,7 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("starting the provider: %w", err)
 	}
-	text, err := schemajson.Marshal(ctx, server, provider.TypeName)
+	text, err := schemajson.Marshal(ctx, server, tfutil.TypeName)
 	if err != nil {
 		return err
 	}

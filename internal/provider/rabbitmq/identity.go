@@ -1,0 +1,51 @@
+package rabbitmq
+
+import (
+	"context"
+
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+)
+
+var (
+	vhostPart   = tfutil.IdentityPart{Name: "vhost", Description: "The virtual host."}
+	topicForm   = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{vhostPart, {Name: "name", Description: "The topic's name."}}, Params: tfutil.InTopic}
+	ladderForm  = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{vhostPart, {Name: "topic", Description: "The topic's name."}}, Params: tfutil.InTopic}
+	deadEndForm = tfutil.IdentityForm{
+		Segments: ladderForm.Segments,
+		Params:   []tfutil.IdentityPart{tfutil.InTopic[0], tfutil.InTopic[1], {Name: "name", Description: "The queue's name, where it is not the one that the convention derives from the topic."}},
+	}
+	exchangeForm = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{vhostPart, {Name: "name", Description: "The exchange's name."}}}
+	bindingForm  = tfutil.IdentityForm{
+		Segments: []tfutil.IdentityPart{vhostPart, {Name: "source", Description: "The exchange that messages come from."}, {Name: "destination_type", Description: "What the destination is: queue or exchange."}, {Name: "destination", Description: "The queue or exchange that messages go to."}},
+		Params:   []tfutil.IdentityPart{{Name: "routing_key", Description: "The routing key. Defaults to the empty one."}, {Name: "arguments", Description: "The binding's arguments, as a JSON object. Defaults to none."}},
+	}
+)
+
+var (
+	_ resource.ResourceWithIdentity = (*topicResource)(nil)
+	_ resource.ResourceWithIdentity = (*holdLadderResource)(nil)
+	_ resource.ResourceWithIdentity = (*deadEndResource)(nil)
+	_ resource.ResourceWithIdentity = (*exchangeResource)(nil)
+	_ resource.ResourceWithIdentity = (*bindingResource)(nil)
+)
+
+func (*topicResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = topicForm.Schema()
+}
+
+func (*holdLadderResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = ladderForm.Schema()
+}
+
+func (*deadEndResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = deadEndForm.Schema()
+}
+
+func (*exchangeResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = exchangeForm.Schema()
+}
+
+func (*bindingResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = bindingForm.Schema()
+}

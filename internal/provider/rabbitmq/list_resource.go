@@ -1,0 +1,201 @@
+package rabbitmq
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/list"
+	"github.com/hashicorp/terraform-plugin-framework/list/schema"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+// listResource finds the resources of one type that a vhost has, for terraform query: by the names and arguments that a
+// convention gives them, whoever made them.
+type listResource struct {
+	configured
+	// managed is the resource that is listed.
+	managed tfutil.ManagedResource
+	form    tfutil.IdentityForm
+	// description is the documentation's.
+	description string
+	// found are the import ids of what is there.
+	found func(ctx context.Context, admin *rabbitmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error)
+	// byConvention: it is recognised by a convention, and not for what it is.
+	byConvention bool
+}
+
+var (
+	_ list.ListResourceWithConfigure = (*listResource)(nil)
+
+	_ tfutil.ManagedResource = (*topicResource)(nil)
+	_ tfutil.ManagedResource = (*holdLadderResource)(nil)
+	_ tfutil.ManagedResource = (*deadEndResource)(nil)
+	_ tfutil.ManagedResource = (*exchangeResource)(nil)
+)
+
+type listModel struct {
+	VHost         types.String `tfsdk:"vhost"`
+	Convention    types.String `tfsdk:"convention"`
+	ConsumerGroup types.String `tfsdk:"consumer_group"`
+}
+
+// listResources are the lists that the provider has.
+func listResources() []func() list.ListResource {
+	byConvention := func(managed tfutil.ManagedResource, form tfutil.IdentityForm, what string, is func(rmqtopology.Recognised) (tfutil.ImportID, bool)) func() list.ListResource {
+		return func() list.ListResource {
+			return &listResource{managed: managed, form: form, description: what, found: recognised(is), byConvention: true}
+		}
+	}
+	return []func() list.ListResource{
+		byConvention(&topicResource{}, topicForm, "The topics of a vhost: work queues that have a dead-letter queue, a parked queue or hold queues beside them as the convention names them, or dead-letter as it has them.",
+			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) { return idOf(r.Identity, ""), r.WorkQueue }),
+		byConvention(&holdLadderResource{}, ladderForm, "The hold ladders of a vhost: the hold queues of each topic, as the convention names them, from which messages go home to it.",
+			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) { return idOf(r.Identity, ""), r.Ladder }),
+		byConvention(&deadEndResource{role: topology.RoleDeadLetter}, deadEndForm, "The dead-letter queues of a vhost: as the convention names them, or whatever a topic's work queue dead-letters to.",
+			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
+				return idOf(r.Identity, unlessDerived(r.DeadLetterQueue, r.DeadLetterQueueName())), r.DeadLetterQueue != ""
+			}),
+		byConvention(&deadEndResource{role: topology.RoleParked}, deadEndForm, "The parked queues of a vhost, as the convention names them.",
+			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
+				return idOf(r.Identity, ""), r.ParkedQueue != ""
+			}),
+		func() list.ListResource {
+			return &listResource{managed: &exchangeResource{}, form: exchangeForm, description: "The exchanges of a vhost, but for RabbitMQ's own.", found: exchanges}
+		},
+	}
+}
+
+// idOf is the import id of a part of a topic.
+func idOf(id rmqtopology.Identity, name string) tfutil.ImportID {
+	part := partModel{Convention: types.StringValue(string(id.Convention)), ConsumerGroup: types.StringValue(id.ConsumerGroup)}
+	params := part.params()
+	params["name"] = name
+	return tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: params}
+}
+
+func unlessDerived(name, derived string) string {
+	if name == derived {
+		return ""
+	}
+	return name
+}
+
+// recognised finds those parts of topics that is says are there.
+func recognised(is func(rmqtopology.Recognised) (tfutil.ImportID, bool)) func(context.Context, *rabbitmqadmin.View, rmqtopology.Identity) ([]tfutil.ImportID, error) {
+	return func(ctx context.Context, admin *rabbitmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error) {
+		queues, err := liveQueues(ctx, admin, like.VHost)
+		if err != nil {
+			return nil, err
+		}
+		var out []tfutil.ImportID
+		for _, r := range rmqtopology.RecogniseTopics(like, queues) {
+			if id, there := is(r); there {
+				out = append(out, id)
+			}
+		}
+		return out, nil
+	}
+}
+
+// exchanges are those of a vhost that anybody made.
+func exchanges(ctx context.Context, admin *rabbitmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error) {
+	all, err := admin.Exchanges(ctx, like.VHost)
+	var out []tfutil.ImportID
+	for _, e := range all {
+		if e.Name != "" && !strings.HasPrefix(e.Name, "amq.") {
+			out = append(out, tfutil.ImportID{Segments: []string{like.VHost, e.Name}})
+		}
+	}
+	return out, err
+}
+
+func (l *listResource) Metadata(ctx context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
+	l.managed.Metadata(ctx, req, resp)
+}
+
+func (l *listResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	l.configure(req.ProviderData, &resp.Diagnostics)
+	l.managed.Configure(ctx, req, resp)
+}
+
+func (l *listResource) ListResourceConfigSchema(_ context.Context, _ list.ListResourceSchemaRequest, resp *list.ListResourceSchemaResponse) {
+	attributes := map[string]schema.Attribute{
+		"vhost": schema.StringAttribute{Optional: true, Validators: tfutil.VhostName(), MarkdownDescription: "The virtual host. Defaults to the provider's `rabbitmq.vhost`."},
+	}
+	if l.byConvention {
+		attributes["convention"] = schema.StringAttribute{
+			Optional: true, Validators: tfutil.OneOf(topology.Conventions()),
+			MarkdownDescription: "The naming and argument scheme that is looked for. Defaults to the provider's. Several conventions can recognise one queue: list by the one that its applications follow.",
+		}
+		attributes["consumer_group"] = schema.StringAttribute{
+			Optional: true, Validators: tfutil.NameOf("consumer group"),
+			MarkdownDescription: "The consumer group that is looked for, under the `shove` convention. Defaults to the provider's.",
+		}
+	}
+	resp.Schema = schema.Schema{MarkdownDescription: l.description, Attributes: attributes}
+}
+
+func (l *listResource) List(ctx context.Context, req list.ListRequest, stream *list.ListResultsStream) {
+	var diags diag.Diagnostics
+	ids := l.ids(ctx, req.Config, &diags)
+	if diags.HasError() {
+		stream.Results = list.ListResultsStreamDiagnostics(diags)
+		return
+	}
+	stream.Results = func(push func(list.ListResult) bool) {
+		for i, id := range ids {
+			if req.Limit > 0 && int64(i) >= req.Limit || !push(l.result(ctx, req, id)) {
+				return
+			}
+		}
+	}
+}
+
+// ids are the import ids of what is there, in order.
+func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) []tfutil.ImportID {
+	var m listModel
+	if l.byConvention {
+		diags.Append(config.Get(ctx, &m)...)
+	} else {
+		var only struct {
+			VHost types.String `tfsdk:"vhost"`
+		}
+		diags.Append(config.Get(ctx, &only)...)
+		m.VHost = only.VHost
+	}
+	view, ok := l.rt.Reader(diags)
+	if !ok || diags.HasError() {
+		return nil
+	}
+	part := partModel{VHost: m.VHost, Convention: m.Convention, ConsumerGroup: m.ConsumerGroup}
+	if !part.resolve(l.rt, nil) {
+		AddBrokerError(diags, "Could not list", errUnknown)
+		return nil
+	}
+	ids, err := l.found(ctx, view, part.identityOf(types.StringNull()))
+	AddBrokerError(diags, "Could not list", err)
+	return ids
+}
+
+// result is one resource: what identifies it and, where that is asked for, what an import of it would have in state.
+func (l *listResource) result(ctx context.Context, req list.ListRequest, id tfutil.ImportID) list.ListResult {
+	result := req.NewListResult(ctx)
+	result.DisplayName = fmt.Sprintf("%s in vhost %s", id.Segments[1], id.Segments[0])
+	if name := id.Params["name"]; name != "" {
+		result.DisplayName = fmt.Sprintf("%s of topic %s", name, result.DisplayName)
+	}
+	l.form.IdentifyAs(ctx, id.String(), result.Identity, &result.Diagnostics)
+	if req.IncludeResource {
+		tfutil.IncludeResource(ctx, l.managed, id.String(), &result)
+	}
+	return result
+}

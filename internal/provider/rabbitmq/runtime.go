@@ -1,0 +1,184 @@
+package rabbitmq
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+// Runtime is what every resource of one run shares. It lives as long as the
+// provider's process, which is one plan or one apply.
+type Runtime struct {
+	*tfutil.Run
+
+	// vhost is the provider's default; it may be unknown while planning.
+	vhost types.String
+
+	RabbitMQ struct {
+		Client     *rabbitmqadmin.Client // nil where it is not configured, or not known yet
+		statistics time.Duration         // the brokers' statistics interval; 0 is RabbitMQ's default
+		// Unknown: some part of the configuration is only known after another resource was applied.
+		Unknown bool
+		// unreachable is why no broker answered when the provider was configured; said is that a resource reported it.
+		unreachable error
+		said        sync.Once
+	}
+
+	// unchecked: that a plan could not ask the broker was said.
+	unchecked sync.Once
+
+	mu sync.Mutex
+	// circles are those in which dead letters go that a plan said something about.
+	circles map[string]bool
+	// plans are what this run plans, by vhost.
+	plans map[string]*rabbitmqadmin.Plan
+	// carried are the bindings that went with what this run deleted, by its name: a replacement gets them back.
+	carried map[string][]rmqtopology.Binding
+}
+
+func NewRuntime(defaults *tfutil.Run) *Runtime {
+	return &Runtime{
+		Run: defaults, vhost: types.StringValue(rmqtopology.DefaultVHost),
+		circles: map[string]bool{}, plans: map[string]*rabbitmqadmin.Plan{}, carried: map[string][]rmqtopology.Binding{},
+	}
+}
+
+var (
+	errNotConfigured = errors.New("no RabbitMQ is configured: set rabbitmq = { endpoints = [...], username, password } in the provider block, " +
+		"or the environment variables REDELIVER_RABBITMQ_ENDPOINTS, REDELIVER_RABBITMQ_USERNAME and REDELIVER_RABBITMQ_PASSWORD")
+	errUnknown = errors.New("the provider's RabbitMQ configuration is not known yet: it comes from a resource that was not applied; apply that first (terraform apply -target=...)")
+)
+
+// Admin returns the client for RabbitMQ's management API to who is about to write.
+func (rt *Runtime) Admin() (*rabbitmqadmin.Client, error) {
+	rt.Applying.Store(true)
+	return rt.client()
+}
+
+func (rt *Runtime) client() (*rabbitmqadmin.Client, error) {
+	switch {
+	case rt.RabbitMQ.Unknown:
+		return nil, errUnknown
+	case rt.RabbitMQ.Client == nil:
+		return nil, errNotConfigured
+	}
+	return rt.RabbitMQ.Client, nil
+}
+
+// Reader returns the view of the broker for a refresh. While the provider's configuration is not known the state is kept as it is,
+// and the warning says so. A broker that did not answer is an error once, not once a resource: the refresh fails as a
+// whole, and keeps every state.
+func (rt *Runtime) Reader(diags *diag.Diagnostics) (*rabbitmqadmin.View, bool) {
+	rt.Refreshed.Store(true)
+	client, err := rt.client()
+	switch {
+	case errors.Is(err, errUnknown):
+		diags.AddWarning("Not compared with the broker", "The provider's RabbitMQ configuration is not known yet, so this plan trusts the state as it was last seen.")
+	case err != nil:
+		rt.refuseUnconfigured(diags)
+	case rt.RabbitMQ.unreachable != nil:
+		rt.RabbitMQ.said.Do(func() { AddBrokerError(diags, "RabbitMQ does not answer", rt.RabbitMQ.unreachable) })
+	default:
+		return client.View(), true
+	}
+	return nil, false
+}
+
+// refuseUnconfigured says once that there is no RabbitMQ, which every resource needs.
+func (rt *Runtime) refuseUnconfigured(diags *diag.Diagnostics) {
+	if _, err := rt.client(); errors.Is(err, errNotConfigured) {
+		rt.RabbitMQ.said.Do(func() { AddBrokerError(diags, "RabbitMQ is not configured", err) })
+	}
+}
+
+// asker returns the client for what a plan would like to know and can do without.
+func (rt *Runtime) asker() (*rabbitmqadmin.Client, error) {
+	client, err := rt.client()
+	if err == nil {
+		err = rt.RabbitMQ.unreachable
+	}
+	return client, err
+}
+
+// view returns the view of the broker for what a plan would like to know and can do without.
+func (rt *Runtime) view() (*rabbitmqadmin.View, error) {
+	client, err := rt.asker()
+	if err != nil {
+		return nil, err
+	}
+	return client.View(), nil
+}
+
+// carry keeps the bindings of something deleted for whatever is created under its name later in this run.
+func (rt *Runtime) carry(key string, bindings []rmqtopology.Binding) {
+	rt.ForgetCreated(key)
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if len(bindings) > 0 {
+		rt.carried[key] = bindings
+	}
+}
+
+// takeCarried returns the bindings that something created under this name gets back.
+func (rt *Runtime) takeCarried(key string) []rmqtopology.Binding {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	bindings := rt.carried[key]
+	delete(rt.carried, key)
+	return bindings
+}
+
+// identity is what a part of a topic is identified by besides the topic, as far as it is known: what m says first, then
+// the provider's defaults. While a default is not known, what the state has is kept, or every queue would be replaced.
+func (rt *Runtime) identity(m, state *partModel) (vhost, convention, group types.String) {
+	if state == nil {
+		state = &partModel{VHost: types.StringUnknown(), Convention: types.StringUnknown(), ConsumerGroup: types.StringUnknown()}
+	}
+	vhost = tfutil.Defaulted(m.VHost, rt.vhost, state.VHost)
+	convention, group = rt.Names(m.Convention, m.ConsumerGroup, state.Convention, state.ConsumerGroup)
+	return vhost, convention, group
+}
+
+// plannedVHost is the vhost of a resource that belongs to no topic.
+func (rt *Runtime) plannedVHost(config types.String, state *types.String, diags *diag.Diagnostics) types.String {
+	rt.refuseUnconfigured(diags)
+	have := types.StringUnknown()
+	if state != nil {
+		have = *state
+	}
+	return tfutil.Defaulted(config, rt.vhost, have)
+}
+
+// configured is what the framework hands every resource.
+type configured struct{ rt *Runtime }
+
+func (c *configured) configure(data any, diags *diag.Diagnostics) {
+	tfutil.RuntimeOf(data, &c.rt, diags)
+}
+
+// canImport refuses an import while no broker can be read: every one of them, since it would otherwise go on with a state in
+// which nothing is, and fail for a reason that is none.
+func (c *configured) canImport(diags *diag.Diagnostics) bool {
+	if c.rt == nil {
+		return true // Terraform moves states in with a provider that is not configured, and refreshes after that
+	}
+	_, err := c.rt.client()
+	switch {
+	case errors.Is(err, errUnknown): // the refresh says so
+		return true
+	case err != nil:
+		AddBrokerError(diags, "RabbitMQ is not configured", err)
+	case c.rt.RabbitMQ.unreachable != nil:
+		AddBrokerError(diags, "RabbitMQ does not answer", c.rt.RabbitMQ.unreachable)
+	default:
+		return true
+	}
+	return false
+}

@@ -1,0 +1,271 @@
+package sqs
+
+import (
+	"context"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+)
+
+// deadEndResource is the dead-letter queue or the parked queue of a topic on SQS. The two differ in nothing but their role.
+type deadEndResource struct {
+	configured
+	role topology.Role
+}
+
+var (
+	_ resource.ResourceWithConfigure   = (*deadEndResource)(nil)
+	_ resource.ResourceWithModifyPlan  = (*deadEndResource)(nil)
+	_ resource.ResourceWithImportState = (*deadEndResource)(nil)
+	_ resource.ResourceWithIdentity    = (*deadEndResource)(nil)
+)
+
+func newDeadLetterQueueResource() resource.Resource {
+	return &deadEndResource{role: topology.RoleDeadLetter}
+}
+
+func newParkedQueueResource() resource.Resource {
+	return &deadEndResource{role: topology.RoleParked}
+}
+
+type sqsDeadEndModel struct {
+	partModel
+	Topic       types.String `tfsdk:"topic"`
+	Name        types.String `tfsdk:"name"`
+	SourceQueue types.String `tfsdk:"source_queue"`
+}
+
+// noun is what the queue is called in text.
+func (r *deadEndResource) noun() string { return r.role.Text() }
+
+func (r *deadEndResource) typeName() string {
+	return tfutil.TypeName + "_sqs_" + strings.NewReplacer("-", "_", " ", "_").Replace(r.noun())
+}
+
+func (r *deadEndResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
+	resp.TypeName = r.typeName()
+}
+
+func (r *deadEndResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
+	description := "The dead-letter queue of a topic on Amazon SQS: messages that failed for good wait here (retries exhausted, too old, rejected). Only the topic's work queue may redrive to it. " +
+		"It is created before the topic that points at it and outlives it on destroy."
+	derived := "orders-dlq"
+	if r.role == topology.RoleParked {
+		description = "The parked queue of a topic on Amazon SQS: messages that nobody could read wait here (a body that does not decode, a version never taught). Consumers send them here; no queue may redrive to it. " +
+			"The convention `redeliver` has one."
+		derived = "orders-parked"
+	}
+	resp.Schema = schema.Schema{
+		MarkdownDescription: description,
+		Attributes: sqsPartAttributes(ctx, "the "+r.noun(), "convention=...&consumer_group=...&topic=...", sqstopology.MaxRetention, map[string]schema.Attribute{
+			"topic": schema.StringAttribute{
+				Required: true, MarkdownDescription: "The topic's name. Changing it replaces the queue.",
+			},
+			"name": schema.StringAttribute{
+				Optional: true, Computed: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1)},
+				MarkdownDescription: "The queue's name, with the suffix `.fifo` where it is a FIFO queue. Defaults to what the convention derives from the topic, such as `" + derived + "`. Changing it replaces the queue.",
+			},
+			"source_queue": schema.StringAttribute{
+				Optional:            true,
+				MarkdownDescription: "The name of the only queue that may redrive to this one, where it is not the topic's work queue. A parked queue takes none.",
+			},
+		}),
+	}
+}
+
+func (r *deadEndResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	r.configure(req.ProviderData, &resp.Diagnostics)
+}
+
+// spec is what is asked for, but for its settings, at a place that need not be known.
+func (r *deadEndResource) spec(m *sqsDeadEndModel, place location) sqstopology.DeadEnd {
+	return sqstopology.DeadEnd{
+		Identity: place.in(m.identityOf(m.Topic)), Role: r.role, Name: m.Name.ValueString(), SourceQueue: m.SourceQueue.ValueString(),
+	}
+}
+
+func (r *deadEndResource) importID(m *sqsDeadEndModel) string {
+	params := m.params()
+	if topic, role, _, ok := sqstopology.TopicOf(topology.Convention(m.Convention.ValueString()), m.ConsumerGroup.ValueString(), m.Name.ValueString()); !ok || role != r.role || topic != m.Topic.ValueString() {
+		params["topic"] = m.Topic.ValueString()
+	}
+	return sqsID(m.ARN, params)
+}
+
+func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	config, plan, state := tfutil.PlanModels[sqsDeadEndModel](ctx, req, &resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	if plan == nil {
+		r.rt.warnOfSQSMessages(ctx, &resp.Diagnostics, &state.partModel, state.Name.ValueString(), state.DeleteNonEmpty.ValueBool(), "destroyed")
+		return
+	}
+	plan.Name = config.Name
+	var before *partModel
+	if state != nil {
+		before = &state.partModel
+		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"topic": {state.Topic, plan.Topic}})
+	}
+	p := r.rt.beginSQSPlan(ctx, req, resp, &config.partModel, &plan.partModel, before, r.typeName())
+	settings, settled := plan.settings(ctx, &resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	var attributes sqstopology.Attributes
+	if known := p.known && tfutil.AllKnown([]attr.Value{plan.Topic, plan.Name, plan.SourceQueue}); known {
+		end := r.spec(plan, p.place)
+		if settled {
+			end.QueueSettings = settings
+		}
+		if err := end.Validate(); err != nil {
+			tfutil.AddError(&resp.Diagnostics, "Invalid "+r.noun(), err)
+			return
+		}
+		plan.Name = types.StringValue(end.QueueName())
+		if settled && p.placed {
+			var err error
+			if attributes, err = end.Attributes(); err != nil {
+				tfutil.AddError(&resp.Diagnostics, "Invalid "+r.noun(), err)
+				return
+			}
+		}
+	} else if plan.Name.IsNull() {
+		plan.Name = types.StringUnknown()
+	}
+	p.nameKnown(plan.Name, func() string { return r.importID(plan) })
+	p.settle(ctx, plan.Name.ValueString(), attributes)
+	if attributes != nil && r.role == topology.RoleDeadLetter && !plan.FIFO.ValueBool() {
+		p.warnOfRetention(ctx, r.spec(plan, p.place).SourceQueueName(), attributes.Retention())
+	}
+	if state != nil {
+		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"name": {state.Name, plan.Name}})
+		p.end(ctx, state.Name.ValueString())
+		if len(resp.RequiresReplace) > 0 && r.role == topology.RoleDeadLetter {
+			r.rt.warnOfRedriving(ctx, &resp.Diagnostics, state.Name.ValueString(), plan.DeleteNonEmpty.ValueBool())
+		}
+	}
+	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
+}
+
+// finish computes, with everything known, what a plan may have left unknown.
+func (r *deadEndResource) finish(ctx context.Context, plan *sqsDeadEndModel, diags *diag.Diagnostics) (queue sqsadmin.Queue, place location, ok bool) {
+	place, err := r.rt.finishSQS(ctx, &plan.partModel)
+	if tfutil.AddError(diags, "Could not apply the "+r.noun(), err); err != nil {
+		return queue, place, false
+	}
+	if plan.Name.IsUnknown() {
+		plan.Name = types.StringNull()
+	}
+	end := r.spec(plan, place)
+	end.QueueSettings, _ = plan.settings(ctx, diags)
+	attributes, err := end.Attributes()
+	if tfutil.AddError(diags, "Invalid "+r.noun(), err); diags.HasError() {
+		return queue, place, false
+	}
+	plan.Name = types.StringValue(end.QueueName())
+	queue = plan.finished(ctx, place.address(end.QueueName()), attributes)
+	plan.ID = types.StringValue(r.importID(plan))
+	return queue, place, true
+}
+
+func (r *deadEndResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	defer deadEndForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan sqsDeadEndModel
+	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+		return
+	}
+	queue, place, ok := r.finish(ctx, &plan, &resp.Diagnostics)
+	if !ok {
+		return
+	}
+	made, err := r.rt.createSQS(ctx, place, &plan.partModel, queue, r.typeName())
+	tfutil.AddError(&resp.Diagnostics, "Could not create the "+r.noun(), err)
+	if made {
+		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+	}
+}
+
+func (r *deadEndResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	defer deadEndForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	var state sqsDeadEndModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	imported := state.Attributes.IsNull()
+	live, place, found, ok := r.rt.readSQS(ctx, &state.partModel, state.Name.ValueString(), &resp.Diagnostics)
+	if !ok {
+		return
+	}
+	if !found {
+		resp.State.RemoveResource(ctx)
+		return
+	}
+	if imported {
+		state.recogniseSettings(live.Attributes, r.role)
+		state.recogniseTags(r.rt, live.Tags)
+		markPolicy(ctx, resp.Private, !state.AccessPolicy.IsNull(), &resp.Diagnostics)
+		if source := r.spec(&state, place).SourceQueueIn(live.Attributes); source != "" {
+			state.SourceQueue = types.StringValue(source)
+		}
+	}
+	state.ID = types.StringValue(r.importID(&state))
+	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+}
+
+func (r *deadEndResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	defer deadEndForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan sqsDeadEndModel
+	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+		return
+	}
+	queue, place, ok := r.finish(ctx, &plan, &resp.Diagnostics)
+	if !ok {
+		return
+	}
+	disownPolicy(ctx, req, plan.AccessPolicy, queue.Attributes, &resp.Diagnostics)
+	err := r.rt.updateSQS(ctx, place, &plan.partModel, queue)
+	if tfutil.AddError(&resp.Diagnostics, "Could not update the "+r.noun(), err); err == nil {
+		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+	}
+}
+
+func (r *deadEndResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	var state sqsDeadEndModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	err := r.rt.deleteSQS(ctx, &state.partModel, state.Name.ValueString(), tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
+	if err != nil {
+		addSQSRefusal(&resp.Diagnostics, "Could not delete the "+r.noun(), err)
+		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
+	}
+}
+
+func (r *deadEndResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	defer deadEndForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	m := sqsDeadEndModel{partModel: nullSQSPart()}
+	id := deadEndForm.ImportText(ctx, req, &resp.Diagnostics)
+	topic, err := m.importSQS(ctx, r.rt, id, r.role)
+	if tfutil.AddError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+		return
+	}
+	_, queue, err := sqstopology.ParseARN(m.ARN.ValueString())
+	if tfutil.AddError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+		return
+	}
+	m.Topic, m.Name = topic, types.StringValue(queue)
+	m.ID = types.StringValue(r.importID(&m))
+	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
+}

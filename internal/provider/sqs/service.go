@@ -1,0 +1,23 @@
+package sqs
+
+import (
+	"context"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+)
+
+// Service is Amazon SQS's part of the provider.
+func Service() tfutil.Service {
+	return tfutil.Service{
+		Name: "sqs", Schema: configSchema,
+		Configure: func(ctx context.Context, object types.Object, s tfutil.Setup) (any, diag.Diagnostics) {
+			rt := &runtime{Run: tfutil.NewRun(s.Convention, s.ConsumerGroup)}
+			return rt, rt.configureSQS(ctx, object, s.Version)
+		},
+		Resources:     []func() resource.Resource{newTopicResource, newDeadLetterQueueResource, newParkedQueueResource},
+		ListResources: listResources(),
+	}
+}

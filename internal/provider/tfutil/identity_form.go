@@ -1,0 +1,101 @@
+package tfutil
+
+import (
+	"context"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/identityschema"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// IdentityForm is what a resource is identified by: what its import id holds, as attributes of their own. Command lines
+// that know identities (Terraform 1.12 and OpenTofu 1.12 on) can import by it, and a list yields it; older ones go on with
+// the id alone.
+type IdentityForm struct {
+	// Segments are the attributes that the import id always has, in its order, and params those that it may have.
+	Segments, Params []IdentityPart
+}
+
+type IdentityPart struct{ Name, Description string }
+
+// InTopic are the attributes by which the parts of a topic may be identified besides its name.
+var InTopic = []IdentityPart{{Name: "convention", Description: "The naming and argument scheme. Defaults to redeliver, whatever the provider's is."}, {Name: "consumer_group", Description: "The consumer group, under the shove convention."}}
+
+func (f IdentityForm) Schema() identityschema.Schema {
+	attributes := map[string]identityschema.Attribute{}
+	for _, part := range f.Segments {
+		attributes[part.Name] = identityschema.StringAttribute{RequiredForImport: true, Description: part.Description}
+	}
+	for _, part := range f.Params {
+		attributes[part.Name] = identityschema.StringAttribute{OptionalForImport: true, Description: part.Description}
+	}
+	return identityschema.Schema{Attributes: attributes}
+}
+
+// ImportText is the id of an import, which an identity may stand for.
+func (f IdentityForm) ImportText(ctx context.Context, req resource.ImportStateRequest, diags *diag.Diagnostics) string {
+	if req.ID != "" || req.Identity == nil {
+		return req.ID
+	}
+	value := func(name string) string {
+		var text types.String
+		diags.Append(req.Identity.GetAttribute(ctx, path.Root(name), &text)...)
+		return text.ValueString()
+	}
+	id := ImportID{Params: map[string]string{}}
+	for _, part := range f.Segments {
+		id.Segments = append(id.Segments, value(part.Name))
+	}
+	for _, part := range f.Params {
+		id.Params[part.Name] = value(part.Name)
+	}
+	return id.String()
+}
+
+// Identify sets the identity of a resource from the id in its state. It is deferred by whatever reads or writes the state:
+// where there is none, there is nothing to identify. A refresh takes the state that it was given, because even what is gone
+// has to be identified.
+func (f IdentityForm) Identify(ctx context.Context, state *tfsdk.State, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
+	if identity == nil || state.Raw.IsNull() {
+		return
+	}
+	var id types.String
+	if diags.Append(state.GetAttribute(ctx, path.Root("id"), &id)...); id.ValueString() == "" {
+		return
+	}
+	f.IdentifyAs(ctx, id.ValueString(), identity, diags)
+}
+
+// IdentifyAs sets an identity to what an import id says. The convention is written out, so that no default changes it.
+func (f IdentityForm) IdentifyAs(ctx context.Context, text string, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
+	form, params := make([]string, len(f.Segments)), make([]string, len(f.Params))
+	for i, part := range f.Segments {
+		form[i] = part.Name
+	}
+	for i, part := range f.Params {
+		params[i] = part.Name
+	}
+	id, err := ParseImportID(text, strings.Join(form, "/"), params...)
+	if err != nil {
+		AddError(diags, "Could not tell what identifies the resource", err)
+		return
+	}
+	set := func(name string, value types.String) {
+		diags.Append(identity.SetAttribute(ctx, path.Root(name), value)...)
+	}
+	for i, name := range form {
+		set(name, types.StringValue(id.Segments[i]))
+	}
+	for _, name := range params {
+		value := id.Params[name]
+		if name == "convention" && value == "" {
+			value = string(topology.Redeliver)
+		}
+		set(name, OptionalText(value))
+	}
+}

@@ -1,0 +1,116 @@
+package tfutil
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// ImportID is the identifier that every resource is imported by and shows as
+// its id: path segments and parameters, each percent-encoded, so that a name
+// may hold any byte:
+//
+//	%2F/orders?convention=shove&consumer_group=eu
+type ImportID struct {
+	Segments []string
+	Params   map[string]string
+}
+
+// String writes the identifier. Parameters are in alphabetical order and left out where they are empty.
+func (id ImportID) String() string {
+	var b strings.Builder
+	for i, segment := range id.Segments {
+		if i > 0 {
+			b.WriteByte('/')
+		}
+		b.WriteString(EncodeSegment(segment))
+	}
+	separator := byte('?')
+	keys := make([]string, 0, len(id.Params))
+	for key := range id.Params {
+		keys = append(keys, key)
+	}
+	slices.Sort(keys)
+	for _, key := range keys {
+		if id.Params[key] == "" {
+			continue
+		}
+		b.WriteByte(separator)
+		separator = '&'
+		b.WriteString(key + "=" + EncodeSegment(id.Params[key]))
+	}
+	return b.String()
+}
+
+// EncodeSegment percent-encodes everything that is not unreserved in a URL.
+func EncodeSegment(s string) string { return strings.ReplaceAll(url.QueryEscape(s), "+", "%20") }
+
+// ParseImportID reads an identifier of the given form, such as "VHOST/TOPIC",
+// that may have the given parameters.
+func ParseImportID(text, form string, params ...string) (ImportID, error) {
+	want := strings.Split(form, "/")
+	example := make([]string, 0, len(params))
+	for _, p := range params {
+		example = append(example, p+"=...")
+	}
+	full := form
+	if len(example) > 0 {
+		full += "?" + strings.Join(example, "&")
+	}
+	fail := func(why string) (ImportID, error) {
+		return ImportID{}, fmt.Errorf("import id %q: %s; write it as %s, each part percent-encoded (the default vhost is %%2F, a slash in a name %%2F, a percent sign %%25)", text, why, full)
+	}
+	head, query, _ := strings.Cut(text, "?")
+	parts := strings.Split(head, "/")
+	if len(parts) != len(want) {
+		return fail(fmt.Sprintf("it has %d parts separated by slashes and %d are expected", len(parts), len(want)))
+	}
+	id := ImportID{Params: map[string]string{}}
+	for i, part := range parts {
+		decoded, err := url.PathUnescape(part)
+		if err != nil {
+			return fail(err.Error())
+		}
+		if decoded == "" {
+			return fail("the part " + want[i] + " is empty")
+		}
+		id.Segments = append(id.Segments, decoded)
+	}
+	if query == "" {
+		return id, nil
+	}
+	for _, pair := range strings.Split(query, "&") {
+		key, value, _ := strings.Cut(pair, "=")
+		if !slices.Contains(params, key) {
+			return fail(fmt.Sprintf("parameter %q is not known", key))
+		}
+		decoded, err := url.PathUnescape(value)
+		if err != nil {
+			return fail(err.Error())
+		}
+		id.Params[key] = decoded
+	}
+	return id, nil
+}
+
+// NamesParams are the parameters of an import id that tell a topic's names from the default.
+func NamesParams(convention, consumerGroup types.String) map[string]string {
+	params := map[string]string{"consumer_group": consumerGroup.ValueString()}
+	if c := convention.ValueString(); c != string(topology.Redeliver) {
+		params["convention"] = c
+	}
+	return params
+}
+
+// WithParam is the identifier with one more parameter, whose value is written as it is.
+func (id ImportID) WithParam(name, value string) string {
+	text := id.String()
+	if strings.Contains(text, "?") {
+		return text + "&" + name + "=" + value
+	}
+	return text + "?" + name + "=" + value
+}

@@ -1,0 +1,51 @@
+package tfutil
+
+import (
+	"context"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+)
+
+// IsSecondPlan reports whether what is planned without a state is the create of a replacement: the private state of what
+// it replaces is still there.
+func IsSecondPlan(ctx context.Context, private PrivateState) bool {
+	passed, _ := private.GetKey(ctx, passedKey)
+	return len(passed) > 0
+}
+
+// passedKey is where a plan leaves delete_non_empty (delete_in_use of an exchange) for the Delete of a
+// replacement, which sees the state from before the plan only.
+const passedKey = "delete_anyway"
+
+// PrivateState is the part of the framework's private state that is used here.
+type PrivateState interface {
+	GetKey(ctx context.Context, key string) ([]byte, diag.Diagnostics)
+	SetKey(ctx context.Context, key string, value []byte) diag.Diagnostics
+}
+
+func PassToDelete(ctx context.Context, private PrivateState, value types.Bool, diags *diag.Diagnostics) {
+	text := "false"
+	if value.ValueBool() {
+		text = "true"
+	}
+	diags.Append(private.SetKey(ctx, passedKey, []byte(text))...)
+}
+
+// DeleteAnyway is what the configuration that led to a Delete said.
+func DeleteAnyway(ctx context.Context, private PrivateState, state types.Bool) bool {
+	passed, _ := private.GetKey(ctx, passedKey)
+	switch string(passed) {
+	case "true":
+		return true
+	case "false":
+		return false
+	default:
+		return state.ValueBool()
+	}
+}
+
+// ClearPassed makes a refused Delete forget what its plan passed.
+func ClearPassed(ctx context.Context, private PrivateState, diags *diag.Diagnostics) {
+	diags.Append(private.SetKey(ctx, passedKey, []byte("null"))...)
+}

@@ -1,0 +1,160 @@
+package tfutil
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Run is what the resources of one broker note for each other during one plan or one apply.
+type Run struct {
+	// convention and consumerGroup are the provider's defaults; either may be unknown while planning.
+	convention, consumerGroup types.String
+
+	Locks KeyedLocks
+
+	// Refreshed: this run reads what is there, so that it is a plan. applying: it writes.
+	Refreshed, Applying atomic.Bool
+
+	noted sync.Mutex
+	// seen are the objects that the state has, as far as they were refreshed.
+	seen map[string]bool
+	// created are the objects that this run made, to tell "two resources with one name" from "it was there".
+	created map[string]bool
+	// adopted are the objects that this run took over, and does not delete: under create_before_destroy a replacement adopts
+	// the very object that its predecessor is then told to destroy.
+	adopted sync.Map
+}
+
+func NewRun(convention, consumerGroup types.String) *Run {
+	if convention.IsNull() {
+		convention = types.StringValue(string(topology.Redeliver))
+	}
+	return &Run{convention: convention, consumerGroup: consumerGroup, seen: map[string]bool{}, created: map[string]bool{}}
+}
+
+// Names are a topic's convention and consumer group as configured, or else the provider's defaults, or else the state's.
+func (rt *Run) Names(convention, group, hadConvention, hadGroup types.String) (types.String, types.String) {
+	convention = Defaulted(convention, rt.convention, hadConvention)
+	if convention.IsUnknown() || topology.Convention(convention.ValueString()).HasConsumerGroups() {
+		group = Defaulted(group, rt.consumerGroup, hadGroup)
+	}
+	return convention, group
+}
+
+// AsksLive reports whether a plan may ask the broker. An apply plans every resource again, and need not ask: it is told by
+// what it writes and, before that, by an existing resource that this run did not refresh. What an apply creates before
+// its first write cannot be told from a plan, and is looked at again: at most as many resources as go side by side.
+func (rt *Run) AsksLive(exists bool) bool {
+	return !rt.Applying.Load() && (!exists || rt.Refreshed.Load())
+}
+
+// See notes that the state has objects.
+func (rt *Run) See(keys ...string) {
+	rt.noted.Lock()
+	defer rt.noted.Unlock()
+	for _, key := range keys {
+		rt.seen[key] = true
+	}
+}
+
+func (rt *Run) WasSeen(key string) bool {
+	rt.noted.Lock()
+	defer rt.noted.Unlock()
+	return rt.seen[key]
+}
+
+func (rt *Run) NoteCreated(key string) {
+	rt.noted.Lock()
+	defer rt.noted.Unlock()
+	rt.created[key] = true
+}
+
+func (rt *Run) ForgetCreated(key string) {
+	rt.noted.Lock()
+	defer rt.noted.Unlock()
+	delete(rt.created, key)
+}
+
+func (rt *Run) WasCreated(key string) bool {
+	rt.noted.Lock()
+	defer rt.noted.Unlock()
+	return rt.created[key]
+}
+
+func (rt *Run) NoteAdopted(key string) { rt.adopted.Store(key, true) }
+
+func (rt *Run) WasAdopted(key string) bool {
+	_, adopted := rt.adopted.Load(key)
+	return adopted
+}
+
+// KeyedLocks serialises work on objects of one name.
+type KeyedLocks struct {
+	mu    sync.Mutex
+	locks map[string]*sync.Mutex
+}
+
+// Lock takes the locks of all keys, in one order so that two callers never wait for each other, and returns their release.
+func (k *KeyedLocks) Lock(keys ...string) (release func()) {
+	keys = slices.Compact(slices.Sorted(slices.Values(keys)))
+	held := make([]*sync.Mutex, 0, len(keys))
+	for _, key := range keys {
+		k.mu.Lock()
+		if k.locks == nil {
+			k.locks = map[string]*sync.Mutex{}
+		}
+		l, ok := k.locks[key]
+		if !ok {
+			l = &sync.Mutex{}
+			k.locks[key] = l
+		}
+		k.mu.Unlock()
+		l.Lock()
+		held = append(held, l)
+	}
+	return func() {
+		for _, l := range held {
+			l.Unlock()
+		}
+	}
+}
+
+// Defaulted is an attribute as it is configured, or else the provider's default, or else what the state has.
+func Defaulted(configured, fallback, state types.String) types.String {
+	switch {
+	case !configured.IsNull():
+		return configured
+	case !fallback.IsUnknown():
+		return fallback
+	default:
+		return state
+	}
+}
+
+// RuntimeOf finds the runtime of a broker's resources in what the provider hands to all.
+func RuntimeOf[T any](data any, found *T, diags *diag.Diagnostics) {
+	if data == nil {
+		return // validation runs without a configured provider, and nothing else does
+	}
+	runtimes, _ := data.([]any)
+	for _, rt := range runtimes {
+		if rt, ok := rt.(T); ok {
+			*found = rt
+			return
+		}
+	}
+	diags.AddError("Unexpected provider data", fmt.Sprintf("The provider handed a resource %T. This is a bug in the provider.", data))
+}
+
+// ObjectKey names a queue or exchange across the run.
+func ObjectKey(kind, vhost, name string) string { return kind + "\x00" + vhost + "\x00" + name }
+
+// TypeName is what every resource's name starts with.
+const TypeName = "redeliver"

@@ -1,0 +1,38 @@
+package tfutil
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/action"
+	"github.com/hashicorp/terraform-plugin-framework/datasource"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/list"
+	"github.com/hashicorp/terraform-plugin-framework/provider/schema"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+)
+
+// Service is what one broker adds to the provider.
+type Service struct {
+	// Name is the provider's attribute that configures it, and Schema that attribute.
+	Name   string
+	Schema func() schema.Attribute
+	// Configure reads the attribute and returns what the broker's resources find with [runtimeOf].
+	Configure func(context.Context, types.Object, Setup) (runtime any, diags diag.Diagnostics)
+
+	Resources     []func() resource.Resource
+	DataSources   []func() datasource.DataSource
+	ListResources []func() list.ListResource
+	Actions       []func() action.Action
+}
+
+// Setup is what every broker's part of the provider starts with.
+type Setup struct {
+	Version                   string
+	Convention, ConsumerGroup types.String
+	// Getenv reads the environment variables that stand in for attributes.
+	Getenv func(string) string
+	// Statistics is the statistics interval of RabbitMQ brokers; 0 is RabbitMQ's default.
+	Statistics time.Duration
+}

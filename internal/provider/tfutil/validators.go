@@ -1,0 +1,74 @@
+package tfutil
+
+import (
+	"context"
+	"errors"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+// textValidator accepts what check does.
+type textValidator struct {
+	description string
+	// summary is that of the diagnostic.
+	summary string
+	check   func(string) error
+}
+
+func (v textValidator) Description(context.Context) string { return v.description }
+
+func (v textValidator) MarkdownDescription(context.Context) string { return v.description }
+
+func (v textValidator) ValidateString(_ context.Context, req validator.StringRequest, resp *validator.StringResponse) {
+	if req.ConfigValue.IsNull() || req.ConfigValue.IsUnknown() {
+		return
+	}
+	if err := v.check(req.ConfigValue.ValueString()); err != nil {
+		resp.Diagnostics.AddAttributeError(req.Path, v.summary, Sentence(err))
+	}
+}
+
+// Duration accepts what [topology.ParseDuration] reads.
+var Duration = textValidator{"a duration such as 500ms, 5s, 2m, 1h30m or 1d", "Invalid duration", func(text string) error {
+	_, err := topology.ParseDuration(text)
+	return err
+}}
+
+// DurationText is an attribute's list of validators with [duration] in it.
+func DurationText() []validator.String { return []validator.String{Duration} }
+
+// NameOf accepts what RabbitMQ takes as the name of a queue or exchange; kind says of which.
+func NameOf(kind string) []validator.String {
+	return []validator.String{textValidator{
+		"a name that RabbitMQ takes: UTF-8, at most 255 bytes, not starting with amq.", "Invalid name",
+		func(name string) error { return rmqtopology.ValidateName(kind, name) },
+	}}
+}
+
+// VhostName accepts what can be a virtual host.
+func VhostName() []validator.String {
+	return []validator.String{textValidator{"the name of a virtual host", "Invalid vhost", rmqtopology.ValidateVHost}}
+}
+
+// BindingSource refuses the default exchange, to which nothing can be bound.
+func BindingSource() []validator.String {
+	return []validator.String{textValidator{"the name of an exchange other than the default one", "Invalid binding", func(name string) error {
+		if name == "" {
+			return errors.New("the source is empty: every queue is bound to the default exchange by its own name already, and RabbitMQ allows no other binding to it")
+		}
+		return nil
+	}}}
+}
+
+// OneOf accepts the given values only.
+func OneOf[T ~string](values []T) []validator.String {
+	names := make([]string, len(values))
+	for i, v := range values {
+		names[i] = string(v)
+	}
+	return []validator.String{stringvalidator.OneOf(names...)}
+}

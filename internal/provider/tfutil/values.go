@@ -1,0 +1,89 @@
+package tfutil
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/action/schema"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+func StringsOf(ctx context.Context, set types.Set) []string {
+	var out []string
+	set.ElementsAs(ctx, &out, false)
+	return out
+}
+
+func MapOf(ctx context.Context, m types.Map) map[string]string {
+	if m.IsNull() || m.IsUnknown() {
+		return nil
+	}
+	out := map[string]string{}
+	m.ElementsAs(ctx, &out, false)
+	return out
+}
+
+func StringSet(values []string) types.Set {
+	elements := make([]attr.Value, len(values))
+	for i, v := range values {
+		elements[i] = types.StringValue(v)
+	}
+	return types.SetValueMust(types.StringType, elements)
+}
+
+func StringMap(values map[string]string) types.Map {
+	elements := make(map[string]attr.Value, len(values))
+	for key, v := range values {
+		elements[key] = types.StringValue(v)
+	}
+	return types.MapValueMust(types.StringType, elements)
+}
+
+// OptionalText is null where there is no text.
+func OptionalText(text string) types.String {
+	if text == "" {
+		return types.StringNull()
+	}
+	return types.StringValue(text)
+}
+
+// Durations reads a list of durations; known is false where any is not known yet.
+func Durations(ctx context.Context, list types.List) (delays []time.Duration, known bool, err error) {
+	if list.IsUnknown() {
+		return nil, false, nil
+	}
+	var texts []types.String
+	list.ElementsAs(ctx, &texts, false)
+	for i, text := range texts {
+		if text.IsUnknown() {
+			return nil, false, nil
+		}
+		if text.IsNull() {
+			return nil, true, fmt.Errorf("delay number %d is null: leave it out, or write it as 500ms, 5s, 2m, 1h30m or 1d", i+1)
+		}
+		delay, err := topology.ParseDuration(text.ValueString())
+		if err != nil {
+			return nil, true, err
+		}
+		delays = append(delays, delay)
+	}
+	return delays, true, nil
+}
+
+func WarningsAttribute(ids ...string) schema.Attribute {
+	list := make([]string, len(ids))
+	for i, id := range ids {
+		list[i] = "`" + id + "`"
+	}
+	return schema.SetAttribute{
+		Optional: true, ElementType: types.StringType,
+		Validators:          []validator.Set{setvalidator.ValueStringsAre(OneOf(ids)...)},
+		MarkdownDescription: "Standing warnings that were read and are accepted, so that plans show them no more: " + strings.Join(list, ", ") + ".",
+	}
+}
