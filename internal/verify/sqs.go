@@ -41,7 +41,7 @@ func SQS(ctx context.Context, read ReadSQS, m topology.Manifest) (Report, error)
 		}
 		report.Objects = append(report.Objects, o)
 	}
-	report.redriveTarget(m)
+	checkRedriveTarget(&report, m)
 	return report, nil
 }
 
@@ -130,8 +130,8 @@ func lets(policy, source string) bool {
 	return true
 }
 
-// redriveTarget finds that the work queue leads to a dead-letter queue that is not there.
-func (r *Report) redriveTarget(m topology.Manifest) {
+// checkRedriveTarget finds that the work queue leads to a dead-letter queue that is not there.
+func checkRedriveTarget(r *Report, m topology.Manifest) {
 	work := &r.Objects[0]
 	if m.DeadLetter == nil || r.Objects[1].Status != Missing || work.Status == Missing || work.Status == Unknown {
 		return
