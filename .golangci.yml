@@ -96,6 +96,9 @@ linters:
       rules:
         topology:
           files: ["${config-path}/internal/topology/**", "!$test"]
+          list-mode: lax
+          allow:
+            - github.com/redeliver/terraform-provider-redeliver/internal/topology
           deny:
             - pkg: github.com/redeliver/terraform-provider-redeliver
               desc: topology imports nothing else of this module
@@ -117,12 +120,12 @@ linters:
           deny:
             - pkg: github.com/redeliver/terraform-provider-redeliver/internal/topology
               desc: brokertest is what the others are tested with
-            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin
+            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin
               desc: brokertest is what the others are tested with
             - pkg: github.com/redeliver/terraform-provider-redeliver/redeliver
               desc: brokertest is what the others are tested with
         admin:
-          files: ["${config-path}/internal/rabbitmqadmin/**", "${config-path}/internal/rabbitmq/config/**", "${config-path}/internal/sqsadmin/**", "${config-path}/internal/transfer/**", "${config-path}/internal/migration/**", "${config-path}/internal/verify/**", "!$test"]
+          files: ["${config-path}/internal/rabbitmq/admin/**", "${config-path}/internal/rabbitmq/config/**", "${config-path}/internal/sqs/admin/**", "${config-path}/internal/rabbitmq/transfer/**", "${config-path}/internal/rabbitmq/migration/**", "${config-path}/internal/verify/**", "${config-path}/internal/rabbitmq/verify/**", "${config-path}/internal/sqs/verify/**", "!$test"]
           deny:
             - pkg: github.com/hashicorp/terraform-plugin
               desc: Terraform is for internal/provider alone
@@ -159,38 +162,38 @@ linters:
               desc: a consumer declares nothing and uses no management client
             - pkg: github.com/redeliver/terraform-provider-redeliver/internal/provider
               desc: a consumer does not link the provider
-            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin
+            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin
               desc: a consumer declares nothing and uses no management client
         amqp:
-          files: ["${config-path}/internal/amqp/**", "!$test"]
+          files: ["${config-path}/internal/rabbitmq/amqp/**", "!$test"]
           deny:
             - pkg: github.com/redeliver/terraform-provider-redeliver/internal/consumer
               desc: what is shared over AMQP knows none of those who share it
-            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/transfer
+            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer
               desc: what is shared over AMQP knows none of those who share it
-            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin
+            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin
               desc: what is shared over AMQP knows none of those who share it
             - pkg: github.com/redeliver/terraform-provider-redeliver/redeliver
               desc: what is shared over AMQP knows none of those who share it
         sqsapi:
-          files: ["${config-path}/internal/sqsapi/**", "!$test"]
+          files: ["${config-path}/internal/sqs/api/**", "!$test"]
           deny:
             - pkg: github.com/redeliver/terraform-provider-redeliver
               desc: what is shared over SQS knows none of those who share it
         sdk:
-          files: ["${config-path}/redeliver/*.go", "${config-path}/redeliver/rabbitmq/**", "${config-path}/redeliver/redelivertest/**", "${config-path}/redeliver/redeliverotel/**", "${config-path}/internal/consumer/*.go", "${config-path}/internal/consumer/rabbitmq/**", "${config-path}/internal/consumer/memory/**", "${config-path}/internal/transfer/*.go", "!$test"]
+          files: ["${config-path}/redeliver/*.go", "${config-path}/redeliver/rabbitmq/**", "${config-path}/redeliver/redelivertest/**", "${config-path}/redeliver/redeliverotel/**", "${config-path}/internal/consumer/*.go", "${config-path}/internal/consumer/rabbitmq/**", "${config-path}/internal/consumer/memory/**", "${config-path}/internal/rabbitmq/transfer/*.go", "!$test"]
           deny:
             - pkg: github.com/aws
               desc: an application that does not use SQS does not link its SDK
         sqs:
-          files: ["${config-path}/redeliver/sqs/**", "${config-path}/internal/consumer/sqs/**", "${config-path}/internal/transfer/sqs/**", "!$test"]
+          files: ["${config-path}/redeliver/sqs/**", "${config-path}/internal/consumer/sqs/**", "${config-path}/internal/sqs/transfer/**", "!$test"]
           deny:
             - pkg: github.com/rabbitmq/amqp091-go
               desc: an application that does not use RabbitMQ does not link its client
         engine:
           files: ["${config-path}/internal/consumer/**", "!$test"]
           deny:
-            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/transfer
+            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer
               desc: replay is none of the engine's or of its transports'
         telemetry:
           files: ["$all", "!${config-path}/redeliver/redeliverotel/**", "!${config-path}/bench/**", "!**/examples/**", "!$test"]

@@ -17,7 +17,7 @@ if [ "$(basename "$TF_ACC_TERRAFORM_PATH")" = tofu ]; then
 fi
 
 # The race detector watches packages whose goroutines share memory, and in a full run all.
-race='-redeliver/(internal/(amqp|consumer|transfer)|redeliver)(/|$)'
+race='-redeliver/(internal/(consumer|rabbitmq/(amqp|transfer)|sqs/transfer)|redeliver)(/|$)'
 [ -z "${REDELIVER_TEST_FULL-}" ] || race=.
 if [ "$(go env CGO_ENABLED)" = 0 ]; then
 	race='^$'

@@ -3,10 +3,10 @@ package command
 import (
 	"context"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 )
 
 // reachable are the brokers as flags and the environment say how to reach them. What belongs to one that no manifest names is

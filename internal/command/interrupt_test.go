@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
 )
 
 // TestInterruptedInspect ends looks by Ctrl-C and by SIGKILL: every message is still there, once.

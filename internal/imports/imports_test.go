@@ -51,36 +51,36 @@ var rules = []rule{
 	},
 	{
 		why:  "the administration of a broker knows neither Terraform nor its own users",
-		dirs: []string{"internal/rabbitmqadmin", "internal/rabbitmq/config", "internal/sqsadmin"},
-		deny: []string{terraform, module + "internal/provider", module + "internal/migration", module + "internal/transfer", module + "internal/consumer", module + "redeliver"},
+		dirs: []string{"internal/rabbitmq/admin", "internal/rabbitmq/config", "internal/sqs/admin"},
+		deny: []string{terraform, module + "internal/provider", module + "internal/rabbitmq/migration", module + "internal/rabbitmq/transfer", module + "internal/consumer", module + "redeliver"},
 	},
 	{
 		why:  "what is shared over AMQP knows none of those who share it",
-		dirs: []string{"internal/amqp"},
+		dirs: []string{"internal/rabbitmq/amqp"},
 		deny: []string{
-			terraform, rabbitHole, aws, module + "internal/provider", module + "internal/consumer", module + "internal/transfer",
-			module + "internal/rabbitmqadmin", module + "internal/sqsadmin", module + "internal/brokertest", module + "redeliver",
+			terraform, rabbitHole, aws, module + "internal/provider", module + "internal/consumer", module + "internal/rabbitmq/transfer",
+			module + "internal/rabbitmq/admin", module + "internal/sqs/admin", module + "internal/brokertest", module + "redeliver",
 		},
 	},
 	{
 		why:  "moving messages knows neither Terraform nor consumers",
-		dirs: []string{"internal/transfer"},
+		dirs: []string{"internal/rabbitmq/transfer"},
 		deny: []string{terraform, module + "internal/provider", module + "internal/consumer", module + "redeliver"},
 	},
 	{
 		why:  "a migration knows neither Terraform nor consumers",
-		dirs: []string{"internal/migration"},
+		dirs: []string{"internal/rabbitmq/migration"},
 		deny: []string{terraform, module + "internal/provider", module + "internal/consumer", module + "redeliver"},
 	},
 	{
 		why:  "the comparison with a broker is for every program that asks",
-		dirs: []string{"internal/verify"},
-		deny: []string{terraform, module + "internal/provider", module + "internal/transfer", module + "internal/consumer", module + "redeliver"},
+		dirs: []string{"internal/verify", "internal/rabbitmq/verify", "internal/sqs/verify"},
+		deny: []string{terraform, module + "internal/provider", module + "internal/rabbitmq/transfer", module + "internal/consumer", module + "redeliver"},
 	},
 	{
 		why:  "the operator's command works without Terraform",
 		dirs: []string{"internal/command", "internal/ops", "internal/importconfig", "cmd"},
-		deny: []string{terraform, module + "internal/provider", module + "internal/migration"},
+		deny: []string{terraform, module + "internal/provider", module + "internal/rabbitmq/migration"},
 	},
 	{
 		why:  "an operation on a topic is for every front end",
@@ -97,19 +97,19 @@ var rules = []rule{
 		dirs: []string{"redeliver", "internal/consumer"},
 		deny: []string{
 			terraform, rabbitHole, module + "internal/provider",
-			module + "internal/rabbitmqadmin", module + "internal/sqsadmin", module + "internal/brokertest",
+			module + "internal/rabbitmq/admin", module + "internal/sqs/admin", module + "internal/brokertest",
 		},
 	},
 	{
 		why:  "the engine and its transports leave messages in their queues: replay is none of theirs",
 		dirs: []string{"internal/consumer"},
-		deny: []string{module + "internal/transfer"},
+		deny: []string{module + "internal/rabbitmq/transfer"},
 	},
 	{
 		why:    "only the packages that open consumers replay",
 		dirs:   []string{"redeliver"},
 		except: []string{"rabbitmq", "sqs"},
-		deny:   []string{module + "internal/transfer"},
+		deny:   []string{module + "internal/rabbitmq/transfer"},
 	},
 	{
 		why:    "an application that does not want OpenTelemetry does not link it",
@@ -119,7 +119,7 @@ var rules = []rule{
 	},
 	{
 		why:    "an application that does not use SQS does not link its SDK",
-		dirs:   []string{"redeliver", "internal/consumer", "internal/transfer"},
+		dirs:   []string{"redeliver", "internal/consumer", "internal/rabbitmq"},
 		except: []string{"sqs"},
 		deny:   []string{aws},
 	},
@@ -131,13 +131,23 @@ var rules = []rule{
 	},
 	{
 		why:  "what replays on SQS does not link the client of RabbitMQ",
-		dirs: []string{"internal/transfer/sqs"},
+		dirs: []string{"internal/sqs/transfer"},
 		deny: []string{amqp},
 	},
 	{
 		why:  "what is shared over SQS knows none of those who share it",
-		dirs: []string{"internal/sqsapi"},
+		dirs: []string{"internal/sqs/api"},
 		deny: []string{terraform, amqp, module},
+	},
+	{
+		why:  "brokers know nothing of each other",
+		dirs: []string{"internal/rabbitmq", "internal/topology/rabbitmq", "internal/provider/rabbitmq", "internal/ops/rabbitmq", "internal/importconfig/rabbitmq", "internal/consumer/rabbitmq"},
+		deny: []string{module + "internal/sqs/", module + "internal/topology/sqs", module + "internal/provider/sqs", aws},
+	},
+	{
+		why:  "brokers know nothing of each other",
+		dirs: []string{"internal/sqs", "internal/topology/sqs", "internal/provider/sqs", "internal/ops/sqs", "internal/importconfig/sqs", "internal/consumer/sqs"},
+		deny: []string{module + "internal/rabbitmq/", module + "internal/topology/rabbitmq", module + "internal/provider/rabbitmq", amqp},
 	},
 	{
 		why:  "tests bring brokertest along, programs do not",
@@ -252,7 +262,7 @@ func TestRules(t *testing.T) {
 		module + "redeliver/rabbitmq": true,
 		module + "redeliver/sqs":      false,
 		module + "redelivery":         false,
-		module + "internal/sqsadmin":  false,
+		module + "internal/sqs/admin":  false,
 	} {
 		if got := sdk.binds(path); got != want {
 			t.Errorf("the rule binds %s: %v, want %v", path, got, want)

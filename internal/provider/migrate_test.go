@@ -14,8 +14,8 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/migration"
 	rmqprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"

@@ -18,8 +18,8 @@ import (
 
 	rmqprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 )
 
 // attributes are those of the provider's rabbitmq block that are set.

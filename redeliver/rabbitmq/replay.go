@@ -9,9 +9,9 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

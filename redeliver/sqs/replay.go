@@ -10,9 +10,9 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqs"
+	sqstransfer "github.com/redeliver/terraform-provider-redeliver/internal/sqs/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
-	transfer "github.com/redeliver/terraform-provider-redeliver/internal/transfer/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -57,8 +57,8 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	if err != nil {
 		return report, fmt.Errorf("replaying queue %q: %w", source.Name, err)
 	}
-	t := transfer.Options{
-		Client: client, Source: transfer.Queue{Name: source.Name, URL: source.URL, ARN: source.ARN}, Target: target,
+	t := sqstransfer.Options{
+		Client: client, Source: sqstransfer.Queue{Name: source.Name, URL: source.URL, ARN: source.ARN}, Target: target,
 		FIFO: doc.WorkQueue.Type == sqstopology.FIFO, Limit: o.Limit, DryRun: o.DryRun, Rate: o.Rate, System: transport.SystemAttributes(),
 		Without: append([]string{doc.Headers.RetryCount, doc.Headers.Attempts, doc.Headers.FirstSeen}, doc.Headers.RetryCountAlso...),
 	}
@@ -70,16 +70,16 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 		}
 	}
 	if o.Progress != nil {
-		t.Progress = func(moved transfer.Report) {
+		t.Progress = func(moved sqstransfer.Report) {
 			so := redeliver.ReplayReport{From: source.Name, DryRun: o.DryRun, RoutingKey: target.Name}
 			fill(&so, moved)
 			o.Progress(so)
 		}
 	}
 	log := cfg.Consumer.WithDefaults().Logger.With("topic", doc.Topic, "queue", source.Name, "target", target.Name)
-	move := transfer.Move
+	move := sqstransfer.Move
 	if t.Native(o.From != redeliver.ReplayParked) {
-		move = transfer.Task
+		move = sqstransfer.Task
 	}
 	log.Info("replaying", "dry_run", o.DryRun, "limit", o.Limit)
 	moved, err := move(ctx, t)
@@ -97,8 +97,8 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 
 // targetOf is where messages go: the work queue, or another queue of the same
 // account and region.
-func targetOf(doc topology.Manifest, o redeliver.ReplayOptions) (transfer.Queue, error) {
-	work := transfer.Queue{Name: doc.WorkQueue.Name, URL: doc.WorkQueue.URL, ARN: doc.WorkQueue.ARN}
+func targetOf(doc topology.Manifest, o redeliver.ReplayOptions) (sqstransfer.Queue, error) {
+	work := sqstransfer.Queue{Name: doc.WorkQueue.Name, URL: doc.WorkQueue.URL, ARN: doc.WorkQueue.ARN}
 	switch {
 	case o.Exchange != "":
 		return work, errors.New("there are no exchanges on Amazon SQS; name a queue in RoutingKey")
@@ -107,13 +107,13 @@ func targetOf(doc topology.Manifest, o redeliver.ReplayOptions) (transfer.Queue,
 	case o.RoutingKey == "":
 		return work, nil
 	default:
-		return transfer.Queue{
+		return sqstransfer.Queue{
 			Name: o.RoutingKey, URL: strings.TrimSuffix(work.URL, work.Name) + o.RoutingKey, ARN: strings.TrimSuffix(work.ARN, work.Name) + o.RoutingKey,
 		}, nil
 	}
 }
 
-func fill(report *redeliver.ReplayReport, moved transfer.Report) {
+func fill(report *redeliver.ReplayReport, moved sqstransfer.Report) {
 	report.Found, report.Replayed, report.Skipped = max(0, moved.Found), moved.Moved, moved.Skipped
 	report.Failed, report.Doubtful, report.Left = moved.Failed, moved.Doubtful, moved.Left
 	report.Failures = nil

@@ -5,8 +5,8 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )

@@ -4,8 +4,7 @@ import (
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 )
 
 // lookEvery is how often a session to which nothing comes looks at its queue, and doubts how many looks in a row must find

@@ -2,10 +2,9 @@ package sqs
 
 import (
 	"context"
+	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
 	"sync"
 	"time"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"net/url"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
+	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )

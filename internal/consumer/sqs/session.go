@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
+	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

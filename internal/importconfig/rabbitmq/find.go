@@ -11,7 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
 	ops "github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
+	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )

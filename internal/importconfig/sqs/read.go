@@ -17,8 +17,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
 	ops "github.com/redeliver/terraform-provider-redeliver/internal/ops/sqs"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
+	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
+	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )

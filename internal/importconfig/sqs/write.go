@@ -10,8 +10,8 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
+	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
+	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )

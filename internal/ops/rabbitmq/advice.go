@@ -6,12 +6,12 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 // envAMQPURL names the AMQP URL that applications have, with credentials in it.

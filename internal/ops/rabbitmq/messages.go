@@ -10,10 +10,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
+	rabbitmqverify "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
-	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
 
 // messageOf is a delivery, with what is known of how it came where it is.
@@ -163,7 +163,7 @@ func (t *topic) migration(ctx context.Context, queue string) string {
 	if err != nil {
 		return ""
 	}
-	text, _ := verify.Migration(ctx, client, t.m.VHost, queue)
+	text, _ := rabbitmqverify.Migration(ctx, client, t.m.VHost, queue)
 	return text
 }
 

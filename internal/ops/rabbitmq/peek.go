@@ -6,9 +6,9 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 const (

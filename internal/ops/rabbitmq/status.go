@@ -6,7 +6,8 @@ import (
 	"fmt"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
+	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
+	rabbitmqverify "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
@@ -16,7 +17,7 @@ func (t *topic) Verify(ctx context.Context) (verify.Report, error) {
 	if err != nil {
 		return verify.Report{}, err
 	}
-	return verify.Manifest(ctx, client.View(), t.m)
+	return rabbitmqverify.Manifest(ctx, client.View(), t.m)
 }
 
 func (t *topic) Status(ctx context.Context) (ops.Status, error) {
@@ -29,7 +30,7 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 		q := &queues[i]
 		q.DelaysRetries = q.Role == topology.RoleWork && t.m.Retry.Strategy == topology.BrokerDelayed
 		var err error
-		if q.Migration, err = verify.Migration(ctx, client, t.m.VHost, q.Name); err != nil {
+		if q.Migration, err = rabbitmqverify.Migration(ctx, client, t.m.VHost, q.Name); err != nil {
 			return ops.Status{}, err
 		}
 		stats, err := client.Stats(ctx, t.m.VHost, q.Name)

@@ -18,8 +18,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
+	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
+	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )

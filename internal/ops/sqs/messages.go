@@ -14,12 +14,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
+	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
+	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
+	sqstransfer "github.com/redeliver/terraform-provider-redeliver/internal/sqs/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
-	transfersqs "github.com/redeliver/terraform-provider-redeliver/internal/transfer/sqs"
 )
 
 // messageOf is a message, with what is known of how it came where it is. Its group is its routing key for filters.
@@ -37,8 +37,8 @@ func shown(msg ops.Message) ops.Message {
 }
 
 // transferred is a queue as package transfer/sqs has it.
-func transferred(q topology.ManifestQueue) transfersqs.Queue {
-	return transfersqs.Queue{Name: q.Name, URL: q.URL, ARN: q.ARN}
+func transferred(q topology.ManifestQueue) sqstransfer.Queue {
+	return sqstransfer.Queue{Name: q.Name, URL: q.URL, ARN: q.ARN}
 }
 
 // Peek receives messages and makes them visible again, whatever ends it. Meanwhile nobody else receives them.
@@ -56,7 +56,7 @@ func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions)
 	}
 	inFlight := int64(live.Depth().InFlight)
 	out := ops.Peeked{Unacked: &inFlight}
-	report, err := transfersqs.Move(ctx, transfersqs.Options{
+	report, err := sqstransfer.Move(ctx, sqstransfer.Options{
 		Client: t.Client, Source: transferred(queue), Limit: o.Limit, DryRun: true, System: transport.SystemAttributes(),
 		Filter: func(from *types.Message) bool {
 			msg := messageOf(t.m, from)
@@ -118,7 +118,7 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 	if err != nil {
 		return out, err
 	}
-	options := transfersqs.Options{
+	options := sqstransfer.Options{
 		Client: t.Client, Source: transferred(queue), Target: target, FIFO: strings.HasSuffix(target.Name, ".fifo"), Limit: o.Limit, Rate: o.Rate,
 		DryRun: o.DryRun, System: transport.SystemAttributes(),
 	}
@@ -132,11 +132,11 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 		}
 	}
 	if o.Progress != nil {
-		options.Progress = func(r transfersqs.Report) { o.Progress(reportOf(r)) }
+		options.Progress = func(r sqstransfer.Report) { o.Progress(reportOf(r)) }
 	}
-	move := transfersqs.Move
+	move := sqstransfer.Move
 	if options.Native(role == topology.RoleDeadLetter) && o.Rate == 0 && o.Queue == "" {
-		move = transfersqs.Task
+		move = sqstransfer.Task
 	} else if err := t.mayMove(ctx, queue, target, o); err != nil {
 		return out, err
 	}
@@ -152,21 +152,21 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 }
 
 // targetOf is where messages go: the topic's work queue, or another queue of its account and region.
-func targetOf(m topology.Manifest, o ops.MoveOptions) (transfersqs.Queue, error) {
+func targetOf(m topology.Manifest, o ops.MoveOptions) (sqstransfer.Queue, error) {
 	switch {
 	case o.Exchange != "":
-		return transfersqs.Queue{}, ops.Invalidf("--to-exchange %q: Amazon SQS has no exchanges; name a queue with --to", o.Exchange)
+		return sqstransfer.Queue{}, ops.Invalidf("--to-exchange %q: Amazon SQS has no exchanges; name a queue with --to", o.Exchange)
 	case o.KeepCount:
-		return transfersqs.Queue{}, ops.Invalidf("--keep-count: Amazon SQS counts a message's receives itself, and what is replayed is a new message, which was never received; leave it out")
+		return sqstransfer.Queue{}, ops.Invalidf("--keep-count: Amazon SQS counts a message's receives itself, and what is replayed is a new message, which was never received; leave it out")
 	}
 	work := transferred(m.WorkQueue)
 	name := cmp.Or(o.Queue, work.Name)
-	return transfersqs.Queue{Name: name, URL: strings.TrimSuffix(work.URL, work.Name) + name, ARN: strings.TrimSuffix(work.ARN, work.Name) + name}, nil
+	return sqstransfer.Queue{Name: name, URL: strings.TrimSuffix(work.URL, work.Name) + name, ARN: strings.TrimSuffix(work.ARN, work.Name) + name}, nil
 }
 
 // mayMove refuses what would come to nothing: a target that is not there, and a look at messages that a redrive policy
 // would move away for it.
-func (t *topic) mayMove(ctx context.Context, queue topology.ManifestQueue, target transfersqs.Queue, o ops.MoveOptions) error {
+func (t *topic) mayMove(ctx context.Context, queue topology.ManifestQueue, target sqstransfer.Queue, o ops.MoveOptions) error {
 	if _, err := t.Attributes(ctx, topology.ManifestQueue{Name: target.Name, URL: target.URL, ARN: target.ARN}); errors.Is(err, sqsadmin.ErrNotFound) {
 		return err
 	}
@@ -184,7 +184,7 @@ func (t *topic) mayMove(ctx context.Context, queue topology.ManifestQueue, targe
 }
 
 // reportOf is a report of package transfer/sqs as that of package transfer.
-func reportOf(r transfersqs.Report) transfer.Report {
+func reportOf(r sqstransfer.Report) transfer.Report {
 	out := transfer.Report{
 		Found: max(0, r.Found, r.Moved), // the count is approximate, and a task that has ended has none
 		Moved: r.Moved, Skipped: r.Skipped, Failed: r.Failed, Doubtful: r.Doubtful, Left: r.Left,

@@ -6,8 +6,9 @@ import (
 	"fmt"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqsapi"
+	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
+	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
+	sqsverify "github.com/redeliver/terraform-provider-redeliver/internal/sqs/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
@@ -17,7 +18,7 @@ import (
 const nearlyMaxInFlight = sqstopology.MaxInFlight * 9 / 10
 
 func (t *topic) Verify(ctx context.Context) (verify.Report, error) {
-	return verify.SQS(ctx, t.Attributes, t.m)
+	return sqsverify.Manifest(ctx, t.Attributes, t.m)
 }
 
 func (t *topic) Status(ctx context.Context) (ops.Status, error) {

@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-log/tflog"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 )
 
 // ConfigureRabbitMQ reads the configuration and the environment. With a value that is not known yet there is no client,

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	rabbitmqverify "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
@@ -115,7 +116,7 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 	if !ok {
 		return
 	}
-	report, err := verify.Manifest(ctx, view, manifest)
+	report, err := rabbitmqverify.Manifest(ctx, view, manifest)
 	if AddBrokerError(&resp.Diagnostics, "Could not hold the manifest against the broker", err); err != nil {
 		return
 	}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
 )
 
 // AddBrokerError is [addError] for RabbitMQ, whose addresses are attributes of the provider.

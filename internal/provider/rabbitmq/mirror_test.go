@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
+	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )

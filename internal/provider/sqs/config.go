@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-log/tflog"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
+	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqsadmin"
+	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmqadmin"
+	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/tlsconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )

@@ -1,0 +1,158 @@
+package migration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+// roomWithin is how long a full queue is waited for: consumers that were cancelled are back by then.
+const roomWithin = time.Minute
+
+// checkLength refuses a queue that has no room for the messages that are there, in the queue or in the migrating queue.
+func (m *run) checkLength(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
+	policies, err := m.Client.View().Policies(ctx, m.VHost)
+	if err != nil {
+		return err
+	}
+	before, after := m.before(argumentsOf(live)).Capacity(policies), m.Queue.PlannedCapacity(policies)
+	if !after.Below(before) {
+		return nil
+	}
+	depths, total, err := m.depths(ctx)
+	if why := after.Shortfall(before, total); err == nil && why != "" {
+		return refusef("%s, and %s: let consumers drain it first, or set a higher limit%s", depths, why, m.limitedBy(policies))
+	}
+	return err
+}
+
+// checkFull refuses to begin with a queue that will be full: one message more, and the migration could not end.
+func (m *run) checkFull(ctx context.Context) error {
+	policies, err := m.Client.View().Policies(ctx, m.VHost)
+	capacity := m.Queue.PlannedCapacity(policies)
+	if err != nil || !m.waitsFor(capacity) {
+		return err
+	}
+	depths, err := m.sight.Depths(ctx, m.VHost, []string{m.Queue.Name})
+	if err == nil && depths[0].Ready >= capacity.Messages {
+		return refusef("with %s = %d it is full, and has no room for what is published while it is migrated: take messages out of it first, or set a higher limit%s",
+			rmqtopology.ArgMaxLength, capacity.Messages, m.limitedBy(policies))
+	}
+	return err
+}
+
+// checkBytes refuses a queue that may drop messages as they return: no broker tells in time how many bytes it holds, so
+// that they cannot wait for room.
+func (m *run) checkBytes(ctx context.Context) error {
+	policies, err := m.Client.View().Policies(ctx, m.VHost)
+	if c := m.Queue.PlannedCapacity(policies); err == nil && c.Bytes != rmqtopology.Unlimited && !c.Refuses && !m.AllowOverflow {
+		return refusef("with %s = %d%s %w: set %s = \"reject-publish\"", rmqtopology.ArgMaxLengthBytes, c.Bytes, m.limitedBy(policies), ErrMayOverflow, rmqtopology.ArgOverflow)
+	}
+	return err
+}
+
+// ErrMayOverflow is a refusal that [Options.AllowOverflow] lifts.
+var ErrMayOverflow = errors.New("the queue drops its oldest messages if more than that gathers while it is migrated")
+
+// limitedBy names the policies that set limits, which no argument raises; "" where none does.
+func (m *run) limitedBy(policies []rmqtopology.Policy) (text string) {
+	for _, e := range m.Queue.PlannedLimits(policies) {
+		text += fmt.Sprintf(" (%s = %s comes from %s)", e.Key, e.Effective, e.Policy)
+	}
+	return text
+}
+
+// waitsFor reports whether messages wait for room in a queue of this capacity.
+func (m *run) waitsFor(c rmqtopology.Capacity) bool {
+	return c.Messages != rmqtopology.Unlimited && (c.Refuses || !m.AllowOverflow)
+}
+
+// limitTo notes how many messages the queue takes that they return to.
+func (m *run) limitTo(ctx context.Context, q rmqtopology.Queue) error {
+	policies, err := m.Client.View().Policies(ctx, m.VHost)
+	m.capacity = q.Capacity(policies)
+	return err
+}
+
+// room waits until there is room for the messages of a queue, and says for how many; 0 is for all. The migrating queue has no
+// limit and has taken what consumers would have, and a full queue that drops its oldest messages confirms what pushes them out.
+func (m *run) room(ctx context.Context, from string) (int, error) {
+	if from == m.Queue.Name || !m.waitsFor(m.capacity) {
+		return 0, nil
+	}
+	for begun := time.Now(); ; {
+		ready, err := m.ready(ctx, m.Queue.Name)
+		if err != nil || ready < m.capacity.Messages {
+			return int(min(m.capacity.Messages-ready, math.MaxInt32)), err
+		}
+		left, err := m.ready(ctx, m.names.Queue.Name)
+		if err != nil || left == 0 {
+			return 1, err
+		}
+		full := &FullError{Queue: m.Queue.Name, Migrating: m.names.Queue.Name, Capacity: m.capacity, Left: left}
+		m.progress(Progress{Left: int(left), Waiting: full.Error()})
+		if err := sleep.For(ctx, movePause); err != nil || time.Since(begun) > roomWithin {
+			return 0, errors.Join(full, err)
+		}
+	}
+}
+
+// FullError says that Left messages wait in the migrating queue, because the queue has no room for them.
+type FullError struct {
+	Queue, Migrating string
+	Capacity         rmqtopology.Capacity
+	Left             int64
+}
+
+func (e *FullError) Error() string {
+	return fmt.Sprintf("queue %q is full (%s = %d), and %d messages wait in queue %q for consumers to make room",
+		e.Queue, rmqtopology.ArgMaxLength, e.Capacity.Messages, e.Left, e.Migrating)
+}
+
+// depths says what the queue and the migrating queue hold.
+func (m *run) depths(ctx context.Context) (text string, total int64, err error) {
+	names := []string{m.Queue.Name, m.names.Queue.Name}
+	depths, err := m.sight.Depths(ctx, m.VHost, names)
+	if err != nil {
+		return "", 0, err
+	}
+	texts := make([]string, 0, len(depths))
+	for _, d := range depths {
+		if !d.Exists {
+			continue
+		}
+		if !d.Known {
+			return "", 0, fmt.Errorf("the broker does not tell how many messages queue %q holds: try again when the queue has a leader", d.Queue)
+		}
+		if total += d.Total; d.Total > 0 {
+			texts = append(texts, d.String())
+		}
+	}
+	return strings.Join(texts, ", "), total, nil
+}
+
+// ready counts the messages of a queue that nobody holds.
+func (m *run) ready(ctx context.Context, queue string) (int64, error) {
+	conn, err := m.broker.Dial(ctx, "")
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close(ctx)
+	ch, err := conn.Channel()
+	if err != nil {
+		return 0, err
+	}
+	q, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)
+	if err != nil {
+		return 0, fmt.Errorf("asking how many messages queue %q holds: %w", queue, amqp.Said(err))
+	}
+	return int64(q.Messages), nil
+}

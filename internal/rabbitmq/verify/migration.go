@@ -1,0 +1,36 @@
+package verify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
+)
+
+// Migration says, in words, that a migration of a queue is not finished; "" where none is seen.
+func Migration(ctx context.Context, at rabbitmqadmin.ExchangeReader, vhost, queue string) (string, error) {
+	switch migrating, err := rabbitmqadmin.IsMigrating(ctx, at, vhost, queue); {
+	case errors.Is(err, rabbitmqadmin.ErrUnauthorized), errors.Is(err, rabbitmqadmin.ErrVHostUnreadable):
+		return "", nil
+	case !migrating:
+		return "", err
+	}
+	m := rmqtopology.Queue{Name: queue}.Migrating()
+	return fmt.Sprintf("the migration of queue %q is not finished, and messages may wait in queue %q: unless one is running, terraform apply finishes it", queue, m.Queue.Name), nil
+}
+
+func (v *verification) migration(o *verify.Object) error {
+	text, err := Migration(v.ctx, v.view, v.vhost, o.Name)
+	if text == "" {
+		return err
+	}
+	if o.Status != verify.Missing {
+		o.Status = verify.Drifted
+	}
+	o.Differences = append(o.Differences, topology.Difference{Key: verify.KeyMigrating, Want: "false", Live: "true", Meaning: topology.ChangesBehaviour, Explanation: text})
+	return nil
+}
