@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
+	rabbitmqtransfer "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
 )
 
 // TestInterruptedInspect ends looks by Ctrl-C and by SIGKILL: every message is still there, once.
@@ -126,7 +126,7 @@ func TestInterruptedReplay(t *testing.T) {
 		duplicates += k - 1
 	}
 	t.Logf("%d messages, %d of them twice", len(times), duplicates)
-	if len(times) != n || duplicates > transfer.DefaultPrefetch {
+	if len(times) != n || duplicates > rabbitmqtransfer.DefaultPrefetch {
 		t.Errorf("%d of %d messages are there, %d of them twice", len(times), n, duplicates)
 	}
 }

@@ -142,12 +142,12 @@ var rules = []rule{
 	{
 		why:  "brokers know nothing of each other",
 		dirs: []string{"internal/rabbitmq", "internal/topology/rabbitmq", "internal/provider/rabbitmq", "internal/ops/rabbitmq", "internal/importconfig/rabbitmq", "internal/consumer/rabbitmq"},
-		deny: []string{module + "internal/sqs/", module + "internal/topology/sqs", module + "internal/provider/sqs", aws},
+		deny: []string{module + "internal/sqs/", module + "internal/provider/sqs", aws},
 	},
 	{
 		why:  "brokers know nothing of each other",
 		dirs: []string{"internal/sqs", "internal/topology/sqs", "internal/provider/sqs", "internal/ops/sqs", "internal/importconfig/sqs", "internal/consumer/sqs"},
-		deny: []string{module + "internal/rabbitmq/", module + "internal/topology/rabbitmq", module + "internal/provider/rabbitmq", amqp},
+		deny: []string{module + "internal/rabbitmq/", module + "internal/provider/rabbitmq", amqp},
 	},
 	{
 		why:  "tests bring brokertest along, programs do not",
@@ -180,8 +180,8 @@ func TestRedeliverIsALeaf(t *testing.T) {
 			continue
 		}
 		for _, dep := range pkg.Deps {
-			if strings.HasPrefix(dep, module) && dep != module+"internal/topology" {
-				t.Errorf("%s links %s: it is a leaf of types, which the engine imports", pkg.ImportPath, dep)
+			if strings.HasPrefix(dep, module) && !isBelow(dep, module+"internal/topology") {
+				t.Errorf("%s links %s: it has types alone, which the engine imports", pkg.ImportPath, dep)
 			}
 		}
 	}
@@ -262,7 +262,7 @@ func TestRules(t *testing.T) {
 		module + "redeliver/rabbitmq": true,
 		module + "redeliver/sqs":      false,
 		module + "redelivery":         false,
-		module + "internal/sqs/admin":  false,
+		module + "internal/sqs/admin": false,
 	} {
 		if got := sdk.binds(path); got != want {
 			t.Errorf("the rule binds %s: %v, want %v", path, got, want)

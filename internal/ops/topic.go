@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
 

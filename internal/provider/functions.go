@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -65,18 +66,12 @@ func (o *options) number(name string) int { return int(option[int64](o, name, "a
 func (o *options) flag(name string) bool { return option[bool](o, name, "true or false") }
 
 // broker is the kind of broker that a function is asked about: RabbitMQ unless told otherwise.
-func (o *options) broker() string {
-	switch kind := o.text("broker"); kind {
-	case "", rmqtopology.Name:
-		return rmqtopology.Name
-	case sqstopology.Name:
-		return sqstopology.Name
-	default:
-		if o.err == nil {
-			o.err = fmt.Errorf("option broker: %q is not known; use %q or %q", kind, rmqtopology.Name, sqstopology.Name)
-		}
-		return ""
+func (o *options) broker() topology.Broker {
+	broker, err := brokers.All.Find(cmp.Or(o.text("broker"), rmqtopology.Name))
+	if err != nil && o.err == nil {
+		o.err = fmt.Errorf("option broker: %w", err)
 	}
+	return broker
 }
 
 func (o *options) fraction(name string) float64 {
@@ -167,37 +162,41 @@ func (buildNamesFunction) Run(ctx context.Context, req function.RunRequest, resp
 		return
 	}
 	o := newOptions(raw)
-	if o.broker() == sqstopology.Name {
-		resp.Error = setSQSNames(ctx, topic, convention, &o, &resp.Result)
-		return
+	if set, ok := setNames[o.broker().Name]; ok {
+		resp.Error = set(ctx, topic, convention, &o, &resp.Result)
+	} else {
+		resp.Error = argumentError(2, o.finish())
 	}
+}
+
+// setNames answer with the names of a topic on each broker.
+var setNames = map[string]func(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError{
+	rmqtopology.Name: setRabbitMQNames, sqstopology.Name: setSQSNames,
+}
+
+func setRabbitMQNames(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError {
 	spec := rmqtopology.Spec{
 		Identity:   rmqtopology.Identity{Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.text("consumer_group")},
 		HoldDelays: o.durations("delays"), JitterShards: o.number("jitter_shards"), SequenceShards: o.number("sequence_shards"),
 	}
 	spec.JitterFactor = o.fraction("jitter_factor")
 	if err := o.finish(); err != nil {
-		resp.Error = argumentError(2, err)
-		return
+		return argumentError(2, err)
 	}
 	if _, err := topology.ParseConvention(convention); err != nil {
-		resp.Error = argumentError(1, err)
-		return
+		return argumentError(1, err)
 	}
 	if err := spec.Identity.Validate(); err != nil {
-		resp.Error = argumentError(0, err)
-		return
+		return argumentError(0, err)
 	}
 	if err := spec.ValidateLadder(); err != nil {
-		resp.Error = argumentError(2, err)
-		return
+		return argumentError(2, err)
 	}
 	holds := []attr.Value{}
 	if len(spec.HoldDelays) > 0 {
 		objects, err := spec.BuildLadder()
 		if err != nil {
-			resp.Error = argumentError(2, err)
-			return
+			return argumentError(2, err)
 		}
 		for _, ref := range objects.HoldRefs() {
 			holds = append(holds, types.StringValue(ref.Name))
@@ -210,7 +209,7 @@ func (buildNamesFunction) Run(ctx context.Context, req function.RunRequest, resp
 			work = append(work, types.StringValue(spec.ShardQueueName(shard)))
 		}
 	}
-	resp.Error = resp.Result.Set(ctx, types.ObjectValueMust(namesAttrTypes, map[string]attr.Value{
+	return result.Set(ctx, types.ObjectValueMust(namesAttrTypes, map[string]attr.Value{
 		"work_queue": work[0], "work_queues": types.ListValueMust(types.StringType, work), "sequence_exchange": sequenceExchange,
 		"dead_letter_queue": types.StringValue(spec.DeadLetterQueueName()),
 		"parked_queue":      textOrNull(spec.ParkedQueueName()), "retry_exchange": textOrNull(spec.RetryExchangeName()),
@@ -301,11 +300,9 @@ func (buildScheduleFunction) Run(ctx context.Context, req function.RunRequest, r
 	for i, delay := range delays {
 		delays[i] = topology.RoundUp(delay, granularity)
 	}
-	if broker == sqstopology.Name {
-		if delays, err = sqstopology.WholeSeconds(delays); err != nil {
-			resp.Error = argumentError(1, err)
-			return
-		}
+	if delays, err = broker.Schedule(delays); err != nil {
+		resp.Error = argumentError(1, err)
+		return
 	}
 	texts := make([]string, len(delays))
 	for i, delay := range delays {

@@ -1,6 +1,9 @@
 package topology
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Meaning says what a difference between the contract and a broker amounts to.
 type Meaning string
@@ -40,4 +43,12 @@ func OrAbsent(text string) string {
 		return "absent"
 	}
 	return text
+}
+
+// Breaking reports whether any difference must be repaired by a replacement:
+// one that changes behaviour or is not known, unless its key is ignored.
+func Breaking(diffs []Difference, ignored ...string) bool {
+	return slices.ContainsFunc(diffs, func(d Difference) bool {
+		return d.Meaning != EqualInEffect && !slices.Contains(ignored, d.Key)
+	})
 }

@@ -3,6 +3,7 @@ package topology
 import (
 	"fmt"
 	"strconv"
+	"time"
 )
 
 // Broker is what one kind of broker adds to the contract. Everything in it is pure.
@@ -13,6 +14,8 @@ type Broker struct {
 	Validate func(Manifest) error
 	// Capabilities are what it does for a consumer of the queue that has a role.
 	Capabilities func(Manifest, Role) Capabilities
+	// Schedule is a schedule as the broker can carry it out.
+	Schedule func([]time.Duration) ([]time.Duration, error)
 	// Grant is what a role needs on a topic.
 	Grant func(Manifest, AccessRole) (Grant, error)
 	// Draw adds a topic to a picture. details are lines for its clients.

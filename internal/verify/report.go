@@ -1,7 +1,6 @@
 package verify
 
 import (
-	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
@@ -64,7 +63,7 @@ type Object struct {
 	// Consumers is how many consumers a queue has; nil where that is not known.
 	Consumers *int
 	// Messages is how many messages a queue holds; nil where that is not known.
-	Messages *rabbitmqadmin.Depth
+	Messages *Depth
 }
 
 // Report is a manifest held against a broker.
@@ -87,4 +86,15 @@ func (r Report) InOrder() bool {
 		}
 	}
 	return len(r.Objects) > 0
+}
+
+// Depth is how many messages a queue holds.
+type Depth struct {
+	Queue string
+	// Total is all of them: ready, unacknowledged, and those that wait for something else.
+	Total, Ready, Unacknowledged int64
+	// Exists is false if there is no such queue.
+	Exists bool
+	// Known is false if the broker has no counts yet.
+	Known bool
 }

@@ -9,9 +9,10 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
+	rabbitmqtransfer "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -53,9 +54,9 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	t := replayOf(doc, o, queue.Name, broker)
 	report.Exchange, report.RoutingKey = t.Exchange, t.RoutingKey
 	if !o.AcceptLoss {
-		t = transfer.Guarded(doc, queue, t, rmqtopology.DeliveriesOf)
+		t = rabbitmqtransfer.Guarded(doc, queue, t, rmqtopology.DeliveriesOf)
 	}
-	moved, err := transfer.Move(ctx, t)
+	moved, err := rabbitmqtransfer.Move(ctx, t)
 	if errors.Is(err, rmqtopology.ErrMayLose) {
 		err = fmt.Errorf("%w; set AcceptLoss where a policy does so, which AMQP does not show, or to accept the loss", err)
 	}
@@ -66,14 +67,14 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	log.Info("replayed", "dry_run", o.DryRun, "found", report.Found, "replayed", report.Replayed, "skipped", report.Skipped,
 		"failed", report.Failed, "doubtful", report.Doubtful, "left", report.Left)
 	if err != nil {
-		return report, fmt.Errorf("replaying queue %q of topic %q: %w", queue.Name, doc.Topic, transfer.Advise(err))
+		return report, fmt.Errorf("replaying queue %q of topic %q: %w", queue.Name, doc.Topic, rabbitmqtransfer.Advise(err))
 	}
 	return report, nil
 }
 
 // replayOf is the transfer that carries out a replay.
-func replayOf(doc topology.Manifest, o redeliver.ReplayOptions, queue string, broker *transport.Broker) transfer.Options {
-	t := transfer.Replay(doc, transfer.Options{
+func replayOf(doc topology.Manifest, o redeliver.ReplayOptions, queue string, broker *transport.Broker) rabbitmqtransfer.Options {
+	t := rabbitmqtransfer.Replay(doc, rabbitmqtransfer.Options{
 		Dial: broker.Dial, Source: queue, Exchange: o.Exchange, RoutingKey: o.RoutingKey, Limit: o.Limit, DryRun: o.DryRun, Rate: o.Rate,
 	}, o.KeepCount)
 	if o.Filter != nil {

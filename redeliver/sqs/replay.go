@@ -13,6 +13,7 @@ import (
 	sqstransfer "github.com/redeliver/terraform-provider-redeliver/internal/sqs/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -70,7 +71,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 		}
 	}
 	if o.Progress != nil {
-		t.Progress = func(moved sqstransfer.Report) {
+		t.Progress = func(moved transfer.Report) {
 			so := redeliver.ReplayReport{From: source.Name, DryRun: o.DryRun, RoutingKey: target.Name}
 			fill(&so, moved)
 			o.Progress(so)
@@ -113,7 +114,7 @@ func targetOf(doc topology.Manifest, o redeliver.ReplayOptions) (sqstransfer.Que
 	}
 }
 
-func fill(report *redeliver.ReplayReport, moved sqstransfer.Report) {
+func fill(report *redeliver.ReplayReport, moved transfer.Report) {
 	report.Found, report.Replayed, report.Skipped = max(0, moved.Found), moved.Moved, moved.Skipped
 	report.Failed, report.Doubtful, report.Left = moved.Failed, moved.Doubtful, moved.Left
 	report.Failures = nil

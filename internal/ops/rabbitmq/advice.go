@@ -9,7 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
+	rabbitmqtransfer "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
@@ -27,7 +27,7 @@ func advised(m topology.Manifest, queue topology.ManifestQueue, err error) error
 	advice := ""
 	switch {
 	case err == nil, errors.Is(err, amqp.ErrNoExchange), errors.Is(err, amqp.ErrUnroutable):
-		return transfer.Advise(err)
+		return rabbitmqtransfer.Advise(err)
 	case errors.Is(err, rmqtopology.ErrMayLose):
 		advice = elseAccept
 	case errors.Is(err, amqp.ErrForbidden):

@@ -10,7 +10,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
+	rabbitmqtransfer "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
 	rabbitmqverify "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
@@ -46,7 +46,7 @@ func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions)
 	if err := peek.refuse(o.AcceptLoss); err != nil {
 		return out, err
 	}
-	report, err := transfer.Move(ctx, transfer.Options{
+	report, err := rabbitmqtransfer.Move(ctx, rabbitmqtransfer.Options{
 		Dial: dial, Source: queue.Name, Limit: peek.wanted(o.Limit), DryRun: true, Filter: filterOf(t.m, o.Filter),
 		Each: func(d *amqp091.Delivery) {
 			if o.Limit == 0 || len(out.Messages) < o.Limit {
@@ -66,7 +66,7 @@ func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions)
 }
 
 // begin is what every run needs: its queue, the way there, and how many messages others have unacked.
-func (t *topic) begin(ctx context.Context, role topology.Role) (queue topology.ManifestQueue, dial transfer.Dial, unacked *int64, err error) {
+func (t *topic) begin(ctx context.Context, role topology.Role) (queue topology.ManifestQueue, dial rabbitmqtransfer.Dial, unacked *int64, err error) {
 	if queue, err = ops.FailedQueue(t.m, role); err != nil {
 		return queue, nil, nil, err
 	}
@@ -102,7 +102,7 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 			return out, err
 		}
 	}
-	options := transfer.Options{
+	options := rabbitmqtransfer.Options{
 		Dial: dial, Source: queue.Name, Exchange: o.Exchange, RoutingKey: o.RoutingKey, Limit: o.Limit, Rate: o.Rate,
 		DryRun: o.DryRun, Filter: filterOf(t.m, o.Filter), Progress: o.Progress,
 	}
@@ -110,18 +110,18 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 		options.Exchange, options.RoutingKey = "", o.Queue
 	}
 	if o.Replay {
-		options = transfer.Replay(t.m, options, o.KeepCount)
+		options = rabbitmqtransfer.Replay(t.m, options, o.KeepCount)
 	} else {
-		options.Edit = transfer.KeepHistory
+		options.Edit = rabbitmqtransfer.KeepHistory
 	}
 	if o.Exchange != "" && o.RoutingKey == "" && options.Route == nil { // each message's own
-		options = transfer.ByOriginalKey(t.m.Headers, options)
+		options = rabbitmqtransfer.ByOriginalKey(t.m.Headers, options)
 	}
 	if options, out.Notes, err = t.guard(ctx, queue, options, o.AcceptLoss); err != nil {
 		return out, err
 	}
 	out.Unacked = unacked
-	r, err := transfer.Move(ctx, options)
+	r, err := rabbitmqtransfer.Move(ctx, options)
 	out.Notes = append(out.Notes, peek.notes(o.Requeued(r), r.Moved+r.Skipped+r.Failed+r.Doubtful >= r.Found)...)
 	for i := range r.Failures {
 		r.Failures[i].Err = advised(t.m, queue, r.Failures[i].Err)
@@ -137,7 +137,7 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 
 // guard keeps a run from losing messages at either end, and tells of those that a migration has elsewhere. With AMQP alone the
 // manifest is believed.
-func (t *topic) guard(ctx context.Context, queue topology.ManifestQueue, options transfer.Options, acceptLoss bool) (guarded transfer.Options, notes []string, err error) {
+func (t *topic) guard(ctx context.Context, queue topology.ManifestQueue, options rabbitmqtransfer.Options, acceptLoss bool) (guarded rabbitmqtransfer.Options, notes []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, unackedWithin)
 	defer cancel()
 	if text := t.migration(ctx, queue.Name); text != "" {
@@ -151,7 +151,7 @@ func (t *topic) guard(ctx context.Context, queue topology.ManifestQueue, options
 			return options, notes, fmt.Errorf("what is moved to a queue may be deleted with it, and %s; wait for that, %s", text, elseAccept)
 		}
 	}
-	return transfer.Guarded(t.m, queue, options, func(q topology.ManifestQueue) rmqtopology.Deliveries {
+	return rabbitmqtransfer.Guarded(t.m, queue, options, func(q topology.ManifestQueue) rmqtopology.Deliveries {
 		known, _ := t.deliveries(ctx, q)
 		return known
 	}), notes, nil
@@ -173,7 +173,7 @@ const unackedWithin = 5 * time.Second
 
 // unacked asks the management API, if there is one. A quorum queue's count is up to 10 seconds old; without a consumer it may
 // be that of a peek which is over, and is not told.
-func (t *topic) unacked(ctx context.Context, dial transfer.Dial, queue topology.ManifestQueue) (*int64, error) {
+func (t *topic) unacked(ctx context.Context, dial rabbitmqtransfer.Dial, queue topology.ManifestQueue) (*int64, error) {
 	limited, cancel := context.WithTimeout(ctx, unackedWithin)
 	defer cancel()
 	client, err := t.Admin(limited)
@@ -188,7 +188,7 @@ func (t *topic) unacked(ctx context.Context, dial transfer.Dial, queue topology.
 	if n == 0 || queue.Type == rmqtopology.Classic {
 		return &n, nil
 	}
-	_, consumers, err := transfer.Ready(ctx, dial, queue.Name)
+	_, consumers, err := rabbitmqtransfer.Ready(ctx, dial, queue.Name)
 	if err != nil || consumers == 0 {
 		return nil, advised(t.m, queue, err)
 	}
@@ -201,12 +201,12 @@ func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOption
 	if err != nil {
 		return ops.Purged{}, err
 	}
-	ready, _, err := transfer.Ready(ctx, dial, queue.Name)
+	ready, _, err := rabbitmqtransfer.Ready(ctx, dial, queue.Name)
 	if err != nil {
 		return ops.Purged{}, advised(t.m, queue, err)
 	}
 	return o.Purge(ops.Purged{Messages: ready, Unacked: unacked, Kept: held(unacked)}, func() (int, error) {
-		n, err := transfer.Purge(ctx, dial, queue.Name)
+		n, err := rabbitmqtransfer.Purge(ctx, dial, queue.Name)
 		return n, advised(t.m, queue, err)
 	})
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
+	rabbitmqtransfer "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
@@ -32,7 +32,7 @@ type peek struct {
 }
 
 // peek asks what is known before messages are read.
-func (t *topic) peek(ctx context.Context, dial transfer.Dial, queue topology.ManifestQueue) (peek, error) {
+func (t *topic) peek(ctx context.Context, dial rabbitmqtransfer.Dial, queue topology.ManifestQueue) (peek, error) {
 	p := peek{}
 	conn, err := dial(ctx, " (look)")
 	if err != nil {
@@ -42,7 +42,7 @@ func (t *topic) peek(ctx context.Context, dial transfer.Dial, queue topology.Man
 	if err := conn.Close(ctx); err != nil {
 		return p, fmt.Errorf("closing the connection to %s: %w", conn.Address, err)
 	}
-	if p.found, _, err = transfer.Ready(ctx, dial, queue.Name); err != nil {
+	if p.found, _, err = rabbitmqtransfer.Ready(ctx, dial, queue.Name); err != nil {
 		return p, err
 	}
 	p.deliveries, p.unknown = t.deliveries(ctx, queue)

@@ -14,12 +14,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
 	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
 	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
 	sqstransfer "github.com/redeliver/terraform-provider-redeliver/internal/sqs/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 // messageOf is a message, with what is known of how it came where it is. Its group is its routing key for filters.
@@ -132,7 +132,7 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 		}
 	}
 	if o.Progress != nil {
-		options.Progress = func(r sqstransfer.Report) { o.Progress(reportOf(r)) }
+		options.Progress = func(r transfer.Report) { o.Progress(counted(r)) }
 	}
 	move := sqstransfer.Move
 	if options.Native(role == topology.RoleDeadLetter) && o.Rate == 0 && o.Queue == "" {
@@ -141,7 +141,7 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 		return out, err
 	}
 	moved, err := move(ctx, options)
-	out.Report = reportOf(moved)
+	out.Report = counted(moved)
 	out.Notes = peekNotes(queue, sqsadmin.Depth{}, o.Requeued(out.Report)) // what is in flight the report counts
 	if err == nil && queue.Type == sqstopology.FIFO && (o.DryRun || out.Skipped+out.Failed > 0) {
 		out.Missed(o, func(n int) string {
@@ -183,16 +183,10 @@ func (t *topic) mayMove(ctx context.Context, queue topology.ManifestQueue, targe
 	return mayPeek(queue, live.Attributes, o.AcceptLoss)
 }
 
-// reportOf is a report of package transfer/sqs as that of package transfer.
-func reportOf(r sqstransfer.Report) transfer.Report {
-	out := transfer.Report{
-		Found: max(0, r.Found, r.Moved), // the count is approximate, and a task that has ended has none
-		Moved: r.Moved, Skipped: r.Skipped, Failed: r.Failed, Doubtful: r.Doubtful, Left: r.Left,
-	}
-	for _, f := range r.Failures {
-		out.Failures = append(out.Failures, transfer.Failure{Err: f.Err, MessageID: f.MessageID, Count: f.Count, Unknown: f.Unknown})
-	}
-	return out
+// counted is a report without the count's approximation: a task that has ended has none.
+func counted(r transfer.Report) transfer.Report {
+	r.Found = max(0, r.Found, r.Moved)
+	return r
 }
 
 // caused is an error with the reason why ctx has ended in the place of that it has.

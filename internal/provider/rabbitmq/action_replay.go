@@ -16,10 +16,11 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/migration"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
+	rabbitmqtransfer "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 // The queues of a topic that can be replayed, as the Go library calls them.
@@ -112,10 +113,10 @@ func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, res
 	}
 	tell("%s queue %q", verb, options.Source)
 	options.Progress = func(r transfer.Report) { tell("queue %q: %s", options.Source, r) }
-	report, err := transfer.Move(ctx, options)
+	report, err := rabbitmqtransfer.Move(ctx, options)
 	for _, f := range report.Failures {
 		resp.Diagnostics.AddWarning("Messages were not replayed",
-			fmt.Sprintf("%d messages stay in queue %q, the first of them with id %q: %s", f.Count, options.Source, f.MessageID, tfutil.Sentence(transfer.Advise(f.Err))))
+			fmt.Sprintf("%d messages stay in queue %q, the first of them with id %q: %s", f.Count, options.Source, f.MessageID, tfutil.Sentence(rabbitmqtransfer.Advise(f.Err))))
 	}
 	loss := "Nothing is lost"
 	if m.AcceptLoss.ValueBool() {
@@ -125,19 +126,19 @@ func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, res
 		AddBrokerError(&resp.Diagnostics, "Could not replay", fmt.Errorf("%w; or set accept_loss", err))
 	} else if err != nil {
 		AddBrokerError(&resp.Diagnostics, "The replay ended early",
-			fmt.Errorf("replaying queue %q: %w.\nUntil then: %s. %s: invoke it again to go on", options.Source, transfer.Advise(err), report, loss))
+			fmt.Errorf("replaying queue %q: %w.\nUntil then: %s. %s: invoke it again to go on", options.Source, rabbitmqtransfer.Advise(err), report, loss))
 	}
 }
 
 // options are what is moved where.
-func (a *replayAction) options(ctx context.Context, m *replayModel, diags *diag.Diagnostics) (transfer.Options, bool) {
+func (a *replayAction) options(ctx context.Context, m *replayModel, diags *diag.Diagnostics) (rabbitmqtransfer.Options, bool) {
 	manifest, err := brokers.All.Decode([]byte(m.Manifest.ValueString()))
 	if err == nil {
 		err = brokers.All.Require(manifest, rmqtopology.Name)
 	}
 	if err != nil {
 		diags.AddAttributeError(path.Root("manifest"), "Invalid manifest", tfutil.Sentence(err))
-		return transfer.Options{}, false
+		return rabbitmqtransfer.Options{}, false
 	}
 	from, what := manifest.DeadLetter, "dead-letter queue"
 	if m.From.ValueString() == replayParked {
@@ -145,24 +146,24 @@ func (a *replayAction) options(ctx context.Context, m *replayModel, diags *diag.
 	}
 	if from == nil {
 		diags.AddAttributeError(path.Root("from"), "There is nothing to replay", fmt.Sprintf("Topic %q has no %s: its manifest says so.", manifest.Topic, what))
-		return transfer.Options{}, false
+		return rabbitmqtransfer.Options{}, false
 	}
 	client, err := a.rt.Admin()
 	if err == nil {
 		err = a.rt.RabbitMQ.unreachable
 	}
 	if AddBrokerError(diags, "Could not replay", err); err != nil {
-		return transfer.Options{}, false
+		return rabbitmqtransfer.Options{}, false
 	}
 	broker, err := migration.Broker(client, manifest.VHost)
 	if AddBrokerError(diags, "Could not replay", err); err != nil {
-		return transfer.Options{}, false
+		return rabbitmqtransfer.Options{}, false
 	}
-	options := transfer.Replay(manifest, transfer.Options{
+	options := rabbitmqtransfer.Replay(manifest, rabbitmqtransfer.Options{
 		Dial: broker.Dial, Source: from.Name, Limit: int(m.Limit.ValueInt64()), Rate: m.Rate.ValueFloat64(), DryRun: m.DryRun.ValueBool(),
 	}, m.KeepCount.ValueBool())
 	if !m.AcceptLoss.ValueBool() {
-		options = transfer.Guarded(manifest, from.ManifestQueue, options, func(q topology.ManifestQueue) rmqtopology.Deliveries {
+		options = rabbitmqtransfer.Guarded(manifest, from.ManifestQueue, options, func(q topology.ManifestQueue) rmqtopology.Deliveries {
 			known, err := client.View().Deliveries(ctx, manifest.VHost, q)
 			AddBrokerError(diags, "Could not read the queue's limits", err)
 			return known

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	rabbitmqverify "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
@@ -149,6 +150,6 @@ func verifiedObject(o verify.Object) types.Object {
 	return types.ObjectValueMust(verifiedType.AttrTypes, map[string]attr.Value{
 		"kind": types.StringValue(string(o.Kind)), "name": types.StringValue(o.Name), "role": tfutil.OptionalText(string(o.Role)),
 		"status": types.StringValue(string(o.Status)), "differences": types.ListValueMust(differenceType, differences),
-		"overridden_by": overridesOf(o.OverriddenBy), "consumers": consumers, "messages": messagesOf(o.Messages),
+		"overridden_by": overridesOf(o.OverriddenBy), "consumers": consumers, "messages": messagesOf((*rabbitmqadmin.Depth)(o.Messages)),
 	})
 }

@@ -143,7 +143,7 @@ func queueDifferences(want rmqtopology.Queue, shown map[string]string, ignore []
 
 // breaking leaves out the differences that need no repair.
 func breaking(differences []topology.Difference, ignore []string) []topology.Difference {
-	return slices.DeleteFunc(differences, func(d topology.Difference) bool { return !rmqtopology.Breaking([]topology.Difference{d}, ignore...) })
+	return slices.DeleteFunc(differences, func(d topology.Difference) bool { return !topology.Breaking([]topology.Difference{d}, ignore...) })
 }
 
 // plannedArguments is what the plan shows: what is computed, with accepted differences left as the broker shows them.

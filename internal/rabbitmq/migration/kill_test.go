@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
+	rabbitmqtransfer "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
@@ -121,7 +121,7 @@ func (k *kill) run() int {
 	got := k.deliveries()
 	doubles := 0
 	if killed {
-		doubles = transfer.DefaultPrefetch
+		doubles = rabbitmqtransfer.DefaultPrefetch
 	}
 	if k.next != same {
 		got = inAnyOrder(got)

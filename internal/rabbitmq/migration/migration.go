@@ -256,13 +256,13 @@ func (m *run) undone(ctx context.Context, replacing topology.Arguments, cause er
 	case !m.Keep && m.isWanted(live):
 		return nil // the deletion had succeeded, and its answer was lost
 	}
-	undone.Other = rmqtopology.Breaking(rmqtopology.DiffQueue(m.before(replacing), compared(live)))
+	undone.Other = topology.Breaking(rmqtopology.DiffQueue(m.before(replacing), compared(live)))
 	return undone
 }
 
 // isWanted reports whether a queue need not be replaced.
 func (m *run) isWanted(live rabbitmqadmin.LiveQueue) bool {
-	return m.Keep || !rmqtopology.Breaking(rmqtopology.DiffQueue(m.Queue, compared(live)), m.Ignore...)
+	return m.Keep || !topology.Breaking(rmqtopology.DiffQueue(m.Queue, compared(live)), m.Ignore...)
 }
 
 func compared(live rabbitmqadmin.LiveQueue) rmqtopology.LiveQueue {

@@ -11,9 +11,10 @@ import (
 
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
+	rabbitmqtransfer "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 const (
@@ -199,7 +200,7 @@ func (m *run) moveSome(ctx context.Context, queue string, meanwhile func(context
 		}
 		moving, stop := context.WithCancelCause(ctx)
 		var astray *AstrayError
-		r, err := transfer.Move(moving, transfer.Options{
+		r, err := rabbitmqtransfer.Move(moving, rabbitmqtransfer.Options{
 			Dial: m.broker.Dial, Source: queue, Exchange: m.names.Branch, Limit: room,
 			Route: func(d *amqp091.Delivery) string { return d.RoutingKey },
 			Edit:  keep,

@@ -132,7 +132,7 @@ func (y *yard) settled(want rmqtopology.Queue) {
 	c := y.client(y.b.ManagementURL(), y.b.Address())
 	live, err := c.Queue(y.t.Context(), y.vhost, "orders")
 	must(y.t, err)
-	if d := rmqtopology.DiffArguments(want.Arguments, live.Arguments); rmqtopology.Breaking(d) || live.Type != want.Type {
+	if d := rmqtopology.DiffArguments(want.Arguments, live.Arguments); topology.Breaking(d) || live.Type != want.Type {
 		y.t.Errorf("the queue is %v of type %s, and is to be %v: %v", live.Arguments, live.Type, want.Arguments, d)
 	}
 	if missing, surplus := rmqtopology.DiffBindings(y.bindings, y.bound(c)); len(missing)+len(surplus) > 0 {

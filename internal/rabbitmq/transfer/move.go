@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 	"golang.org/x/time/rate"
 )
 
@@ -28,7 +28,7 @@ const (
 // mover is one run.
 type mover struct {
 	o         Options
-	report    Report
+	report    transfer.Report
 	most      int // how many messages may be looked at
 	source    *source
 	publisher *amqp.Publisher
@@ -58,12 +58,12 @@ type result struct {
 //
 // When ctx is done it waits for the copies that are on their way, acknowledges
 // their originals, and gives everything else back.
-func Move(ctx context.Context, o Options) (Report, error) {
+func Move(ctx context.Context, o Options) (transfer.Report, error) {
 	o, err := o.withDefaults()
 	if err != nil {
-		return Report{Left: -1}, err
+		return transfer.Report{Left: -1}, err
 	}
-	m := &mover{o: o, report: Report{Left: -1}, results: make(chan result, o.Prefetch), pace: o.pace()}
+	m := &mover{o: o, report: transfer.Report{Left: -1}, results: make(chan result, o.Prefetch), pace: o.pace()}
 	if m.source, err = openSource(ctx, o); err != nil {
 		if ctx.Err() != nil {
 			err = interrupted(ctx)
@@ -77,7 +77,7 @@ func Move(ctx context.Context, o Options) (Report, error) {
 	err = m.attempt(ctx)
 	err = errors.Join(err, m.finish(context.WithoutCancel(ctx)))
 	if o.Progress != nil {
-		o.Progress(m.report.clone())
+		o.Progress(m.report.Clone())
 	}
 	return m.report, err
 }
@@ -268,7 +268,7 @@ func (m *mover) delivered(d *amqp091.Delivery, ok bool) error {
 	}
 	switch {
 	case refused != nil:
-		m.report.fail(d.MessageId, refused)
+		m.failed(d.MessageId, refused)
 		s.hold(d.DeliveryTag)
 	case m.o.DryRun:
 		m.report.Moved++
@@ -304,7 +304,7 @@ func (m *mover) settle(r result) error {
 		m.ack(r.tag)
 		return nil
 	}
-	m.report.fail(r.id, r.err)
+	m.failed(r.id, r.err)
 	m.inARow++
 	m.source.hold(r.tag)
 	switch {
@@ -393,10 +393,5 @@ func (m *mover) tell() {
 		return
 	}
 	m.told = time.Now()
-	m.o.Progress(m.report.clone())
-}
-
-func (r Report) clone() Report {
-	r.Failures = slices.Clone(r.Failures)
-	return r
+	m.o.Progress(m.report.Clone())
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 // yard is a vhost with queues to move messages between.
@@ -109,9 +110,9 @@ func TestMove(t *testing.T) {
 			y.declare("from", args)
 			y.declare("to", args)
 			ids := y.fill("from", 1500)
-			var told []Report
+			var told []transfer.Report
 			o := y.options("from", "to")
-			o.Progress = func(r Report) { told = append(told, r) }
+			o.Progress = func(r transfer.Report) { told = append(told, r) }
 			r, err := Move(t.Context(), o)
 			if err != nil || r.Found != 1500 || r.Moved != 1500 || r.Left != 0 || r.Skipped+r.Failed+r.Doubtful != 0 {
 				t.Errorf("%+v %v", r, err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 // DefaultPrefetch is how many messages are on their way at a time.
@@ -74,7 +75,7 @@ type Options struct {
 	Prefetch int
 
 	// Progress, where it is set, is told a few times in a second how far the run is. The run waits for it.
-	Progress func(Report)
+	Progress func(transfer.Report)
 }
 
 func (o Options) hasTarget() bool { return o.Exchange != "" || o.RoutingKey != "" || o.Route != nil }
@@ -118,78 +119,17 @@ func (o Options) withDefaults() (Options, error) {
 	return o, nil
 }
 
-// Report says what became of the messages. Every message that the run looked at
-// is counted once: Moved + Skipped + Failed + Doubtful.
-type Report struct {
-	// Found is how many messages were ready in the source when the run began: the most it looks at.
-	Found int
-	// Moved have been copied, confirmed and acknowledged; in a dry run, would be.
-	Moved int
-	// Skipped were not wanted by the filter. They are in the source.
-	Skipped int
-	// Failed could not be copied; Failures says why. They are in the source.
-	Failed int
-	// Doubtful may be there twice: the broker did not confirm their copies, which it may have all the same (Failures says
-	// why, and they are in the source), or the connection was lost before they were acknowledged.
-	Doubtful int
-	// Left is how many messages are ready in the source after the run, whoever put them there; -1 where the broker could
-	// not be asked.
-	Left int
-	// Failures are the reasons why messages failed or are doubtful, in the order in which they occurred first.
-	Failures []Failure
-}
-
-// Failure is one reason why messages failed.
-type Failure struct {
-	// Err is what was said of the first one. It matches the errors of package amqp.
-	Err error
-	// MessageID is the first one's.
-	MessageID string
-	// Count is how many failed for that reason.
-	Count int
-	// Unknown: they may have been copied all the same, and are Doubtful (amqp.ErrUnconfirmed). The others are Failed.
-	Unknown bool
-}
-
-// kinds are the reasons that are told apart, whatever their texts.
-var kinds = []error{
+// reasons are those that are told apart, whatever their texts.
+var reasons = []error{
 	amqp.ErrUnroutable, amqp.ErrNoExchange, amqp.ErrForbidden, amqp.ErrNacked, amqp.ErrUnconfirmed, amqp.ErrNotConnected, amqp.ErrClosed,
 }
 
-// fail counts a message that was not copied, as far as is known.
-func (r *Report) fail(id string, err error) {
-	unknown := errors.Is(err, amqp.ErrUnconfirmed)
-	if unknown {
-		r.Doubtful++
-	} else {
-		r.Failed++
-	}
-	i := slices.IndexFunc(r.Failures, func(f Failure) bool {
-		if k := slices.IndexFunc(kinds, func(kind error) bool { return errors.Is(err, kind) }); k >= 0 {
-			return errors.Is(f.Err, kinds[k])
+// failed counts a message that was not copied.
+func (m *mover) failed(id string, err error) {
+	m.report.Fail(id, err, errors.Is(err, amqp.ErrUnconfirmed), func(a, b error) bool {
+		if i := slices.IndexFunc(reasons, func(reason error) bool { return errors.Is(b, reason) }); i >= 0 {
+			return errors.Is(a, reasons[i])
 		}
-		return f.Err.Error() == err.Error()
+		return a.Error() == b.Error()
 	})
-	if i < 0 {
-		i = len(r.Failures)
-		r.Failures = append(r.Failures, Failure{Err: err, MessageID: id, Unknown: unknown})
-	}
-	r.Failures[i].Count++
-}
-
-// String sums the report up for a log.
-func (r Report) String() string {
-	s := fmt.Sprintf("%d found, %d moved", r.Found, r.Moved)
-	for _, part := range []struct {
-		n    int
-		what string
-	}{{r.Skipped, "skipped"}, {r.Failed, "failed"}, {r.Doubtful, "doubtful (they may be there twice)"}} {
-		if part.n > 0 {
-			s += fmt.Sprintf(", %d %s", part.n, part.what)
-		}
-	}
-	if r.Left >= 0 {
-		s += fmt.Sprintf(", %d left", r.Left)
-	}
-	return s
 }

@@ -3,6 +3,7 @@ package transfer
 import (
 	"context"
 	"fmt"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 )
 

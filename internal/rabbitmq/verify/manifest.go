@@ -68,7 +68,7 @@ func (v *verification) exchange(want rmqtopology.Exchange) error {
 		o.Status, err = verify.Missing, nil
 	} else if err == nil {
 		o.Differences = exchangeDifferences(want, live)
-		if rmqtopology.Breaking(o.Differences) {
+		if topology.Breaking(o.Differences) {
 			o.Status = verify.Drifted
 		}
 	}
@@ -113,7 +113,7 @@ func (v *verification) queues(want []rmqtopology.Queue) error {
 	for i, q := range want {
 		o := verify.Object{Kind: verify.Queue, Name: q.Name, Role: q.Role, Status: verify.Present}
 		if i < len(depths) && depths[i].Exists && depths[i].Known {
-			o.Messages = &depths[i]
+			o.Messages = (*verify.Depth)(&depths[i])
 		}
 		if err := v.queue(&o, q, policies); err != nil {
 			return err
@@ -152,7 +152,7 @@ func (v *verification) queue(o *verify.Object, want rmqtopology.Queue, policies 
 		})
 	}
 	o.OverriddenBy = overrides(want, live, policies)
-	if rmqtopology.Breaking(o.Differences) || len(o.OverriddenBy) > 0 {
+	if topology.Breaking(o.Differences) || len(o.OverriddenBy) > 0 {
 		o.Status = verify.Drifted
 	}
 	return nil

@@ -85,7 +85,7 @@ func (b *bundle) request(method, kind, name string, body any) {
 }
 
 // statuses are the objects that are not present, with what they are.
-func (r verify.Report) statuses() []string {
+func statusesOf(r verify.Report) []string {
 	var out []string
 	for _, o := range r.Objects {
 		if o.Status != verify.Present {
@@ -121,15 +121,15 @@ func TestEveryConventionIsInOrder(t *testing.T) {
 			b := setup(t)
 			m, err := spec(c, b.vhost).Manifest()
 			b.must(err)
-			if r := b.report(m); r.InOrder() || len(r.statuses()) != len(r.Objects) || !strings.Contains(strings.Join(r.statuses(), " "), "queue orders missing") {
-				t.Errorf("of a topology that is not there: %q", r.statuses())
+			if r := b.report(m); r.InOrder() || len(statusesOf(r)) != len(r.Objects) || !strings.Contains(strings.Join(statusesOf(r), " "), "queue orders missing") {
+				t.Errorf("of a topology that is not there: %q", statusesOf(r))
 			}
 			objects, err := spec(c, b.vhost).Build()
 			b.must(err)
 			b.make(objects)
 			r := b.report(m)
 			if !r.InOrder() || r.Unseen != nil || len(r.Objects) != len(objects.Exchanges)+len(objects.Queues)+len(objects.Bindings) {
-				t.Errorf("not in order: %q, %q", r.statuses(), r.Unseen)
+				t.Errorf("not in order: %q, %q", statusesOf(r), r.Unseen)
 			}
 			for _, o := range r.Objects {
 				if o.Kind == verify.Queue && (o.Role == "" || o.Consumers == nil || *o.Consumers != 0) {
@@ -174,14 +174,14 @@ func TestWhatDiffers(t *testing.T) {
 		"binding orders-retry -> orders-hold-1s (orders-hold-1s) missing", "binding orders-retry -> orders-parked (orders-parked) missing",
 		"queue orders drifted x-max-length=10 by policy \"odd\"", "queue orders-hold-1s drifted x-message-ttl", "queue orders-parked missing",
 	}
-	if got := b.report(m).statuses(); !slices.Equal(got, want) {
+	if got := statusesOf(b.report(m)); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 	// Another kind of exchange.
 	b.request("DELETE", "policies", "odd", nil)
 	b.request("DELETE", "exchanges", "orders-retry", nil)
 	b.request("PUT", "exchanges", "orders-retry", map[string]any{"type": "fanout", "durable": true})
-	if got := strings.Join(b.report(m).statuses(), "; "); !strings.Contains(got, "exchange orders-retry drifted type") {
+	if got := strings.Join(statusesOf(b.report(m)), "; "); !strings.Contains(got, "exchange orders-retry drifted type") {
 		t.Errorf("with another kind of exchange: %s", got)
 	}
 }
@@ -207,7 +207,7 @@ func TestMessagesThatWait(t *testing.T) {
 		b.must(d.Reject(false))
 	}
 	brokertest.WaitFor(t, func() (bool, string) { // counts are late
-		got := strings.Join(b.report(m).statuses(), "; ")
+		got := strings.Join(statusesOf(b.report(m)), "; ")
 		return strings.Contains(got, "queue orders drifted messages_waiting"), got
 	})
 }
@@ -240,21 +240,21 @@ func TestSettingsOfAPolicy(t *testing.T) {
 	put(rmqtopology.OwnPolicyName("orders"), definition)
 	b.make(objects)
 	if r := b.report(m); !r.InOrder() {
-		t.Errorf("not in order: %q", r.statuses())
+		t.Errorf("not in order: %q", statusesOf(r))
 	}
 	// What was merged into the queue's own policy is no contradiction; another value of one of its settings is.
 	definition["max-length"] = 5000
 	put(rmqtopology.OwnPolicyName("orders"), definition)
 	if r := b.report(m); !r.InOrder() {
-		t.Errorf("not in order with a merged policy: %q", r.statuses())
+		t.Errorf("not in order with a merged policy: %q", statusesOf(r))
 	}
 	definition["delivery-limit"] = 3
 	put(rmqtopology.OwnPolicyName("orders"), definition)
-	if got := strings.Join(b.report(m).statuses(), "; "); !strings.HasPrefix(got, "queue orders drifted x-delivery-limit") {
+	if got := strings.Join(statusesOf(b.report(m)), "; "); !strings.HasPrefix(got, "queue orders drifted x-delivery-limit") {
 		t.Errorf("with another limit: %s", got)
 	}
 	b.request("DELETE", "policies", url.PathEscape(rmqtopology.OwnPolicyName("orders")), nil)
-	got := strings.Join(b.report(m).statuses(), "; ")
+	got := strings.Join(statusesOf(b.report(m)), "; ")
 	for _, key := range []string{"x-dead-letter-exchange", "x-delivery-limit", "x-overflow"} {
 		if !strings.Contains(got, key) {
 			t.Errorf("without the policy: %s", got)
@@ -274,6 +274,6 @@ func TestNobodyAnswers(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r, err := Manifest(t.Context(), c.View(), m); err == nil {
-		t.Errorf("a report without a broker: %q", r.statuses())
+		t.Errorf("a report without a broker: %q", statusesOf(r))
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 const (
@@ -35,7 +36,7 @@ const (
 // run is one run by send.
 type run struct {
 	Options
-	Report
+	transfer.Report
 	kept kept
 	seen map[string]bool
 	// looked is how many messages were there to be moved.
@@ -49,8 +50,8 @@ type run struct {
 // Move moves messages by sending each to the target and then deleting it. It
 // moves no message that was sent after it began. What is not moved is invisible
 // until the run is over.
-func Move(ctx context.Context, o Options) (Report, error) {
-	r := &run{Options: o, Report: Report{Left: -1}, seen: make(map[string]bool), begun: time.Now()}
+func Move(ctx context.Context, o Options) (transfer.Report, error) {
+	r := &run{Options: o, Report: transfer.Report{Left: -1}, seen: make(map[string]bool), begun: time.Now()}
 	if err := o.validate(); err != nil {
 		return r.Report, err
 	}
@@ -221,7 +222,7 @@ func (r *run) move(ctx context.Context, messages []types.Message) error {
 	}
 	if err != nil {
 		for _, m := range messages {
-			r.fail(aws.ToString(m.MessageId), sqsapi.Said(err))
+			r.failed(aws.ToString(m.MessageId), sqsapi.Said(err))
 		}
 		r.keep(messages)
 		return fmt.Errorf("sending to queue %q: %w", r.Target.Name, sqsapi.Said(err))
@@ -237,7 +238,7 @@ func (r *run) move(ctx context.Context, messages []types.Message) error {
 	}
 	for _, f := range out.Failed {
 		if i, err := strconv.Atoi(aws.ToString(f.Id)); err == nil && i >= 0 && i < len(messages) {
-			r.fail(aws.ToString(messages[i].MessageId), sqsapi.EntryError(f))
+			r.failed(aws.ToString(messages[i].MessageId), sqsapi.EntryError(f))
 			r.kept.add(messages[i])
 		}
 	}
@@ -349,4 +350,9 @@ func size(m *types.Message) int {
 		n += len(name) + len(aws.ToString(value.DataType)) + len(aws.ToString(value.StringValue)) + len(value.BinaryValue)
 	}
 	return min(n, math.MaxInt32)
+}
+
+// failed counts a message that was not moved.
+func (r *run) failed(id string, err error) {
+	r.Fail(id, err, sqsapi.Unanswered(err), func(a, b error) bool { return a.Error() == b.Error() })
 }

@@ -4,12 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
-	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 // Queue is where a queue is.
@@ -34,7 +33,7 @@ type Options struct {
 	// Rate is how many messages are moved in a second at most; 0 is no limit.
 	Rate float64
 	// Progress, where it is set, is told a few times in a second how far the run is. The run waits for it.
-	Progress func(Report)
+	Progress func(transfer.Report)
 	// System are the system attributes that Filter looks at.
 	System []types.MessageSystemAttributeName
 }
@@ -59,43 +58,6 @@ func (o Options) validate() error {
 	default:
 		return nil
 	}
-}
-
-// Report says what became of the messages. Each that a run by send looked at is
-// counted once: Moved + Skipped + Failed + Doubtful.
-type Report struct {
-	// Found is how many messages the source had when the run began, by the service's approximate count; -1 where it does
-	// not say.
-	Found int
-	// Moved, Skipped, Failed, Doubtful and Left are those of a redeliver.ReplayReport.
-	Moved, Skipped, Failed, Doubtful, Left int
-	// Failures are the reasons why messages failed, or are doubtful.
-	Failures []Failure
-}
-
-// Failure is one reason why messages failed.
-type Failure struct {
-	Err       error
-	MessageID string
-	Count     int
-	// Unknown: the target may have the copies all the same, and the messages are Doubtful. The others are Failed.
-	Unknown bool
-}
-
-// fail counts a message that was not moved, as far as is known.
-func (r *Report) fail(id string, err error) {
-	unknown := sqsapi.Unanswered(err)
-	if unknown {
-		r.Doubtful++
-	} else {
-		r.Failed++
-	}
-	i := slices.IndexFunc(r.Failures, func(f Failure) bool { return f.Unknown == unknown && f.Err.Error() == err.Error() })
-	if i < 0 {
-		i = len(r.Failures)
-		r.Failures = append(r.Failures, Failure{Err: err, MessageID: id, Unknown: unknown})
-	}
-	r.Failures[i].Count++
 }
 
 // progressEvery is how often progress is told.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 const (
@@ -36,8 +37,8 @@ const (
 
 // Task moves all messages with the service's own move, and follows it to its
 // end. When ctx is done, the task is cancelled: what it moved stays moved.
-func Task(ctx context.Context, o Options) (Report, error) {
-	r := Report{Left: -1}
+func Task(ctx context.Context, o Options) (transfer.Report, error) {
+	r := transfer.Report{Left: -1}
 	if err := o.validate(); err != nil {
 		return r, err
 	}
@@ -71,7 +72,7 @@ func Task(ctx context.Context, o Options) (Report, error) {
 }
 
 // follow looks at a task until it has ended.
-func follow(ctx context.Context, o Options, r *Report, handle *string, before int64) error {
+func follow(ctx context.Context, o Options, r *transfer.Report, handle *string, before int64) error {
 	begun := time.Now()
 	for sleep.For(ctx, lookEvery) == nil {
 		out, err := o.Client.ListMessageMoveTasks(ctx, &sqs.ListMessageMoveTasksInput{SourceArn: &o.Source.ARN}, sqsapi.Once)
@@ -143,7 +144,7 @@ func taskOf(tasks []types.ListMessageMoveTasksResultEntry, handle *string, befor
 	return found, ok
 }
 
-func cancelTask(o Options, r *Report, handle *string) error {
+func cancelTask(o Options, r *transfer.Report, handle *string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), cancelTimeout)
 	defer cancel()
 	out, err := o.Client.CancelMessageMoveTask(ctx, &sqs.CancelMessageMoveTaskInput{TaskHandle: handle}, sqsapi.Once)

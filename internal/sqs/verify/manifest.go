@@ -8,11 +8,9 @@ import (
 	"slices"
 	"strconv"
 
-	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
 	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
@@ -65,7 +63,7 @@ func (q sqsQueue) look(ctx context.Context, read Read, m topology.Manifest) (ver
 		return o, err
 	}
 	depth := live.Depth()
-	o.Messages = &rabbitmqadmin.Depth{
+	o.Messages = &verify.Depth{
 		Queue: q.Name, Total: int64(depth.Total()), Ready: int64(depth.Visible), Unacknowledged: int64(depth.InFlight), Exists: true, Known: true,
 	}
 	if q.role == topology.RoleWork {
@@ -73,7 +71,7 @@ func (q sqsQueue) look(ctx context.Context, read Read, m topology.Manifest) (ver
 	} else {
 		o.Differences = q.deadEndDifferences(live.Attributes, m)
 	}
-	if rmqtopology.Breaking(o.Differences) {
+	if topology.Breaking(o.Differences) {
 		o.Status = verify.Drifted
 	}
 	return o, nil

@@ -1,14 +1,16 @@
 package rabbitmq
 
 import (
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"math"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Broker is the broker's entry in the table of brokers.
 var Broker = topology.Broker{
 	Name: Name, Title: "RabbitMQ", Validate: validateManifest, Capabilities: capabilities, Draw: draw,
+	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
 	Grant: func(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
 		permissions, err := Permissions(m, role)
 		return topology.Grant{PermissionSet: permissions}, err

@@ -2,11 +2,12 @@ package rabbitmq
 
 import (
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"maps"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Queue is one queue of a topic. Every queue of the contract is durable.

@@ -2,10 +2,11 @@ package rabbitmq
 
 import (
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"maps"
 	"math"
 	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Unlimited is a limit that a queue does not have.

@@ -1,8 +1,9 @@
 package rabbitmq
 
 import (
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // The keys of a death in x-death, and what the headers x-first-death-* and

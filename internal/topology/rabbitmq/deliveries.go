@@ -3,10 +3,11 @@ package rabbitmq
 import (
 	"errors"
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 const (

@@ -1,10 +1,11 @@
 package rabbitmq
 
 import (
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"slices"
 	"sort"
 	"strconv"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Keys of differences that are no arguments but properties of the queue.
@@ -109,14 +110,6 @@ func diffType(diffs []topology.Difference, want Queue, live LiveQueue) []topolog
 	}
 	d.Explanation = explain(*d)
 	return diffs
-}
-
-// Breaking reports whether any difference must be repaired by a replacement:
-// one that changes behaviour or is not known, unless its key is ignored.
-func Breaking(diffs []topology.Difference, ignored ...string) bool {
-	return slices.ContainsFunc(diffs, func(d topology.Difference) bool {
-		return d.Meaning != topology.EqualInEffect && !slices.Contains(ignored, d.Key)
-	})
 }
 
 // typeOf is the queue type that an x-queue-type argument stands for: classic

@@ -3,11 +3,12 @@ package rabbitmq
 import (
 	"encoding/json"
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 func TestDiffArguments(t *testing.T) {
@@ -165,11 +166,11 @@ func TestBreaking(t *testing.T) {
 		{[]string{"x-new"}, true},
 		{[]string{"x-new", ArgMessageTTL}, false},
 	} {
-		if got := Breaking(diffs, tc.ignored...); got != tc.want {
-			t.Errorf("Breaking(%q) = %v", tc.ignored, got)
+		if got := topology.Breaking(diffs, tc.ignored...); got != tc.want {
+			t.Errorf("topology.Breaking(%q) = %v", tc.ignored, got)
 		}
 	}
-	if Breaking(nil) || Breaking(DiffArguments(topology.Arguments{ArgQueueType: "classic"}, nil)) {
+	if topology.Breaking(nil) || topology.Breaking(DiffArguments(topology.Arguments{ArgQueueType: "classic"}, nil)) {
 		t.Error("equal in effect is breaking")
 	}
 }

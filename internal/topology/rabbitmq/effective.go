@@ -2,11 +2,12 @@ package rabbitmq
 
 import (
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Policy is a policy or an operator policy of a vhost.

@@ -2,10 +2,11 @@ package rabbitmq
 
 import (
 	"errors"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 func TestWhichPolicyApplies(t *testing.T) {

@@ -2,10 +2,11 @@ package rabbitmq
 
 import (
 	"encoding/json"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Arguments that this package can explain and does not compute.

@@ -2,10 +2,11 @@ package rabbitmq
 
 import (
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // draw draws a topic on RabbitMQ.

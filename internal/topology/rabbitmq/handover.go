@@ -3,10 +3,11 @@ package rabbitmq
 import (
 	"cmp"
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // HoldRef is a hold queue as a ladder hands it to its topic.

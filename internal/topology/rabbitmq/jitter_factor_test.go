@@ -1,9 +1,10 @@
 package rabbitmq
 
 import (
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 func TestJitterFactorOfAFoundLadder(t *testing.T) {

@@ -1,8 +1,9 @@
 package rabbitmq
 
 import (
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // ObjectsOf are what must exist on the broker for the manifest to hold, in creation order: the queues with the arguments

@@ -1,9 +1,10 @@
 package rabbitmq
 
 import (
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"slices"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // TestManifestObjects: what a manifest says must exist is what it was computed from.

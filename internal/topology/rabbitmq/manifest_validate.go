@@ -3,6 +3,7 @@ package rabbitmq
 import (
 	"errors"
 	"fmt"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 

@@ -3,6 +3,7 @@ package rabbitmq
 import (
 	"encoding/json"
 	"fmt"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 

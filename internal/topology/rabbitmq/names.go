@@ -2,10 +2,11 @@ package rabbitmq
 
 import (
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // MaxNameBytes is the longest name of a queue or exchange on RabbitMQ.

@@ -2,10 +2,11 @@ package rabbitmq
 
 import (
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // defaultExchange is the name by which permissions know the default exchange.

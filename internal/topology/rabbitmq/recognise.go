@@ -1,10 +1,11 @@
 package rabbitmq
 
 import (
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Recognised is a topic that a broker's queues show, with what belongs to it.

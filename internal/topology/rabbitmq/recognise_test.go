@@ -2,10 +2,11 @@ package rabbitmq
 
 import (
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // liveOf are queues as a broker shows them.

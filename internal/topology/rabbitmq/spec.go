@@ -1,8 +1,9 @@
 package rabbitmq
 
 import (
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // implicitDeliveryLimit is the limit that 4.x brokers give a quorum queue that

@@ -3,9 +3,10 @@ package rabbitmq
 import (
 	"errors"
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"maps"
 	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // support says which queues of which brokers carry out an argument.

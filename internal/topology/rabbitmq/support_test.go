@@ -1,9 +1,10 @@
 package rabbitmq
 
 import (
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 func TestArgumentsThatABrokerDoesNotCarryOut(t *testing.T) {

@@ -3,11 +3,12 @@ package rabbitmq
 import (
 	"errors"
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"maps"
 	"math"
 	"slices"
 	"unicode/utf8"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Validate refuses a topic that the broker or the convention cannot carry, or

@@ -2,10 +2,11 @@ package rabbitmq
 
 import (
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 func (s Spec) validateRetry() error {

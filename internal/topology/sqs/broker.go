@@ -1,13 +1,15 @@
 package sqs
 
 import (
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Broker is the broker's entry in the table of brokers.
 var Broker = topology.Broker{
 	Name: Name, Title: "Amazon SQS", Validate: validateManifest, Capabilities: capabilities, Draw: draw,
+	Schedule: WholeSeconds,
 	Grant: func(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
 		policy, notes, err := IAMPolicy(m, role)
 		return topology.Grant{PermissionSet: topology.PermissionSet{Notes: notes}, Policy: policy}, err

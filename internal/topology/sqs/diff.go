@@ -3,12 +3,13 @@ package sqs
 import (
 	"cmp"
 	"encoding/json"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // defaults are what AWS has where a managed attribute is not set.

@@ -4,8 +4,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // The actions of SQS, as IAM policies name them. A batch takes the permission of its single call.

@@ -3,9 +3,10 @@ package sqs
 import (
 	"errors"
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"slices"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Manifest computes the topic's manifest. It refuses what [SQSSpec.Validate] refuses, and a topic of which it is not known

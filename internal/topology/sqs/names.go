@@ -2,9 +2,10 @@ package sqs
 
 import (
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"regexp"
 	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // MaxNameLength is the longest name of a queue on SQS, [fifoSuffix] included.

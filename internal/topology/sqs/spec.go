@@ -1,8 +1,9 @@
 package sqs
 
 import (
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Name is the manifest's broker kind for Amazon SQS.

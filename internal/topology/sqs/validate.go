@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"maps"
 	"math"
 	"slices"
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Validate refuses a topic that SQS or the convention cannot carry, or that would lose messages without saying so. Every
