@@ -15,7 +15,7 @@
 //	task.go        a delivery in the engine, and its session; tasks that are done are used again
 //	queue.go       what waits for a worker
 //	work.go        workers: call the handler, carry out the action
-//	place.go       quick handlers are called by the goroutine that receives
+//	inline_dispatch.go  quick handlers are called by the goroutine that receives
 //	hold.go        waiting deliveries: one goroutine and one timer for all
 //	lanes.go       sequenced topics: one message of a key at a time
 //	health.go      what is wrong, in words for an operator
