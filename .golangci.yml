@@ -201,7 +201,7 @@ linters:
             - pkg: go.opentelemetry.io
               desc: an application that does not want OpenTelemetry does not link it
         reflection:
-          files: ["$all", "!$test"]
+          files: ["$all", "!$test", "!${config-path}/internal/topology/topologytest/**"]
           deny:
             - pkg: reflect
               desc: a switch over types will do

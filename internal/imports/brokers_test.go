@@ -22,7 +22,7 @@ func TestBrokersAreNotCompared(t *testing.T) {
 	root := filepath.Join("..", "..")
 	files := token.NewFileSet()
 	checked := 0
-	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
+	err := filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
 		name, relErr := filepath.Rel(root, path)
 		if err != nil || relErr != nil || !strings.HasSuffix(name, ".go") || ownBroker.MatchString(filepath.ToSlash(name)) {
 			return err

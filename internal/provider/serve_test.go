@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
 	rmqprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/rabbitmq"
 )
 

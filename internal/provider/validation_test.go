@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
+
 	rmqprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/rabbitmq"
 )
 

@@ -38,6 +38,7 @@ func (d Difference) String() string {
 	return fmt.Sprintf("%s: want %s, live %s: %s", d.Key, OrAbsent(d.Want), OrAbsent(d.Live), d.Explanation)
 }
 
+// OrAbsent is the text, or "absent" if there is none.
 func OrAbsent(text string) string {
 	if text == "" {
 		return "absent"

@@ -118,6 +118,7 @@ func (d *Duration) UnmarshalText(text []byte) error {
 // String implements fmt.Stringer.
 func (d Duration) String() string { return FormatDuration(time.Duration(d)) }
 
+// JoinDurations lists durations, separated by commas.
 func JoinDurations(delays []Duration) string {
 	texts := make([]string, len(delays))
 	for i, d := range delays {

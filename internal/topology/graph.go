@@ -35,6 +35,7 @@ func (b Brokers) Draw(manifests ...Manifest) *Graph {
 // nodeShape is what a node looks like.
 type nodeShape int
 
+// The shapes of nodes.
 const (
 	ShapeQueue nodeShape = iota
 	shapeExchange
@@ -79,6 +80,7 @@ func (g *Graph) Exchange(name string) string {
 	return id
 }
 
+// Edge adds a way that messages take from one node to another.
 func (g *Graph) Edge(from, to, label string) {
 	if e := (graphEdge{from, to, label}); !slices.Contains(g.edges, e) {
 		g.edges = append(g.edges, e)

@@ -221,6 +221,7 @@ func (a *Arguments) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
+// Clone copies the map and not its values.
 func (a Arguments) Clone() Arguments {
 	out := make(Arguments, len(a))
 	maps.Copy(out, a)

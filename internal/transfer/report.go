@@ -71,6 +71,7 @@ func (r Report) String() string {
 	return s
 }
 
+// Clone is a report that later failures do not change.
 func (r Report) Clone() Report {
 	r.Failures = slices.Clone(r.Failures)
 	return r

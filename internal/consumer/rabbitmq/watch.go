@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 )
 

@@ -2,9 +2,10 @@ package sqs
 
 import (
 	"context"
-	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
 	"sync"
 	"time"
+
+	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
 )
 
 const (

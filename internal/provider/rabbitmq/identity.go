@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 

@@ -19,6 +19,7 @@ import (
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
+// TopicTypeName is the resource type of topics.
 const TopicTypeName = tfutil.TypeName + "_rabbitmq_topic"
 
 // The warnings that a topic's acknowledge_warnings accepts.

@@ -43,6 +43,7 @@ type Runtime struct {
 	carried map[string][]rmqtopology.Binding
 }
 
+// NewRuntime returns the runtime of a provider that is not configured yet.
 func NewRuntime(defaults *tfutil.Run) *Runtime {
 	return &Runtime{
 		Run: defaults, vhost: types.StringValue(rmqtopology.DefaultVHost),

@@ -130,6 +130,7 @@ func FullyKnown(value attr.Value) bool {
 	return true
 }
 
+// AllKnown reports whether every value is known, with all that it holds.
 func AllKnown(elements []attr.Value) bool {
 	for _, element := range elements {
 		if !FullyKnown(element) {

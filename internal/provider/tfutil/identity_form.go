@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/identityschema"
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -21,11 +22,13 @@ type IdentityForm struct {
 	Segments, Params []IdentityPart
 }
 
+// IdentityPart is one attribute of an identity.
 type IdentityPart struct{ Name, Description string }
 
 // InTopic are the attributes by which the parts of a topic may be identified besides its name.
 var InTopic = []IdentityPart{{Name: "convention", Description: "The naming and argument scheme. Defaults to redeliver, whatever the provider's is."}, {Name: "consumer_group", Description: "The consumer group, under the shove convention."}}
 
+// Schema is that of the identity.
 func (f IdentityForm) Schema() identityschema.Schema {
 	attributes := map[string]identityschema.Attribute{}
 	for _, part := range f.Segments {

@@ -24,6 +24,7 @@ type PrivateState interface {
 	SetKey(ctx context.Context, key string, value []byte) diag.Diagnostics
 }
 
+// PassToDelete hands delete_non_empty of the configuration to the delete of a replacement, which sees the old state.
 func PassToDelete(ctx context.Context, private PrivateState, value types.Bool, diags *diag.Diagnostics) {
 	text := "false"
 	if value.ValueBool() {

@@ -32,6 +32,7 @@ type Run struct {
 	adopted sync.Map
 }
 
+// NewRun returns the run of one broker. A convention that is null is the default one.
 func NewRun(convention, consumerGroup types.String) *Run {
 	if convention.IsNull() {
 		convention = types.StringValue(string(topology.Redeliver))
@@ -64,32 +65,38 @@ func (rt *Run) See(keys ...string) {
 	}
 }
 
+// WasSeen reports whether the state has an object, as far as it was refreshed.
 func (rt *Run) WasSeen(key string) bool {
 	rt.noted.Lock()
 	defer rt.noted.Unlock()
 	return rt.seen[key]
 }
 
+// NoteCreated notes that this run made an object.
 func (rt *Run) NoteCreated(key string) {
 	rt.noted.Lock()
 	defer rt.noted.Unlock()
 	rt.created[key] = true
 }
 
+// ForgetCreated notes that an object is gone.
 func (rt *Run) ForgetCreated(key string) {
 	rt.noted.Lock()
 	defer rt.noted.Unlock()
 	delete(rt.created, key)
 }
 
+// WasCreated reports whether this run made an object.
 func (rt *Run) WasCreated(key string) bool {
 	rt.noted.Lock()
 	defer rt.noted.Unlock()
 	return rt.created[key]
 }
 
+// NoteAdopted notes that this run took an object over.
 func (rt *Run) NoteAdopted(key string) { rt.adopted.Store(key, true) }
 
+// WasAdopted reports whether this run took an object over.
 func (rt *Run) WasAdopted(key string) bool {
 	_, adopted := rt.adopted.Load(key)
 	return adopted

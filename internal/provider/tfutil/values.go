@@ -11,15 +11,18 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
+// StringsOf are the texts of a set.
 func StringsOf(ctx context.Context, set types.Set) []string {
 	var out []string
 	set.ElementsAs(ctx, &out, false)
 	return out
 }
 
+// MapOf are the texts of a map.
 func MapOf(ctx context.Context, m types.Map) map[string]string {
 	if m.IsNull() || m.IsUnknown() {
 		return nil
@@ -29,6 +32,7 @@ func MapOf(ctx context.Context, m types.Map) map[string]string {
 	return out
 }
 
+// StringSet is a set of texts.
 func StringSet(values []string) types.Set {
 	elements := make([]attr.Value, len(values))
 	for i, v := range values {
@@ -37,6 +41,7 @@ func StringSet(values []string) types.Set {
 	return types.SetValueMust(types.StringType, elements)
 }
 
+// StringMap is a map of texts.
 func StringMap(values map[string]string) types.Map {
 	elements := make(map[string]attr.Value, len(values))
 	for key, v := range values {
@@ -76,6 +81,7 @@ func Durations(ctx context.Context, list types.List) (delays []time.Duration, kn
 	return delays, true, nil
 }
 
+// WarningsAttribute acknowledges warnings by their ids.
 func WarningsAttribute(ids ...string) schema.Attribute {
 	list := make([]string, len(ids))
 	for i, id := range ids {

@@ -2,9 +2,10 @@ package admin
 
 import (
 	"context"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"slices"
 	"sync"
+
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // Plan is what is about to exist in a vhost, beside or in the place of what does. Its methods may be called from several

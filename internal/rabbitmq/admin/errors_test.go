@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"net/http"
 	"strings"
 	"sync"
 	"testing"
+
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 func TestUnauthorized(t *testing.T) {

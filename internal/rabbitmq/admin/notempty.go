@@ -2,8 +2,9 @@ package admin
 
 import (
 	"fmt"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"strings"
+
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // NotEmptyError says that [Client.SafeDelete] deleted nothing because queues hold messages, or may hold some.

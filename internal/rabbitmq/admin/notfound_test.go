@@ -2,10 +2,11 @@ package admin
 
 import (
 	"errors"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"net/http"
 	"strings"
 	"testing"
+
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // TestNotFoundIsBelievedOnlyFromRabbitMQ: a 404 that is taken for the broker's empties the state.

@@ -3,11 +3,12 @@ package admin
 import (
 	"context"
 	"errors"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
+
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // restoreTimeout bounds the restoring of bindings, which does not end with the caller's context.

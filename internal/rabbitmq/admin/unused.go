@@ -4,9 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"net/http"
 	"slices"
+
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // DeleteExchangeIfUnused deletes an exchange that nothing uses any more: no binding from it or to it, no queue that

@@ -2,10 +2,11 @@ package admin
 
 import (
 	"context"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"maps"
 	"slices"
 	"strings"
+
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // How many objects of a vhost are read by themselves before its whole list is, by kind: enough for any one resource with

@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // viewed is a broker with so many queues in vhost "v", each bound to exchange "e" by its name.

@@ -3,9 +3,10 @@ package migration
 import (
 	"context"
 	"fmt"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"slices"
 	"strings"
+
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // AstrayError says that messages would not go where they are to go, because somebody has changed bindings that are the

@@ -2,10 +2,11 @@ package migration
 
 import (
 	"errors"
-	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 	"strconv"
 	"time"
+
+	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 )
 
 // ErrNoAMQP says that messages cannot be moved, because the client knows no AMQP address.

@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+	"golang.org/x/time/rate"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
-	"golang.org/x/time/rate"
 )
 
 const (

@@ -10,8 +10,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"golang.org/x/sync/errgroup"
+
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // Address says which queue is meant.

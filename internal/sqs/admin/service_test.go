@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -12,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // answer is what the scripted service says to a request.

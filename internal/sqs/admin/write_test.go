@@ -2,10 +2,11 @@ package admin
 
 import (
 	"context"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"reflect"
 	"testing"
 	"time"
+
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // sixty is a queue whose visibility timeout is a minute.

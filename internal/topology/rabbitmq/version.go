@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hashicorp/go-version"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 

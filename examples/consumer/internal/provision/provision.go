@@ -18,6 +18,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // VHost is a virtual host of a test's own.
@@ -38,8 +39,8 @@ func NewVHost(t testing.TB) *VHost {
 // milliseconds, and writes its manifest to a file.
 func (v *VHost) Topic(name string) (manifestPath string) {
 	v.t.Helper()
-	spec := topology.Spec{
-		Identity:        topology.Identity{Topic: name, VHost: v.name},
+	spec := rmqtopology.Spec{
+		Identity:        rmqtopology.Identity{Topic: name, VHost: v.name},
 		DeadLetterQueue: name + "-dlq",
 		Retry:           topology.RetryPolicy{MaxRetries: 2, Delays: []time.Duration{20 * time.Millisecond}},
 	}
