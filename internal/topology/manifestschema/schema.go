@@ -10,7 +10,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"reflect"
+	"reflect" //nolint:depguard // a schema of Go types is read off the types; only the generator and tests get here
 	"strings"
 
 	"github.com/google/jsonschema-go/jsonschema"
