@@ -15,13 +15,13 @@
 //	task.go        a delivery in the engine, and its session; tasks that are done are used again
 //	queue.go       what waits for a worker
 //	work.go        workers: call the handler, carry out the action
-//	inline_dispatch.go  quick handlers are called by the goroutine that receives
+//	inline_dispatch.go quick handlers are called by the goroutine that receives
 //	hold.go        waiting deliveries: one goroutine and one timer for all
 //	lanes.go       sequenced topics: one message of a key at a time
 //	health.go      what is wrong, in words for an operator
 //	drain.go       shutdown under one deadline
 //	dead.go        messages of a dead-letter queue, and how they got there
-//	activity.go      whether anything goes on, for a clock that a test moves
+//	activity.go    whether anything goes on, for a clock that a test moves
 //
 // # Ownership
 //
