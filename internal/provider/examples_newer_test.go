@@ -24,7 +24,7 @@ import (
 func TestExamplesOfNewerCommandLinesAreValid(t *testing.T) {
 	t.Parallel()
 	p, onSQS := newProtocol(t), newProtocol(t)
-	onSQS.configure(map[string]any{"sqs": map[string]any{"region": "eu-west-1", "account_id": "123456789012", "access_key": "key", "secret_key": "secret"}})
+	onSQS.configure(map[string]any{"sqs": map[string]any{"endpoint": "http://127.0.0.1:1", "region": "eu-west-1", "account_id": "123456789012", "access_key": "key", "secret_key": "secret"}})
 	found := map[string]int{}
 	err := filepath.WalkDir(examplesDir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.Name() != "import-by-identity.tf" && entry.Name() != "action.tf" && !strings.HasSuffix(path, ".tfquery.hcl") {

@@ -70,7 +70,7 @@ func configSchema() schema.Attribute {
 			},
 			"account_id": schema.StringAttribute{
 				Optional: true,
-				MarkdownDescription: "The id of the account that the queues are in, as text of 12 digits. Manifests have it in URLs and ARNs. Defaults to what the credentials say, or STS (`GetCallerIdentity`), which is asked once a run. " +
+				MarkdownDescription: "The id of the account that the queues are in, as text of 12 digits. Manifests have it in URLs and ARNs. Defaults to what the credentials say, or STS (`GetCallerIdentity`), which is asked once a run. Credentials of another account are refused. " +
 					"Emulators need it, and take `000000000000`.",
 			},
 			"max_retries": schema.Int64Attribute{

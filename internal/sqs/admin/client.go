@@ -116,22 +116,42 @@ func (c *Client) observe(stack *middleware.Stack) error {
 // ErrNoAccount is that nobody can be asked for the id of the account.
 var ErrNoAccount = errors.New("the account id is not known")
 
-// Account is the id of the account that queues belong to: as configured, or as the credentials say, or as STS says, which
-// is asked once.
+// Account is the id of the account that queues belong to: as the credentials say, or as STS says, which is asked once. A
+// configured one has to be the same: SQS lets nobody manage the queues of another account, says of most that they do not
+// exist, and makes new ones in that of the credentials.
 func (c *Client) Account(ctx context.Context) (string, error) {
-	if c.cfg.Account != "" {
-		return c.cfg.Account, nil
-	}
 	c.account.Lock()
 	defer c.account.Unlock()
 	if c.account.id == "" && c.account.err == nil {
-		id, err := c.askAccount(ctx)
+		id, err := c.findAccount(ctx)
 		if err != nil && ctx.Err() != nil {
 			return "", err // which says nothing about the next one who asks
 		}
 		c.account.id, c.account.err = id, err
 	}
 	return c.account.id, c.account.err
+}
+
+// accountTimeout bounds the check of a configured account: where STS cannot be reached, that is taken as it is.
+const accountTimeout = 10 * time.Second
+
+func (c *Client) findAccount(ctx context.Context) (string, error) {
+	configured := c.cfg.Account
+	if configured == "" {
+		return c.askAccount(ctx)
+	}
+	limited, cancel := context.WithTimeout(ctx, accountTimeout)
+	defer cancel()
+	switch id, err := c.askAccount(limited); {
+	case ctx.Err() != nil:
+		return "", ctx.Err()
+	case err != nil:
+		c.cfg.Logf(ctx, "the account of the credentials is not known, and account_id is taken for it", map[string]any{"account_id": configured, "error": err.Error()})
+	case id != configured:
+		return "", fmt.Errorf("the credentials are those of account %s, and account_id is %s, so that nothing was read or changed; use credentials of account %s (profile, assume_role), or set account_id to %s",
+			id, configured, configured, id)
+	}
+	return configured, nil
 }
 
 func (c *Client) askAccount(ctx context.Context) (string, error) {
@@ -147,7 +167,7 @@ func (c *Client) askAccount(ctx context.Context) (string, error) {
 	answer, err := client.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 	c.cfg.Logf(ctx, "STS request", map[string]any{"operation": "GetCallerIdentity", "duration": time.Since(start).String()})
 	if err != nil {
-		return "", fmt.Errorf("%w: asking STS for it failed: %w; %s, and STS is not asked", ErrNoAccount, failure("", err), setIt)
+		return "", fmt.Errorf("%w: asking STS for it failed: %w; %s", ErrNoAccount, failure("", err), setIt)
 	}
 	return aws.ToString(answer.Account), nil
 }

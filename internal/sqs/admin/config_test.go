@@ -123,9 +123,12 @@ func TestAccount(t *testing.T) {
 		}
 		return first, err
 	}
-	if id, err := account(Config{Account: "123456789012"}); id != "123456789012" || asked != 0 {
+	_, err := account(Config{Account: "123456789012"})
+	mentions(t, err, "the credentials are those of account 210987654321", "account_id is 123456789012", "nothing was read or changed")
+	if id, err := account(Config{Account: "210987654321"}); id != "210987654321" || asked != 2 {
 		t.Errorf("%s, %v, asked %d times", id, err, asked)
 	}
+	asked = 0
 	if id, err := account(Config{}); id != "210987654321" || asked != 1 {
 		t.Errorf("%s, %v, asked %d times", id, err, asked)
 	}
@@ -133,7 +136,10 @@ func TestAccount(t *testing.T) {
 		t.Errorf("%s, %v", id, err)
 	}
 	t.Setenv("AWS_ENDPOINT_URL_STS", "")
-	_, err := account(Config{Endpoint: "http://127.0.0.1:4566"})
+	if id, err := account(Config{Endpoint: "http://127.0.0.1:4566", Account: "123456789012"}); id != "123456789012" {
+		t.Errorf("an emulator has no STS: %s, %v", id, err)
+	}
+	_, err = account(Config{Endpoint: "http://127.0.0.1:4566"})
 	mentions(t, err, "http://127.0.0.1:4566 is no endpoint of AWS", "account_id", "000000000000")
 	if !errors.Is(err, ErrNoAccount) {
 		t.Errorf("%v", err)
@@ -147,6 +153,20 @@ func TestAccount(t *testing.T) {
 		t.Fatal(err)
 	}
 	if id, err := c.Account(t.Context()); id != "111122223333" {
+		t.Errorf("%s, %v", id, err)
+	}
+}
+
+// TestAccountWithoutSTS: where STS cannot be reached, the configured account is taken.
+func TestAccountWithoutSTS(t *testing.T) {
+	refuses := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
+	t.Cleanup(refuses.Close)
+	alone(t, refuses.URL)
+	c, err := New(t.Context(), Config{Region: "eu-west-1", AccessKey: "a", SecretKey: "s", Account: "123456789012"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if id, err := c.Account(t.Context()); id != "123456789012" || err != nil {
 		t.Errorf("%s, %v", id, err)
 	}
 }
