@@ -15,7 +15,6 @@
 //	task.go        a delivery in the engine, and its session; tasks that are done are used again
 //	queue.go       what waits for a worker
 //	work.go        workers: call the handler, carry out the action
-//	inline_dispatch.go quick handlers are called by the goroutine that receives
 //	hold.go        waiting deliveries: one goroutine and one timer for all
 //	lanes.go       sequenced topics: one message of a key at a time
 //	health.go      what is wrong, in words for an operator
@@ -26,8 +25,8 @@
 // # Ownership
 //
 // A delivery is a [task], and a task is in exactly one place at a time: in the
-// lane of its key, in the ready queue, with a worker (or the receiver in a worker's
-// place), among the held, or with the publisher while its copy is being confirmed.
+// lane of its key, in the ready queue, with a worker,
+// among the held, or with the publisher while its copy is being confirmed.
 // Whoever takes it out of its place owns it, and only the owner settles it. That is
 // why nothing is settled twice and nothing is handed to two handlers at once. A
 // task whose delivery was acknowledged is used again for another one, so nobody but

@@ -60,7 +60,7 @@ type Consumer struct {
 	holds    *holds
 	lanes    *lanes // nil where the topic is not sequenced
 
-	// workers are the goroutines that call the handler. Each has a slot, and the first slot is the receiver's.
+	// workers are the goroutines that call the handler. Each has a slot.
 	workers sync.WaitGroup
 	slots   []slot
 	free    freeTasks
@@ -129,7 +129,7 @@ func New(o Options) (*Consumer, error) {
 		c.log = c.log.With("vhost", manifest.VHost)
 	}
 	c.timedOut = &redeliver.TimeoutError{Timeout: c.cfg.HandlerTimeout}
-	c.slots = make([]slot, 1+c.cfg.Workers)
+	c.slots = make([]slot, c.cfg.Workers)
 	if c.clock == nil {
 		c.clock = SystemClock{}
 	}
@@ -259,7 +259,7 @@ func (c *Consumer) Run(ctx context.Context) error {
 	c.workers.Add(c.cfg.Workers)
 	c.activity.add(c.cfg.Workers)
 	for i := range c.cfg.Workers {
-		go c.work(&c.slots[1+i])
+		go c.work(&c.slots[i])
 	}
 	stopHolds, holdsStopped := make(chan struct{}), make(chan struct{})
 	go func() {

@@ -34,16 +34,15 @@ func (c *Consumer) start(s Session) {
 	go c.receive(c.current)
 }
 
-// receive takes deliveries off a session until it ends, or another goroutine
-// does.
+// receive takes deliveries off a session until it ends.
 func (c *Consumer) receive(s *session) {
-	for more := true; more; {
+	for {
 		t := c.free.get(s)
 		if err := s.Receive(&t.Delivery); err != nil {
 			c.received(s, err)
 			return
 		}
-		more = c.admit(t)
+		c.admit(t)
 	}
 }
 
@@ -62,9 +61,8 @@ func (c *Consumer) received(s *session, err error) {
 	close(s.received)
 }
 
-// admit makes a delivery ready for a worker, or handles it. It returns false
-// when its caller is not to receive any more.
-func (c *Consumer) admit(t *task) (more bool) {
+// admit makes a delivery ready for a worker.
+func (c *Consumer) admit(t *task) {
 	c.counters.delivered.Add(1)
 	t.Message.Topic = c.manifest.Topic
 	t.Message.FirstSeen = c.policy.FirstSeen(&t.Message)
@@ -72,7 +70,7 @@ func (c *Consumer) admit(t *task) (more bool) {
 	if c.policy.republishes() {
 		if remaining := c.policy.Remaining(&t.Message, c.clock.Now()); remaining > 0 {
 			c.carryOut(t, c.policy.Hop(c.facts(t), remaining), true)
-			return true
+			return
 		}
 	}
 	if c.lanes != nil {
@@ -80,17 +78,13 @@ func (c *Consumer) admit(t *task) (more bool) {
 		if err != nil {
 			c.log.Error("the key of a sequenced message could not be found: it is dead-lettered", messageAttrs(t, "error", err)...)
 			c.carryOut(t, c.policy.final(CauseRejected, fmt.Errorf("%w: %w", errNoKey, err)), true)
-			return true
+			return
 		}
 		if !c.lanes.enter(t, key) {
-			return true
+			return
 		}
 	}
-	handled, more := c.handleHere(t)
-	if !handled {
-		c.ready.push(t)
-	}
-	return more
+	c.ready.push(t)
 }
 
 // serve keeps a session in service until ctx is done. It returns an error only

@@ -101,9 +101,6 @@ type session struct {
 	mu       sync.Mutex
 	resting  int
 	activity activity
-
-	// place is where the goroutine that receives may handle messages.
-	place place
 }
 
 func newSession(s Session, number int, now time.Time) *session {

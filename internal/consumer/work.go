@@ -32,14 +32,12 @@ func (c *Consumer) work(w *slot) {
 			returned = true
 			return
 		}
-		s := t.session
-		c.process(t, w, c.clock.Now())
-		c.sample(s, w)
+		c.process(t, w)
 	}
 }
 
-// process has a task handled, from now on, and settles it.
-func (c *Consumer) process(t *task, w *slot, now time.Time) {
+// process has a task handled, and settles it.
+func (c *Consumer) process(t *task, w *slot) {
 	if t.session.dead.Load() {
 		c.nextInLane(t, Action{}) // the broker has it again, and nobody here has seen it
 		return
@@ -48,7 +46,7 @@ func (c *Consumer) process(t *task, w *slot, now time.Time) {
 		c.drop(t, redeliver.ErrLeaseLost) // it waited here too long
 		return
 	}
-	w.set(t, now)
+	w.set(t, c.clock.Now())
 	outcome := redeliver.Reject(redeliver.ErrSequenceFailed)
 	if c.lanes == nil || !c.lanes.failed(t) {
 		w.current = t
@@ -373,8 +371,7 @@ type slot struct {
 	since   atomic.Int64
 	handled atomic.Uint64
 
-	// current is the task that the handler has, and sampled when the worker was last looked at; only its goroutine knows.
+	// current is the task that the handler has; only its goroutine knows.
 	current *task
-	sampled time.Time
-	_       [128 - 56]byte
+	_       [128 - 32]byte
 }
