@@ -276,26 +276,42 @@ func TestLiveSafeDeletePointedAt(t *testing.T) {
 	}
 }
 
-// TestLiveFreshQueue: a quorum queue has no counts at first.
+// TestLiveFreshQueue: a quorum queue has no counts until the broker next takes statistics. That may be at once, and then
+// another queue shows it.
 func TestLiveFreshQueue(t *testing.T) {
 	t.Parallel()
 	c, _, vhost := live(t, nil)
-	makeQueue(t, c, vhost, "q", rmqtopology.Quorum, nil)
-	now, err := c.DepthsNow(t.Context(), vhost, []string{"q", "none"})
-	if want := []Depth{{Queue: "q", Exists: true}, {Queue: "none", Known: true}}; err != nil || !reflect.DeepEqual(now, want) {
-		t.Fatalf("at once: %+v, %v", now, err)
+	made := 0
+	fresh := func() string {
+		made++
+		name := fmt.Sprintf("q%d", made)
+		makeQueue(t, c, vhost, name, rmqtopology.Quorum, nil)
+		return name
 	}
-	waited, err := c.Depths(t.Context(), vhost, []string{"q", "none"})
-	if want := []Depth{{Queue: "q", Exists: true, Known: true}, {Queue: "none", Known: true}}; err != nil || !reflect.DeepEqual(waited, want) {
+	var queue string
+	brokertest.WaitFor(t, func() (bool, string) {
+		queue = fresh()
+		now, err := c.DepthsNow(t.Context(), vhost, []string{queue, "none"})
+		must(t, err)
+		return reflect.DeepEqual(now, []Depth{{Queue: queue, Exists: true}, {Queue: "none", Known: true}}), fmt.Sprintf("at once: %+v", now)
+	})
+	waited, err := c.Depths(t.Context(), vhost, []string{queue, "none"})
+	if want := []Depth{{Queue: queue, Exists: true, Known: true}, {Queue: "none", Known: true}}; err != nil || !reflect.DeepEqual(waited, want) {
 		t.Fatalf("after waiting: %+v, %v", waited, err)
 	}
-	makeQueue(t, c, vhost, "fresh", rmqtopology.Quorum, nil)
 	c.unknownWait = 0
 	c.cfg.StatisticsInterval = time.Millisecond
-	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"fresh"}})
-	if e := wantRefused(t, result, err, "fresh"); e.Depths[0].Known || !strings.Contains(err.Error(), "no count") {
-		t.Error(err)
-	}
+	brokertest.WaitFor(t, func() (bool, string) {
+		queue = fresh()
+		result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}})
+		if err == nil {
+			return false, "the broker had counts of each new queue"
+		}
+		if e := wantRefused(t, result, err, queue); e.Depths[0].Known || !strings.Contains(err.Error(), "no count") {
+			t.Error(err)
+		}
+		return true, ""
+	})
 }
 
 func TestLiveSafeDeleteRestoresAfterCancellation(t *testing.T) {
