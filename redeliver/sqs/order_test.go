@@ -291,7 +291,7 @@ func TestLostAnswer(t *testing.T) {
 func TestSequenceKey(t *testing.T) {
 	inFake(t, func(w *world) {
 		cfg := redeliver.Config{Sequence: &redeliver.Sequence{Key: redeliver.KeyFromRoutingKey}}
-		if _, err := open(w, cfg); err == nil || !strings.Contains(err.Error(), "message groups") {
+		if _, err := open(w, cfg); err == nil || !strings.Contains(err.Error(), "message group") {
 			t.Errorf("%v", err)
 		}
 	}, fifo)
