@@ -12,6 +12,10 @@ cd "$(dirname "$0")/.."
 TF_ACC_TERRAFORM_PATH=$(scripts/terraform.sh)
 export TF_ACC=1 TF_ACC_TERRAFORM_PATH CHECKPOINT_DISABLE=1
 unset TF_CLI_CONFIG_FILE
+
+# One seed for the random choices of all packages: REDELIVER_TEST_SEED=N make test repeats them.
+export REDELIVER_TEST_SEED=${REDELIVER_TEST_SEED:-$SRANDOM}
+echo "REDELIVER_TEST_SEED=$REDELIVER_TEST_SEED"
 if [ "$(basename "$TF_ACC_TERRAFORM_PATH")" = tofu ]; then
 	export TF_ACC_PROVIDER_HOST=registry.opentofu.org TF_ACC_PROVIDER_NAMESPACE=hashicorp
 fi

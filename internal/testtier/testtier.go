@@ -8,18 +8,19 @@
 package testtier
 
 import (
+	"hash/fnv"
 	"math/rand/v2"
 	"os"
 	"slices"
 	"strconv"
+	"sync"
 	"testing"
-	"time"
 )
 
 const (
 	// EnvFull is "1" where everything is to be run.
 	EnvFull = "REDELIVER_TEST_FULL"
-	// EnvSeed repeats the samples of an earlier run, whose log has the number.
+	// EnvSeed repeats the random choices of an earlier run, whose log has the number.
 	EnvSeed = "REDELIVER_TEST_SEED"
 )
 
@@ -57,16 +58,39 @@ func Sample[T any](t testing.TB, n int, all []T) []T {
 	if IsFull() || n >= len(all) {
 		return all
 	}
-	seed, err := strconv.ParseUint(os.Getenv(EnvSeed), 10, 64)
-	if err != nil {
-		seed = uint64(time.Now().UnixNano())
-	}
-	t.Logf("%d of %d, by %s=%d", n, len(all), EnvSeed, seed)
-	picked := rand.New(rand.NewPCG(seed, 0)).Perm(len(all))[:n]
+	picked := Rand(t).Perm(len(all))[:n]
 	slices.Sort(picked)
 	sample := make([]T, n)
 	for i, at := range picked {
 		sample[i] = all[at]
 	}
 	return sample
+}
+
+// Rand makes a test's random choices, for any number of goroutines. They depend on the run's seed, which the log has, and
+// on the test's name.
+func Rand(t testing.TB) *rand.Rand {
+	t.Helper()
+	seed, err := strconv.ParseUint(os.Getenv(EnvSeed), 10, 64)
+	if err != nil {
+		seed = ownSeed()
+	}
+	t.Logf("random choices by %s=%d", EnvSeed, seed)
+	name := fnv.New64a()
+	_, _ = name.Write([]byte(t.Name()))
+	return rand.New(&lockedSource{source: rand.NewPCG(seed, name.Sum64())})
+}
+
+// ownSeed is the seed of a package whose tests are run without one.
+var ownSeed = sync.OnceValue(rand.Uint64)
+
+type lockedSource struct {
+	mu     sync.Mutex
+	source rand.Source
+}
+
+func (s *lockedSource) Uint64() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.source.Uint64()
 }

@@ -67,7 +67,7 @@ func runChild(text string) error {
 	if err != nil {
 		return err
 	}
-	book := newLedger(cfg.Seed, cfg.Sequenced)
+	book := newLedger(rand.New(rand.NewPCG(cfg.Seed, 0)), cfg.Sequenced)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go func() {
@@ -164,7 +164,7 @@ func (tr *trial) child() (kill func()) {
 	tr.children++
 	name := fmt.Sprintf("child%d", tr.children)
 	text, err := json.Marshal(childConfig{
-		Name: name, URL: tr.w.url(), Addresses: tr.w.cluster.Addresses(), Manifest: tr.w.doc.Encode(), Sequenced: tr.w.spec.Sequenced, Seed: rand.Uint64(),
+		Name: name, URL: tr.w.url(), Addresses: tr.w.cluster.Addresses(), Manifest: tr.w.doc.Encode(), Sequenced: tr.w.spec.Sequenced, Seed: tr.book.rand.Uint64(),
 	})
 	if err != nil {
 		tr.Fatal(err)

@@ -42,9 +42,9 @@ type ledger struct {
 	closing bool
 }
 
-func newLedger(seed uint64, sequenced bool) *ledger {
+func newLedger(choices *rand.Rand, sequenced bool) *ledger {
 	b := &ledger{
-		rand: rand.New(rand.NewPCG(seed, seed)), published: make(map[string]int), //nolint:gosec // a test's choices
+		rand: choices, published: make(map[string]int),
 		acked: make(map[string]int), dead: make(map[string]int), parked: make(map[string]int), with: make(map[string]int),
 		subscribed: make(map[string]int), gone: make(map[string]bool),
 	}

@@ -130,11 +130,11 @@ func (o *keyOrder) told(by string) func(redeliver.Event) {
 }
 
 // handler is that of a consumer whose messages have such ids. It fails at random.
-func (o *keyOrder) handler(by string) redeliver.HandlerFunc {
+func (o *keyOrder) handler(by string, choices *rand.Rand) redeliver.HandlerFunc {
 	return func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 		key, n := placeOf(m)
 		o.begin(by, key, n)
-		die := rand.IntN(20) //nolint:gosec // a test's choices
+		die := choices.IntN(20)
 		if die < 5 && m.RetryCount < worldRetries {
 			return redeliver.Retry(errBoom)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -57,9 +58,9 @@ func TestSequenceOverFailovers(t *testing.T) {
 	t.Parallel()
 	run := func(t *testing.T, w *world, keys, each int) {
 		w.sequence(w.spec.SequenceExchangeName(), keys, each)
-		o := newKeyOrder()
+		o, choices := newKeyOrder(), testtier.Rand(t)
 		consume := func(by string) *live {
-			return w.consume(redeliver.Config{Sequence: &redeliver.Sequence{Key: redeliver.KeyFromHeader("key")}, Workers: 4, OnEvent: o.told(by)}, o.handler(by))
+			return w.consume(redeliver.Config{Sequence: &redeliver.Sequence{Key: redeliver.KeyFromHeader("key")}, Workers: 4, OnEvent: o.told(by)}, o.handler(by, choices))
 		}
 		first, second := consume("first"), consume("second")
 		o.awaitEnded(t, keys*each/4)

@@ -3,7 +3,6 @@ package rabbitmq_test
 import (
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -81,9 +81,7 @@ type trial struct {
 // begin starts a publisher and, with consume, a consumer.
 func begin(w *world, consume bool) *trial {
 	w.t.Helper()
-	seed := rand.Uint64()
-	w.t.Logf("seed %d", seed)
-	tr := &trial{T: w.t, w: w, book: newLedger(seed, w.spec.Sequenced)}
+	tr := &trial{T: w.t, w: w, book: newLedger(testtier.Rand(w.t), w.spec.Sequenced)}
 	tr.book.queues = len(w.doc.WorkQueues())
 	if consume {
 		tr.consume()

@@ -34,7 +34,7 @@ func TestNothingIsLostOrStuck(t *testing.T) {
 			w := newWorld(t, append(change, func(s *rmqtopology.Spec) {
 				s.Retry.Delays = []time.Duration{time.Millisecond, 5 * time.Millisecond, 20 * time.Millisecond}
 			})...)
-			v := &volume{with: make(map[string]int), ended: make(map[string]redeliver.EventKind)}
+			v := &volume{rand: testtier.Rand(t), with: make(map[string]int), ended: make(map[string]redeliver.EventKind)}
 			all := ids(n)
 			w.publish(all...)
 			for restart := range 4 {
@@ -72,6 +72,7 @@ func TestNothingIsLostOrStuck(t *testing.T) {
 
 // volume is a handler of random outcomes that notes what it sees.
 type volume struct {
+	rand       *rand.Rand
 	mu         sync.Mutex
 	with       map[string]int // handlers that have the message now
 	handled    int
@@ -91,13 +92,13 @@ func (v *volume) handle(_ context.Context, m *redeliver.Message) redeliver.Outco
 		v.with[m.ID]--
 		v.mu.Unlock()
 	}()
-	switch rand.IntN(40) {
+	switch v.rand.IntN(40) {
 	case 0:
 		panic("boom")
 	case 1, 2, 3, 4, 5, 6:
 		return redeliver.Retry(errBoom)
 	case 7, 8:
-		return redeliver.RetryAfter(time.Duration(rand.IntN(20))*time.Millisecond, errBoom)
+		return redeliver.RetryAfter(time.Duration(v.rand.IntN(20))*time.Millisecond, errBoom)
 	case 9, 10:
 		return redeliver.Defer()
 	case 11:
