@@ -33,7 +33,7 @@ func TestStateOnRabbitMQ(t *testing.T) {
 
 func TestStateOfShards(t *testing.T) {
 	t.Parallel()
-	broker := brokertest.Dedicated(t, brokertest.Options{Plugins: []string{"rabbitmq_consistent_hash_exchange"}})
+	broker := brokertest.Shared(t)
 	checkState(t, "rabbitmq-shards", reach(t, broker, "compat-shards"))
 }
 

@@ -124,7 +124,7 @@ func TestReplayAction(t *testing.T) {
 // TestReplayActionOfShards: messages of a topic that is sequenced over shards go back to the exchange that spreads them, by
 // the key that they had.
 func TestReplayActionOfShards(t *testing.T) {
-	b := withPlugin(t)
+	b := setup(t)
 	c := b.commandLine(b.provider + losing(`
 resource "redeliver_rabbitmq_dead_letter_queue" "ledger" {
   topic      = "ledger"

@@ -1,8 +1,13 @@
 package provider
 
 import (
+	"bytes"
 	"fmt"
-	"os"
+	"io"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -10,7 +15,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 func TestSequencedTopicHasASingleActiveConsumer(t *testing.T) {
@@ -57,21 +61,39 @@ resource "redeliver_rabbitmq_topic" "orders" {
 `, n, more)
 }
 
-// withPlugin gives the test a broker of its own that has the consistent-hash exchange.
-func withPlugin(t *testing.T) *bundle {
-	t.Helper()
-	t.Parallel()
-	if os.Getenv("TF_ACC") == "" {
-		t.Skip("no TF_ACC: run make test")
+// withoutPlugin is the address of a proxy before the broker that hides the consistent-hash exchange.
+func (b *bundle) withoutPlugin() string {
+	b.t.Helper()
+	target, err := url.Parse(b.broker.ManagementURL())
+	if err != nil {
+		b.t.Fatal(err)
 	}
-	broker := brokertest.Dedicated(t, brokertest.Options{Plugins: []string{rmqtopology.ConsistentHashPlugin}})
-	b := &bundle{t: t, broker: broker, vhost: brokertest.VHost(t, broker)}
-	b.provider = b.block("amqp_endpoints = [" + fmt.Sprintf("%q", b.amqpEndpoint()) + "]")
-	return b
+	overview := &httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.SetURL(target)
+			r.Out.Header.Del("Accept-Encoding") // the answer is read here
+		},
+		ModifyResponse: func(r *http.Response) error {
+			text, err := io.ReadAll(r.Body)
+			text = bytes.ReplaceAll(text, []byte(`"x-consistent-hash"`), []byte(`"x-other"`))
+			r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(text)), int64(len(text))
+			r.Header.Set("Content-Length", strconv.Itoa(len(text)))
+			return err
+		},
+	}
+	p := newProxy(b.t, b.broker, "")
+	p.answer(func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path != "/api/overview" {
+			return false
+		}
+		overview.ServeHTTP(w, r)
+		return true
+	})
+	return p.URL
 }
 
 func TestSequencedTopicOverShards(t *testing.T) {
-	b := withPlugin(t)
+	b := setup(t)
 	bound := `bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]`
 	config := func(n int, more string) string { return b.provider + losing(shards(n, more)) }
 	c := b.commandLine(config(2, bound))
@@ -151,7 +173,7 @@ func TestSequencedTopicOverShards(t *testing.T) {
 
 func TestShardsThatHoldMessagesAreNotReplaced(t *testing.T) {
 	testtier.Full(t)
-	b := withPlugin(t)
+	b := setup(t)
 	c := b.commandLine(b.provider + shards(2, ""))
 	c.apply()
 	b.publish("orders-seq-1", 1)
@@ -167,7 +189,7 @@ func TestShardsThatHoldMessagesAreNotReplaced(t *testing.T) {
 func TestShardsAreRefusedBeforeAnythingIsMade(t *testing.T) {
 	b := setup(t)
 	late := strings.Replace(b.provider, fmt.Sprintf("[%q]", b.broker.ManagementURL()), "[terraform_data.endpoint.output]", 1)
-	c := b.commandLine(late + pending("endpoint", fmt.Sprintf("%q", b.broker.ManagementURL())) + `
+	c := b.commandLine(late + pending("endpoint", fmt.Sprintf("%q", b.withoutPlugin())) + `
 resource "redeliver_rabbitmq_topic" "orders" {
   name               = "orders"
   convention         = "shove"

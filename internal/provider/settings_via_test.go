@@ -310,7 +310,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 }
 
 func TestShardsWithPolicies(t *testing.T) {
-	b := withPlugin(t)
+	b := setup(t)
 	config := func(more string) string {
 		return b.provider + viaPolicy(fmt.Sprintf(`
 resource "redeliver_rabbitmq_topic" "orders" {

@@ -162,8 +162,9 @@ resource "redeliver_rabbitmq_exchange" "orders" {
 	}
 	// All at once: what a validation refuses is not planned, so that a second plan has the others.
 	c := b.commandLine("")
+	provider := b.blockAt(b.withoutPlugin(), b.broker.Username(), b.broker.Password(), "")
 	for range 2 {
-		config := b.provider
+		config := provider
 		for _, name := range open {
 			config += strings.Replace(refusals[name].config, `"orders" {`, fmt.Sprintf("%q {", label(name)), 1) + "\n"
 		}

@@ -280,17 +280,16 @@ const transferWindow = 256
 func TestReplaySharded(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
-	b := brokertest.Dedicated(t, brokertest.Options{Plugins: []string{rmqtopology.ConsistentHashPlugin}})
-	w := newWorldOn(t, b, func(s *rmqtopology.Spec) {
+	w := newWorld(t, func(s *rmqtopology.Spec) {
 		s.Convention, s.Sequenced, s.SequenceShards = topology.Shove, true, 3
 		s.Retry.Delays = []time.Duration{time.Second} // its shortest
 	})
 	all := ids(60)
 	where := make(map[string]string) // by id
 	for i, id := range all {
-		brokertest.Publish(t, b, w.vhost, w.doc.Sequence.Exchange, "customer"+id[len(id)-1:], amqp091.Publishing{MessageId: id, Priority: uint8(i % 3)}) //nolint:gosec // it fits
+		brokertest.Publish(t, w.broker, w.vhost, w.doc.Sequence.Exchange, "customer"+id[len(id)-1:], amqp091.Publishing{MessageId: id, Priority: uint8(i % 3)}) //nolint:gosec // it fits
 	}
-	ch := brokertest.Channel(t, b, w.vhost)
+	ch := brokertest.Channel(t, w.broker, w.vhost)
 	for _, shard := range w.doc.Sequence.Shards {
 		for {
 			d, ok, err := ch.Get(shard.Name, false)
@@ -312,7 +311,7 @@ func TestReplaySharded(t *testing.T) {
 	}
 	var found []string
 	for _, shard := range w.doc.Sequence.Shards {
-		for _, d := range brokertest.Drain(t, b, w.vhost, shard.Name) {
+		for _, d := range brokertest.Drain(t, w.broker, w.vhost, shard.Name) {
 			found = append(found, d.MessageId)
 			if where[d.MessageId] != shard.Name || d.RoutingKey != "customer"+d.MessageId[len(d.MessageId)-1:] {
 				t.Errorf("message %s came to %s with key %q, was in %s", d.MessageId, shard.Name, d.RoutingKey, where[d.MessageId])

@@ -21,11 +21,10 @@ func sequenced(s *rmqtopology.Spec) {
 	s.Retry.Delays = []time.Duration{5 * time.Millisecond, 20 * time.Millisecond}
 }
 
-// newShardedWorld provisions a sequenced topic of three shards, on a broker of its own.
+// newShardedWorld provisions a sequenced topic of three shards.
 func newShardedWorld(t *testing.T) *world {
 	t.Helper()
-	b := brokertest.Dedicated(t, brokertest.Options{Plugins: []string{rmqtopology.ConsistentHashPlugin}})
-	return newWorldOn(t, b, sequenced, func(s *rmqtopology.Spec) {
+	return newWorld(t, sequenced, func(s *rmqtopology.Spec) {
 		s.Convention, s.SequenceShards, s.Retry.Delays = topology.Shove, 3, []time.Duration{time.Second} // its shortest
 	})
 }

@@ -50,8 +50,8 @@ func run(args []string, messages io.Writer) int {
 	flags := flag.NewFlagSet("withbroker", flag.ContinueOnError)
 	version := flags.String("version", "", "the RabbitMQ `series` to run, such as 4.3 (default: the installed one)")
 	logName := flags.String("log", "", "write the node's log to this `file`")
-	var plugins stringList
-	flags.Var(&plugins, "plugin", "enable a `plugin` besides rabbitmq_management; may be repeated")
+	plugins := stringList{"rabbitmq_consistent_hash_exchange"} // sequenced topics are spread over shards by it
+	flags.Var(&plugins, "plugin", "enable a `plugin` besides rabbitmq_management and rabbitmq_consistent_hash_exchange; may be repeated")
 	flags.SetOutput(messages)
 	flags.Usage = func() {
 		fmt.Fprintln(flags.Output(), "usage: withbroker [flags] -- COMMAND [ARG]...")
