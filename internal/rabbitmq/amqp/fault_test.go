@@ -17,6 +17,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // hurried shortens the confirm timeout.
@@ -307,6 +308,7 @@ func TestPermissionRevoked(t *testing.T) {
 // TestConnectionLost: what was in flight fails at once, everything else goes over the next connection. Nothing that was
 // confirmed is missing.
 func TestConnectionLost(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	b := brokertest.Dedicated(t, brokertest.Options{})
 	vhost := brokertest.VHost(t, b)
@@ -329,10 +331,19 @@ func TestConnectionLost(t *testing.T) {
 	if err := b.Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	f.send("", "orders", "probe0")
-	for i := 1; f.await(0)["probe"+strconv.Itoa(i-1)] != nil || len(f.untold([]string{"probe" + strconv.Itoa(i-1)})) > 0; i++ {
-		f.send("", "orders", "probe"+strconv.Itoa(i))
-	}
+	probe, probes := "", 0
+	brokertest.WaitFor(t, func() (bool, string) { // one at a time
+		if probe != "" && len(f.unknown([]string{probe})) > 0 {
+			return false, probe + " is not told of"
+		}
+		if probe != "" && f.fate(probe) == nil {
+			return true, ""
+		}
+		probe = "probe" + strconv.Itoa(probes)
+		probes++
+		f.send("", "orders", probe)
+		return false, "no message is confirmed"
+	})
 	n := stop()
 	f.await(n)
 	f.want(ids("", n), nil, ErrUnconfirmed, ErrNotConnected)
@@ -349,6 +360,13 @@ func (f *fates) awaitErrors(n int) int {
 		return failed >= n, strconv.Itoa(failed) + " messages failed"
 	})
 	return failed
+}
+
+// fate is what was said about a message.
+func (f *fates) fate(id string) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.errs[id]
 }
 
 // failed is how many messages failed.
@@ -375,6 +393,7 @@ func closeConnections(t *testing.T, b *brokertest.Broker, user string) {
 
 // TestBlocked: while an alarm blocks publishers, that is said, nothing more is sent, and what waits fails in time.
 func TestBlocked(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	b := brokertest.Dedicated(t, brokertest.Options{})
 	vhost := brokertest.VHost(t, b)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
@@ -525,6 +526,7 @@ func TestConnectionsClosed(t *testing.T) {
 
 // TestBrokerKilled: a crash in the middle loses nothing.
 func TestBrokerKilled(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	b := brokertest.Dedicated(t, brokertest.Options{})
 	y := newYard(t, b)
