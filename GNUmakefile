@@ -76,6 +76,7 @@ NEWEST = bin/withbroker -version $(lastword $(VERSIONS)) -- scripts/test.sh $(TE
 test-newest: need-npm withbroker ## the consumer and the life of a topic, on the newest supported RabbitMQ
 	PACKAGES=./redeliver/rabbitmq $(NEWEST)
 	PACKAGES=./internal/provider $(NEWEST) -run '^Test(Topic|EndToEnd|BrokerDelayed)'
+	PACKAGES=./internal/compat $(NEWEST) -run '^TestStateOfBrokerDelayed'
 
 .PHONY: test-tofu
 test-tofu: need-npm withbroker ## the provider's acceptance tests on OpenTofu, which it builds first

@@ -7,10 +7,12 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // TestCluster kills the leader of a quorum queue: another node takes over, with the messages.
 func TestCluster(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	nodes := brokertest.Cluster(t, 3, brokertest.Options{})
 	vhost := brokertest.VHost(t, nodes[0])
@@ -43,6 +45,7 @@ func TestCluster(t *testing.T) {
 
 // TestControl runs rabbitmqctl on a node.
 func TestControl(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	b := brokertest.Dedicated(t, brokertest.Options{})
 	out, err := b.Control(t.Context(), "eval", "rabbit_misc:version().")

@@ -6,11 +6,14 @@ import (
 	"net"
 	"strconv"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // TestTakenPortsAreTold takes a port between picking it and starting the node: Start tries again with others
 // when the error says so.
 func TestTakenPortsAreTold(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	needBroker(t)
 	src, isNative := mustFindSource(t).(native)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // sqsAddress is in the state and the manifests of SQS: an address of the tests' own on the loopback interface.
@@ -39,6 +40,9 @@ func TestStateOfShards(t *testing.T) {
 
 func TestStateOfBrokerDelayed(t *testing.T) {
 	t.Parallel()
+	if b := brokertest.Shared(t); !brokertest.HasVersion(b, "4.3") {
+		testtier.Full(t) // make test-newest runs it
+	}
 	checkState(t, "rabbitmq-delayed", reach(t, brokertest.AtLeast(t, "4.3"), "compat-delayed"))
 }
 

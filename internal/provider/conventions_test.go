@@ -3,10 +3,13 @@ package provider
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // objects are everything in the vhost that RabbitMQ did not make itself, in order.
@@ -62,7 +65,7 @@ func (c *commandLine) mustImport(config string) {
 
 // TestEveryConvention provisions everything a convention has, and looks at it on the broker.
 func TestEveryConvention(t *testing.T) {
-	for name, test := range map[string]struct {
+	conventions := map[string]struct {
 		config  string
 		objects []string
 		// left is what a destroy leaves.
@@ -194,7 +197,9 @@ resource "redeliver_rabbitmq_topic" "orders" {
 `,
 			objects: []string{"queue orders", "queue orders.dead"},
 		},
-	} {
+	}
+	for _, name := range testtier.Sample(t, 3, slices.Sorted(maps.Keys(conventions))) {
+		test := conventions[name]
 		t.Run(name, func(t *testing.T) {
 			b := setup(t)
 			config := b.provider + losing(test.config)

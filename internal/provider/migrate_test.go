@@ -3,6 +3,7 @@ package provider
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -208,7 +209,7 @@ func (i *interrupted) finished(n int) {
 
 func TestInterruptedMigrationIsFinished(t *testing.T) {
 	for _, kind := range interruptibles() {
-		for name, finish := range map[string]func(i *interrupted){
+		ways := map[string]func(i *interrupted){
 			"by the same configuration": func(i *interrupted) {
 				expect(i.t, i.c.apply(), fmt.Sprintf("Warning: Queue %q was migrated", i.queue), "went on with what an earlier apply had begun")
 				i.is(2000)
@@ -226,14 +227,15 @@ func TestInterruptedMigrationIsFinished(t *testing.T) {
 				i.c.apply()
 				i.is(2000)
 			},
-		} {
+		}
+		for _, name := range testtier.Sample(t, 1, slices.Sorted(maps.Keys(ways))) {
 			t.Run(kind.noun+"/"+name, func(t *testing.T) {
 				i := interrupt(t, kind)
 				out := i.c.plan()
 				expect(t, out, fmt.Sprintf("An interrupted migration of queue %q is to be finished", i.queue), fmt.Sprintf("in queue %q", i.migrating()))
 				expectNot(t, out, "will be created")
 				i.sendTo(i.exchange, i.key, 500, 600) // a queue takes it whatever is interrupted
-				finish(i)
+				ways[name](i)
 				i.finished(600)
 			})
 		}

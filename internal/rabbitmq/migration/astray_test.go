@@ -2,11 +2,14 @@ package migration
 
 import (
 	"errors"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
@@ -16,7 +19,7 @@ func TestAstray(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Shared(t)
 	names := rmqtopology.Queue{Name: "orders"}.Migrating()
-	for name, tc := range map[string]struct {
+	cases := map[string]struct {
 		step Step
 		// moved is how many messages have been moved in the step at least.
 		moved        int
@@ -44,7 +47,9 @@ func TestAstray(t *testing.T) {
 		"the switch leads to a third queue": {
 			step: StepEmpty, exchange: names.Switch, to: "audit", essentials: []string{`to queue "audit"`},
 		},
-	} {
+	}
+	for _, name := range testtier.Sample(t, 2, slices.Sorted(maps.Keys(cases))) {
+		tc := cases[name]
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			y := newYard(t, b, rmqtopology.Classic)

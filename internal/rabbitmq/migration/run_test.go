@@ -12,6 +12,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
@@ -223,6 +224,9 @@ func TestBindingsMadeOnTheWayBack(t *testing.T) {
 	for name, moved := range map[string]int{"before anything is moved": 0, "while messages are moved": 1} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			if moved == 0 {
+				testtier.Full(t)
+			}
 			y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
 			y.fill(10_000)
 			again := y.bindings[slices.IndexFunc(y.bindings, func(b rmqtopology.Binding) bool { return b.Source == "topic" })]
