@@ -143,7 +143,7 @@ func (rt *runtime) readSQS(ctx context.Context, m *partModel, name string, diags
 	}
 	address := place.address(name)
 	rt.See(sqsKey(address.ARN))
-	live, err := place.client.Queue(ctx, address)
+	live, err := place.client.KnownQueue(ctx, address)
 	if errors.Is(err, sqsadmin.ErrNotFound) {
 		return live, place, false, true
 	}
