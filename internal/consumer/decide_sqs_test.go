@@ -15,7 +15,7 @@ import (
 func sqsPolicy() Policy {
 	p := testPolicy()
 	m := topology.Manifest{Broker: sqstopology.Name, DeadLetter: deadLetter}
-	m.WorkQueue.Attributes = sqstopology.Attributes{sqstopology.AttrRetention: "345600"}
+	m.WorkQueue.Attributes = topology.SQSAttributes{sqstopology.AttrRetention: "345600"}
 	p.Capabilities, p.GiveUpAfter = brokers.All.Capabilities(m, topology.RoleWork), 0
 	return p
 }

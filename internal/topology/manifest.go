@@ -84,8 +84,11 @@ type ManifestQueue struct {
 	Arguments Arguments `json:"arguments,omitzero"`
 	// Attributes are the queue's attributes on SQS but for its access policy, and without those that are not set; absent on
 	// RabbitMQ. Those of a dead-letter or parked queue are not known to its topic and absent too.
-	Attributes map[string]string `json:"attributes,omitempty"`
+	Attributes SQSAttributes `json:"attributes,omitempty"`
 }
+
+// SQSAttributes are the attributes of a queue on Amazon SQS, by name. topology/sqs reads them.
+type SQSAttributes map[string]string
 
 // ManifestSequence is how a sequenced topic keeps messages of one key in order:
 // its queues have x-single-active-consumer, so that one consumer at a time

@@ -67,7 +67,7 @@ func (q sqsQueue) look(ctx context.Context, read Read, m topology.Manifest) (ver
 		Queue: q.Name, Total: int64(depth.Total()), Ready: int64(depth.Visible), Unacknowledged: int64(depth.InFlight), Exists: true, Known: true,
 	}
 	if q.role == topology.RoleWork {
-		o.Differences = workDifferences(q.Attributes, live.Attributes)
+		o.Differences = workDifferences(sqstopology.Attributes(q.Attributes), live.Attributes)
 	} else {
 		o.Differences = q.deadEndDifferences(live.Attributes, m)
 	}

@@ -44,7 +44,7 @@ func TestDeadEndsOfSQS(t *testing.T) {
 		"kept too shortly": {kept(sqstopology.Attributes{sqstopology.AttrRetention: "345599"}), kept(nil), sqstopology.AttrRetention},
 		"as long":          {sqstopology.Attributes{}, sqstopology.Attributes{}, ""},
 	} {
-		live := map[string]sqstopology.Attributes{"orders": m.WorkQueue.Attributes, "orders-dlq": test.dead, "orders-parked": test.parked}
+		live := map[string]sqstopology.Attributes{"orders": sqstopology.Attributes(m.WorkQueue.Attributes), "orders-dlq": test.dead, "orders-parked": test.parked}
 		r, err := Manifest(t.Context(), func(_ context.Context, q topology.ManifestQueue) (sqsadmin.LiveQueue, error) {
 			return sqsadmin.LiveQueue{Attributes: live[q.Name]}, nil
 		}, m)

@@ -132,7 +132,7 @@ func FuzzSQSSpec(f *testing.F) {
 		if back, err := own.Decode(m.Encode()); err != nil || MaxReceiveCount(back) <= retries || MaxReceiveCount(back) > MaxReceives {
 			t.Fatalf("%d retries and %d receives; %v", retries, MaxReceiveCount(back), err)
 		}
-		if settings := SettingsOf(m.WorkQueue.Attributes, topology.RoleWork); settings.Retention != 0 && settings.Retention != s.Retention {
+		if settings := SettingsOf(Attributes(m.WorkQueue.Attributes), topology.RoleWork); settings.Retention != 0 && settings.Retention != s.Retention {
 			t.Fatalf("retention %s is read as %s", s.Retention, settings.Retention)
 		}
 		s.Warnings(false)

@@ -28,7 +28,7 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 		},
 		Final: topology.FinalBroker, Park: s.parkMode(), Headers: s.Convention.Headers(),
 	}
-	m.WorkQueue.Attributes = attributes.Set()
+	m.WorkQueue.Attributes = topology.SQSAttributes(attributes.Set())
 	delete(m.WorkQueue.Attributes, AttrPolicy) // says who may use the queue, which is no consumer's business
 	if s.FIFO {
 		m.Sequence = &topology.ManifestSequence{Shards: []topology.ManifestQueue{}}
