@@ -57,7 +57,7 @@ need-npm:
 
 .PHONY: test
 test: need-npm withbroker ## unit and acceptance tests, on the installed RabbitMQ and emulators of SQS
-	bin/withbroker -- scripts/test.sh $(TESTFLAGS)
+	bin/withbroker -- scripts/test.sh -timeout 30m $(TESTFLAGS)
 
 .PHONY: test-full
 test-full: need-npm withbroker ## all tests, also the long ones, with the race detector, on each supported RabbitMQ series

@@ -40,9 +40,12 @@ code=0
 compile -race <<<"$raced" || code=$?
 compile <<<"$others" || code=$?
 
+# The longest one starts first, so that no processor waits for it at the end.
+longest='/internal/provider$'
 {
+	grep -E -e "$longest" <<<"$others" || true
 	sed -n 's/./-race &/p' <<<"$raced"
-	echo "$others"
+	grep -vE -e "$longest" <<<"$others" || true
 } | xargs -r -L 1 -P "$(getconf _NPROCESSORS_ONLN)" go test "$@" || code=$?
 
 if [ -z "${PACKAGES-}" ]; then
