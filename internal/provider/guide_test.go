@@ -16,11 +16,15 @@ func TestTroubleshootingHasEveryMessage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files, err := filepath.Glob("*.go")
-	if err != nil {
-		t.Fatal(err)
+	var files []string
+	for _, dir := range []string{".", "tfutil", "rabbitmq", "sqs"} {
+		sources, err := filepath.Glob(filepath.Join(dir, "*.go"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		files = append(files, sources...)
 	}
-	summary := regexp.MustCompile(`\b[aA]dd(?:Attribute)?(?:Warning|Error)\((?:path\.\S+ |diags, |&resp\.Diagnostics, )?(?:fmt\.Sprintf\()?"([^"]+)"`)
+	summary := regexp.MustCompile(`\b[aA]dd(?:Attribute|Broker)?(?:Warning|Error)\((?:path\.\S+ |diags, |&resp\.Diagnostics, )?(?:fmt\.Sprintf\()?"([^"]+)"`)
 	found := 0
 	for _, name := range files {
 		if strings.HasSuffix(name, "_test.go") {

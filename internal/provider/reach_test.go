@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 )
 
 // shop is the smallest resource there is.
@@ -148,7 +149,7 @@ func TestWhatIsWrongWithTheConnectionIsSaidOnce(t *testing.T) {
 			continue
 		}
 		detail := diags[0].Detail()
-		if !strings.Contains(detail, "rabbitmq."+attribute) || !strings.Contains(detail, test.says) || strings.Contains(detail, "topsecret") {
+		if !strings.Contains(detail, "rabbitmq."+attribute) && !strings.Contains(detail, config.EnvName(attribute)) || !strings.Contains(detail, test.says) || strings.Contains(detail, "topsecret") {
 			t.Errorf("%s: %s", name, detail)
 		}
 		if at, ok := diags[0].(diag.DiagnosticWithPath); ok && !at.Path().Equal(path.Root("rabbitmq").AtName(attribute)) {

@@ -215,7 +215,7 @@ func (r *deadEndResource) Read(ctx context.Context, req resource.ReadRequest, re
 	if imported {
 		state.recogniseSettings(live.Attributes, r.role)
 		state.recogniseTags(r.rt, live.Tags)
-		markPolicy(ctx, resp.Private, !state.AccessPolicy.IsNull(), &resp.Diagnostics)
+		markImported(ctx, !state.AccessPolicy.IsNull(), resp)
 		if source := r.spec(&state, place).SourceQueueIn(live.Attributes); source != "" {
 			state.SourceQueue = types.StringValue(source)
 		}

@@ -17,6 +17,13 @@ import (
 // configuration has one, it is somebody else's.
 const foundPolicyKey = "policy_found"
 
+// markImported marks what an import found. A list keeps no state.
+func markImported(ctx context.Context, found bool, resp *resource.ReadResponse) {
+	if resp.Private != nil {
+		markPolicy(ctx, resp.Private, found, &resp.Diagnostics)
+	}
+}
+
 func markPolicy(ctx context.Context, private tfutil.PrivateState, found bool, diags *diag.Diagnostics) {
 	text := "false"
 	if found {

@@ -215,7 +215,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if imported {
 		state.recognise(live.Attributes)
 		state.recogniseTags(r.rt, live.Tags)
-		markPolicy(ctx, resp.Private, !state.AccessPolicy.IsNull(), &resp.Diagnostics)
+		markImported(ctx, !state.AccessPolicy.IsNull(), resp)
 		r.recogniseParked(ctx, place, &state)
 		if spec, known := state.spec(ctx, place, &resp.Diagnostics); known && spec.Validate() == nil {
 			r.fill(&state, spec, &resp.Diagnostics)

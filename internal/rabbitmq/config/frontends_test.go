@@ -88,6 +88,12 @@ func TestProviderAndCommandAgree(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newBroker(t)
 			if test.env["endpoints"] == "" && test.given["endpoints"] == "" {
+				for _, variable := range os.Environ() { // a test broker's are set too
+					if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "REDELIVER_RABBITMQ_") {
+						t.Setenv(name, "") // which restores it
+						_ = os.Unsetenv(name)
+					}
+				}
 				t.Setenv("REDELIVER_RABBITMQ_ENDPOINTS", b.URL)
 			}
 			for name, text := range test.env {
