@@ -67,6 +67,12 @@ func checkRabbitMQOutput(t *testing.T, broker *brokertest.Broker, vhost string, 
 			{kind, "purge", orders, "--yes"},
 		}...)
 	}
+	brokertest.WaitFor(t, func() (bool, string) { // a new queue has no counts for some seconds
+		cmd := exec.CommandContext(t.Context(), filepath.Join(programs, "redeliver"), "status", manifestOf("rabbitmq", "invoices"))
+		cmd.Env = append(environment(), env...)
+		out, err := cmd.CombinedOutput()
+		return err == nil, string(out)
+	})
 	checkOutput(t, "rabbitmq.txt", env, commands)
 }
 
