@@ -30,8 +30,10 @@ func TestBuilds(t *testing.T) {
 	mayLink := map[string]bool{
 		module + "examples/consumer": true, module + "redeliver": true, module + "redeliver/rabbitmq": true,
 		module + "internal/consumer": true, module + "internal/consumer/rabbitmq": true, module + "internal/topology": true,
-		module + "internal/amqp": true, module + "internal/transfer": true,
-		"github.com/rabbitmq/amqp091-go": true,
+		module + "internal/topology/brokers": true, module + "internal/topology/rabbitmq": true, module + "internal/topology/sqs": true,
+		module + "internal/rabbitmq/amqp": true, module + "internal/rabbitmq/transfer": true, module + "internal/transfer": true,
+		module + "internal/sleep": true, module + "internal/tlsconfig": true,
+		"github.com/rabbitmq/amqp091-go": true, "github.com/hashicorp/go-version": true, "golang.org/x/time/rate": true,
 	}
 	for _, pkg := range strings.Fields(string(out)) {
 		host, _, _ := strings.Cut(pkg, "/")
