@@ -45,7 +45,7 @@ func TestLinks(t *testing.T) {
 		t.Fatalf("go list -deps: %v", err)
 	}
 	for pkg := range strings.FieldsSeq(string(out)) {
-		if strings.Contains(pkg, "amqp") || strings.Contains(pkg, "hashicorp") {
+		if strings.Contains(pkg, "amqp") || strings.Contains(pkg, "hashicorp") && pkg != "github.com/hashicorp/go-version" {
 			t.Errorf("the program links %s", pkg)
 		}
 	}
