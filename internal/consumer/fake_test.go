@@ -34,6 +34,8 @@ type fakeBroker struct {
 	slowStop time.Duration
 	// hang makes Stop and Settle block until the session is closed.
 	hang bool
+	// silent: Receive does not tell yet that the session is lost, as when Settle hears of it first.
+	silent bool
 }
 
 type fakeMessage struct {
@@ -98,11 +100,11 @@ func (s *fakeSession) Receive(d *Delivery) error {
 	defer s.b.mu.Unlock()
 	for {
 		switch {
-		case s.lost != nil:
+		case s.lost != nil && !s.b.silent:
 			return s.lost
 		case s.stopped:
 			return io.EOF
-		case len(s.b.ready) > 0 && len(s.unacked) < s.prefetch:
+		case s.lost == nil && len(s.b.ready) > 0 && len(s.unacked) < s.prefetch:
 			m := s.b.ready[0]
 			s.b.ready = s.b.ready[1:]
 			m.deliveries++

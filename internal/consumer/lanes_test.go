@@ -117,6 +117,40 @@ func TestSequencedOrder(t *testing.T) {
 	})
 }
 
+// TestSequenceAfterRefusedSettlement: where a settlement is the first to find the session lost, the next message of the
+// key waits until the first has come again.
+func TestSequenceAfterRefusedSettlement(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var handled []string
+		s := setup{spec: sequenced, config: redeliver.Config{Workers: 1, Sequence: &redeliver.Sequence{Key: byKey}}}
+		s.broker = newFakeBroker(message("k/1"), message("k/2"), message("k/3"))
+		s.handler = func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+			if handled = append(handled, m.ID); len(handled) == 1 {
+				s.broker.lose()
+			}
+			return redeliver.Ack()
+		}
+		s.broker.silent = true
+		c := run(t, s)
+		pass(time.Second)
+		if got := strings.Join(handled, " "); got != "k/1" {
+			t.Errorf("handled %s before the session was renewed", got)
+		}
+		s.broker.mu.Lock()
+		s.broker.silent = false
+		s.broker.changed.Broadcast()
+		s.broker.mu.Unlock()
+		pass(time.Minute)
+		if err := c.wait(); err != nil {
+			t.Error(err)
+		}
+		if got := strings.Join(handled, " "); got != "k/1 k/1 k/2 k/3" {
+			t.Errorf("handled %s", got)
+		}
+	})
+}
+
 // TestSequenceFailure: after a message that failed for good, its successors are
 // handled, or fail too until the key is reset.
 func TestSequenceFailure(t *testing.T) {

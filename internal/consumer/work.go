@@ -292,7 +292,11 @@ func (c *Consumer) settleNow(t *task, verb Verb, after time.Duration) error {
 	if t.session.dead.Load() {
 		return errSessionEnded
 	}
-	return t.session.Settle(&t.Delivery, verb, after)
+	err := t.session.Settle(&t.Delivery, verb, after)
+	if err != nil && !errors.Is(err, redeliver.ErrLeaseLost) {
+		t.session.end() // Receive has not said so yet, and the next message of the key must not begin
+	}
+	return err
 }
 
 // giveBack returns a task to the broker before its time: it waits for a to be
