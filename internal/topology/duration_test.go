@@ -88,7 +88,7 @@ func TestFormatDuration(t *testing.T) {
 		time.Second + 1:            "1s",
 		math.MinInt64:              "-106751d23h47m16s854ms",
 		math.MaxInt64:              "106751d23h47m16s854ms",
-		MaxDelay:                   "49d17h2m47s295ms",
+		MaxDelay:                   "3650d",
 		48*time.Hour + time.Minute: "2d1m",
 	} {
 		if got := FormatDuration(d); got != want {

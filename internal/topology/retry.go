@@ -2,10 +2,9 @@ package topology
 
 import "time"
 
-// MaxDelay is the longest delay of a hold queue: 32 bits of milliseconds (about
-// 49.7 days), which every RabbitMQ and every convention's library can hold.
-// Brokers need not refuse more: a classic queue on 3.10.8 was created with it.
-const MaxDelay = (1<<32 - 1) * time.Millisecond
+// MaxDelay is the longest delay of a hold queue, and the longest message TTL: ten years of 365 days. RabbitMQ refuses a
+// queue with a longer one (measured on 3.10 and 4.3).
+const MaxDelay = 10 * 365 * 24 * time.Hour
 
 // DefaultMaxRetries is the number of Retry outcomes honoured where none is said.
 const DefaultMaxRetries = 10

@@ -49,7 +49,7 @@ func validateSchedule(attempts int, kind string, delay time.Duration) error {
 	case delay%time.Millisecond != 0:
 		return fmt.Errorf("%s %s: RabbitMQ counts in whole milliseconds; use %s", kind, delay, FormatDuration(RoundUp(delay, time.Millisecond)))
 	case delay > MaxDelay:
-		return fmt.Errorf("%s %s: delays are at most %s; shorten it", kind, FormatDuration(delay), FormatDuration(MaxDelay.Truncate(time.Second)))
+		return fmt.Errorf("%s %s: delays are at most %s; shorten it", kind, FormatDuration(delay), FormatDuration(MaxDelay))
 	}
 	return nil
 }
@@ -129,9 +129,9 @@ func RoundUp(delay, granularity time.Duration) time.Duration {
 // longer than a hold queue can hold, or that the convention cannot name.
 func (c Convention) ValidateDelays(delays []time.Duration) error {
 	names := c.naming()
-	longest, why := MaxDelay, "they are kept in 32 bits of milliseconds"
+	longest, why := MaxDelay, "RabbitMQ refuses a queue with a longer one"
 	if names.doubledDelay {
-		longest, why = MaxDelay/2, fmt.Sprintf("they are kept in 32 bits of milliseconds, of which the %s convention needs twice the delay", c.OrDefault())
+		longest, why = MaxDelay/2, fmt.Sprintf("RabbitMQ refuses a queue with a longer one than %s, and the %s convention needs twice the delay", FormatDuration(MaxDelay), c.OrDefault())
 	}
 	for i, delay := range delays {
 		text := FormatDuration(delay)

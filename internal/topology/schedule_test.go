@@ -57,9 +57,9 @@ func TestSchedulesRefuse(t *testing.T) {
 		"negative":        {schedule(2, -time.Second, time.Second), []string{"initial delay -1s", "positive"}},
 		"microseconds":    {schedule(2, 1500*time.Microsecond, time.Second), []string{"1.5ms", "whole milliseconds", "use 2ms"}},
 		"swapped":         {schedule(2, time.Minute, time.Second), []string{"longest delay 1s", "1m", "swap"}},
-		"too long":        {schedule(2, time.Minute, MaxDelay+time.Millisecond), []string{"longest delay 49d17h2m47s296ms", "at most 49d17h2m47s"}},
+		"too long":        {schedule(2, time.Minute, MaxDelay+time.Millisecond), []string{"longest delay 3650d1ms", "at most 3650d;"}},
 		"fixed, zero":     {func() error { _, err := Fixed(2, 0); return err }, []string{"delay 0s", "positive"}},
-		"fixed, too long": {func() error { _, err := Fixed(2, MaxDelay+1e6); return err }, []string{"delay 49d", "at most"}},
+		"fixed, too long": {func() error { _, err := Fixed(2, MaxDelay+1e6); return err }, []string{"delay 3650d1ms", "at most"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -73,7 +73,7 @@ func TestHandedOverShardsAreChecked(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		topologytest.Refused(t, s.ValidateLadder(), "delay 5s", "shard 1", "1 to 4294967295")
+		topologytest.Refused(t, s.ValidateLadder(), "delay 5s", "shard 1", "1 to 315360000000")
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
 	"unicode/utf8"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -160,9 +161,9 @@ func (s Spec) extra(role topology.Role) (topology.Arguments, error) {
 			ArgExpires, topology.CanonicalJSON(value))
 	}
 	if value, ok := args[ArgConsumerTimeout]; ok {
-		if ms, isInt := value.(int64); !isInt || ms < 1 || ms > topology.MaxDelay.Milliseconds() {
+		if ms, isInt := value.(int64); !isInt || ms < 1 || ms > longestTimeout {
 			return nil, fmt.Errorf("extra_arguments %q = %s: a consumer timeout is a number of whole milliseconds from 1 to %d, which no RabbitMQ before 3.12 checks; use one",
-				ArgConsumerTimeout, topology.CanonicalJSON(value), topology.MaxDelay.Milliseconds())
+				ArgConsumerTimeout, topology.CanonicalJSON(value), longestTimeout)
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(args)) {
@@ -173,6 +174,9 @@ func (s Spec) extra(role topology.Role) (topology.Arguments, error) {
 	}
 	return args, nil
 }
+
+// longestTimeout is the longest consumer timeout in milliseconds that a [time.Duration] holds. RabbitMQ takes any.
+const longestTimeout = math.MaxInt64 / int64(time.Millisecond)
 
 // extraValue says which values an argument beyond the contract may have.
 type extraValue struct {

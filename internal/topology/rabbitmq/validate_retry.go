@@ -91,7 +91,7 @@ func (s Spec) validateBrokerDelayed() error {
 		return fmt.Errorf("retry.delay_min %s: the %s strategy needs a positive one in whole milliseconds", r.DelayMin, topology.BrokerDelayed)
 	case r.DelayMax < r.DelayMin || r.DelayMax > topology.MaxDelay || r.DelayMax%time.Millisecond != 0:
 		return fmt.Errorf("retry.delay_max %s: the %s strategy needs one from retry.delay_min (%s) to %s in whole milliseconds; without it the wait would not grow",
-			r.DelayMax, topology.BrokerDelayed, topology.FormatDuration(r.DelayMin), topology.FormatDuration(topology.MaxDelay.Truncate(time.Second)))
+			r.DelayMax, topology.BrokerDelayed, topology.FormatDuration(r.DelayMin), topology.FormatDuration(topology.MaxDelay))
 	}
 	return nil
 }

@@ -47,8 +47,8 @@ func TestValidateRefuses(t *testing.T) {
 		"zero delay":            {topology.Redeliver, func(s *Spec) { s.HoldDelays[0] = 0 }, []string{"delay 1 is 0s", "positive"}},
 		"negative delay":        {topology.Redeliver, func(s *Spec) { s.HoldDelays[0] = -second }, []string{"delay 1 is -1s", "positive"}},
 		"microseconds":          {topology.Redeliver, func(s *Spec) { s.HoldDelays[0] = 1500 * time.Microsecond }, []string{"delay 1 is 1.5ms", "whole milliseconds", "use 2ms"}},
-		"too long":              {topology.Redeliver, func(s *Spec) { s.HoldDelays[2] = topology.MaxDelay + time.Millisecond }, []string{"delay 3 is 49d17h2m47s296ms", "32 bits", "at most 49d17h2m47s"}},
-		"too long when doubled": {topology.Queuey, func(s *Spec) { s.Retry.Delays[2] = topology.MaxDelay/2/second*second + second }, []string{"delay 3 is 24d20h31m24s", "queuey", "twice the delay", "at most 24d20h31m23s"}},
+		"too long":              {topology.Redeliver, func(s *Spec) { s.HoldDelays[2] = topology.MaxDelay + time.Millisecond }, []string{"delay 3 is 3650d1ms", "RabbitMQ refuses", "at most 3650d,"}},
+		"too long when doubled": {topology.Queuey, func(s *Spec) { s.Retry.Delays[2] = topology.MaxDelay/2 + second }, []string{"delay 3 is 1825d1s", "queuey", "twice the delay", "at most 1825d,"}},
 		"not whole seconds":     {topology.Shove, func(s *Spec) { s.HoldDelays[0] = 1500 * time.Millisecond }, []string{"delay 1 is 1s500ms", "shove", "whole seconds", "use 2s"}},
 		"repeated delay":        {topology.Redeliver, func(s *Spec) { s.HoldDelays[1] = 5 * second }, []string{"delay 2 repeats 5s", "leave the duplicate out"}},
 		"descending delays":     {topology.Redeliver, func(s *Spec) { s.HoldDelays[1] = second }, []string{"delay 2 (1s)", "before it (5s)", "shortest first"}},
@@ -70,7 +70,7 @@ func TestValidateRefuses(t *testing.T) {
 			topology.Redeliver, func(s *Spec) {
 				s.HoldDelays[2], s.JitterShards, s.JitterFactor, s.Retry.Strategy = topology.MaxDelay, 2, 0.5, topology.Republish
 			},
-			[]string{"49d17h2m47s295ms", "shard 1", "4294967295"},
+			[]string{"delay 3650d", "shard 1", "315360000000"},
 		},
 
 		"strategy":            {topology.Redeliver, func(s *Spec) { s.Retry.Strategy = "wait" }, []string{`"wait"`, `"in_place", "broker_delayed", "republish", "hybrid"`}},
@@ -114,7 +114,7 @@ func TestValidateRefuses(t *testing.T) {
 		"broker delayed, ladder":  {topology.Redeliver, func(s *Spec) { brokerDelayed(s); s.HoldDelays = topologytest.Durations(t, "5s") }, []string{"hold queues would stay empty", "leave hold_queues out"}},
 		"broker delayed, min":     {topology.Redeliver, func(s *Spec) { brokerDelayed(s); s.Retry.DelayMin = 0 }, []string{"delay_min 0s", "positive"}},
 		"broker delayed, max":     {topology.Redeliver, func(s *Spec) { brokerDelayed(s); s.Retry.DelayMax = 0 }, []string{"delay_max 0s", "(1s)", "would not grow"}},
-		"broker delayed, longest": {topology.Redeliver, func(s *Spec) { brokerDelayed(s); s.Retry.DelayMax = 2 * topology.MaxDelay }, []string{"delay_max", "49d17h2m47s"}},
+		"broker delayed, longest": {topology.Redeliver, func(s *Spec) { brokerDelayed(s); s.Retry.DelayMax = 2 * topology.MaxDelay }, []string{"delay_max", "3650d"}},
 
 		"negative limit":     {topology.Redeliver, func(s *Spec) { s.DeliveryLimit = -1 }, []string{"delivery_limit -1", "3.10", "1000000"}},
 		"limit on classic":   {topology.Shove, func(s *Spec) { s.DeliveryLimit = 100 }, []string{"delivery_limit 100", "classic", "leave it out"}},
@@ -151,7 +151,7 @@ func TestValidateRefuses(t *testing.T) {
 		}, []string{`"x-max-length" = 1.5`, "whole number"}},
 		"extra, long ttl": {topology.Redeliver, func(s *Spec) {
 			s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {ArgMessageTTL: int64(1) << 40}}
-		}, []string{`"x-message-ttl"`, "to 4294967295"}},
+		}, []string{`"x-message-ttl"`, "to 315360000000"}},
 		"extra, flag": {topology.Redeliver, func(s *Spec) {
 			s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {"x-single-active-consumer": "true"}}
 		}, []string{`"x-single-active-consumer" = "true"`, "true or false"}},
