@@ -160,6 +160,66 @@ func TestReplayFails(t *testing.T) {
 	})
 }
 
+// TestReplayKeepsOrder: the messages of a group arrive in their order, whatever entries of a request the service refuses. Where
+// one cannot be moved, those behind it stay too, and other groups go on.
+func TestReplayKeepsOrder(t *testing.T) {
+	bury := func(w *world) {
+		for _, body := range ids(10) {
+			for _, group := range []string{"a", "b"} {
+				id := group + body
+				w.send(w.doc.DeadLetter.URL, types.SendMessageBatchRequestEntry{
+					Id: aws.String("0"), MessageBody: &id, MessageGroupId: &group, MessageDeduplicationId: &id,
+				})
+			}
+		}
+	}
+	arrived := func(w *world, group string) (list []string) {
+		for _, m := range w.fake.Messages("orders.fifo") {
+			if m.Group == group {
+				list = append(list, m.Body[1:])
+			}
+		}
+		return list
+	}
+	for name, test := range map[string]struct {
+		err    *fake.Error
+		times  int
+		failed int
+	}{
+		"refused for the moment": {fake.Internal(), 1, 0},
+		"refused":                {&fake.Error{Query: "InvalidMessageContents", Message: "no"}, math.MaxInt, 8},
+		"never taken":            {fake.Internal(), math.MaxInt, 8},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFake(t, func(w *world) {
+				bury(w)
+				times := test.times
+				w.fake.FailEntries("SendMessageBatch", func(body string) *fake.Error {
+					if body != "a"+ids(3)[2] || times == 0 {
+						return nil
+					}
+					times--
+					return test.err
+				})
+				report, err := w.replay(w.t.Context(), redeliver.ReplayOptions{Limit: 20})
+				if err != nil || report.Failed > test.failed || report.Replayed != 20-test.failed || report.Left != test.failed {
+					t.Errorf("%+v, %v", report, err)
+				}
+				if got := arrived(w, "a"); !slices.Equal(got, ids(10-test.failed)) {
+					t.Errorf("group a: %q", got)
+				}
+				if got := arrived(w, "b"); !slices.Equal(got, ids(10)) {
+					t.Errorf("group b: %q", got)
+				}
+				w.fake.Mend()
+				if report, err = w.replay(w.t.Context(), redeliver.ReplayOptions{Limit: 20}); err != nil || !slices.Equal(arrived(w, "a"), ids(10)) {
+					t.Errorf("again: %q, %+v, %v", arrived(w, "a"), report, err)
+				}
+			}, fifo)
+		})
+	}
+}
+
 // TestReplayCountIsApproximate: what the service says a queue holds is a hint. Nothing is left behind because the count was
 // too low, and nothing waits for messages that it only claims.
 func TestReplayCountIsApproximate(t *testing.T) {

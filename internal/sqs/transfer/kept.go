@@ -35,7 +35,7 @@ func (k *kept) extend(ctx context.Context, now time.Time) error {
 		return nil
 	}
 	k.extended = now
-	if err := k.change(ctx, lease); err != nil {
+	if err := k.change(ctx, k.handles, lease); err != nil {
 		return fmt.Errorf("keeping messages of queue %q from being received again: %w", k.options.Source.Name, sqsapi.Said(err))
 	}
 	return nil
@@ -44,11 +44,20 @@ func (k *kept) extend(ctx context.Context, now time.Time) error {
 // release gives them back. Those for which that fails come back by themselves.
 func (k *kept) release(ctx context.Context) {
 	slices.Reverse(k.handles) // the first message of a group last, so that none comes before it
-	_ = k.change(ctx, 0)
+	_ = k.change(ctx, k.handles, 0)
 }
 
-func (k *kept) change(ctx context.Context, d time.Duration) error {
-	for batch := range slices.Chunk(k.handles, sqsapi.BatchMax) {
+func handlesOf(messages []types.Message) []*string {
+	handles := make([]*string, len(messages))
+	for i := range messages {
+		handles[i] = messages[i].ReceiptHandle
+	}
+	return handles
+}
+
+// change has messages invisible for so long.
+func (k *kept) change(ctx context.Context, handles []*string, d time.Duration) error {
+	for batch := range slices.Chunk(handles, sqsapi.BatchMax) {
 		entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(batch))
 		for i, handle := range batch {
 			entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: handle, VisibilityTimeout: sqsapi.Seconds(d)}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 
@@ -39,6 +40,8 @@ type run struct {
 	transfer.Report
 	kept kept
 	seen map[string]bool
+	// blocked are the groups of a FIFO queue of which a message could not be moved.
+	blocked map[string]bool
 	// looked is how many messages were there to be moved.
 	looked int
 	told   time.Time
@@ -51,7 +54,7 @@ type run struct {
 // moves no message that was sent after it began. What is not moved is invisible
 // until the run is over.
 func Move(ctx context.Context, o Options) (transfer.Report, error) {
-	r := &run{Options: o, Report: transfer.Report{Left: -1}, seen: make(map[string]bool), begun: time.Now()}
+	r := &run{Options: o, Report: transfer.Report{Left: -1}, seen: make(map[string]bool), blocked: make(map[string]bool), begun: time.Now()}
 	if err := o.validate(); err != nil {
 		return r.Report, err
 	}
@@ -174,35 +177,93 @@ func (r *run) deal(ctx context.Context, messages []types.Message) error {
 			wanted = append(wanted, m)
 		}
 	}
-	for len(wanted) > 0 {
-		n, bytes := 0, 0
-		for n < len(wanted) && (n == 0 || bytes+size(&wanted[n]) <= sqsapi.BytesMax) {
-			bytes += size(&wanted[n])
-			n++
-		}
-		if err := r.move(ctx, wanted[:n]); err != nil {
-			for _, m := range wanted[n:] {
-				r.kept.add(m)
+	return r.moveAll(ctx, wanted)
+}
+
+// moveAll moves the messages of a receive, and tries those again that the service refuses for the moment. A message of a
+// FIFO queue that fails has those behind it in its group stay too, so that the group keeps its order.
+func (r *run) moveAll(ctx context.Context, messages []types.Message) error {
+	received := time.Now()
+	var pauses sqsapi.Backoff
+	for try := 1; len(messages) > 0; {
+		if time.Since(received) > lease/2 {
+			received = time.Now()
+			if err := r.kept.change(ctx, handlesOf(messages), lease); err != nil {
+				r.keep(messages)
+				return fmt.Errorf("keeping messages of queue %q from being received again: %w", r.Source.Name, sqsapi.Said(err))
 			}
+		}
+		batch, rest := r.batch(messages)
+		refused, err := r.move(ctx, batch, try == tries)
+		messages = slices.Concat(refused, r.unblocked(rest))
+		if err == nil && len(refused) > 0 {
+			try++
+			err = sleep.For(ctx, pauses.Next())
+		} else {
+			try = 1
+			pauses.Reset()
+		}
+		if err != nil {
+			r.keep(messages)
 			return err
 		}
-		wanted = wanted[n:]
 	}
 	return nil
 }
 
-// move sends messages and deletes those that were taken. An error ends the run.
-func (r *run) move(ctx context.Context, messages []types.Message) error {
+// batch splits off what one request sends. The service may take some entries of a request and refuse others, so that a FIFO
+// queue gets one message of a group at a time.
+func (r *run) batch(messages []types.Message) (batch, rest []types.Message) {
+	bytes, groups := 0, make(map[string]bool)
+	for i := range messages {
+		m := &messages[i]
+		if len(batch) > 0 && bytes+size(m) > sqsapi.BytesMax {
+			return batch, append(rest, messages[i:]...)
+		}
+		if r.FIFO && groups[groupOf(m)] {
+			rest = append(rest, *m)
+			continue
+		}
+		groups[groupOf(m)] = true
+		bytes += size(m)
+		batch = append(batch, *m)
+	}
+	return batch, rest
+}
+
+// errBehind is why a message stays whose turn has not come.
+var errBehind = errors.New("an earlier message of its group could not be moved, and the group keeps its order")
+
+// unblocked are the messages whose groups have none that failed. The others fail with it.
+func (r *run) unblocked(messages []types.Message) (free []types.Message) {
+	for i := range messages {
+		if !r.blocked[groupOf(&messages[i])] {
+			free = append(free, messages[i])
+			continue
+		}
+		r.failed(aws.ToString(messages[i].MessageId), errBehind)
+		r.kept.add(messages[i])
+	}
+	return free
+}
+
+func groupOf(m *types.Message) string {
+	return m.Attributes[string(types.MessageSystemAttributeNameMessageGroupId)]
+}
+
+// move sends messages and deletes those that were taken. refused are those to try again; last says that this was the last
+// try. An error ends the run.
+func (r *run) move(ctx context.Context, messages []types.Message, last bool) (refused []types.Message, err error) {
 	if err := ctx.Err(); err != nil { // they were not tried, and have not failed
 		r.keep(messages)
-		return err
+		return nil, err
 	}
 	entries := make([]types.SendMessageBatchRequestEntry, len(messages))
 	for i := range messages {
 		entries[i] = r.copy(i, &messages[i])
 	}
 	var out *sqs.SendMessageBatchOutput
-	err := again(ctx, func(ctx context.Context) (err error) {
+	err = again(ctx, func(ctx context.Context) (err error) {
 		out, err = r.Client.SendMessageBatch(ctx, &sqs.SendMessageBatchInput{QueueUrl: &r.Target.URL, Entries: entries}, sqsapi.Once)
 		if sqsapi.Unanswered(err) { // once more would be twice, perhaps
 			return &final{err}
@@ -211,21 +272,23 @@ func (r *run) move(ctx context.Context, messages []types.Message) error {
 	})
 	if sent := (*final)(nil); ctx.Err() != nil && errors.Is(err, ctx.Err()) && !errors.As(err, &sent) { // they were refused for the moment, and then it was the end
 		r.keep(messages)
-		return err
+		return nil, err
 	}
 	if half := len(messages) / 2; half > 0 && sqsapi.TooLong(err) { // a region where a batch has fewer bytes
-		if err := r.move(ctx, messages[:half]); err != nil {
+		first, err := r.move(ctx, messages[:half], last)
+		if err != nil {
 			r.keep(messages[half:])
-			return err
+			return first, err
 		}
-		return r.move(ctx, messages[half:])
+		second, err := r.move(ctx, messages[half:], last)
+		return append(first, second...), err
 	}
 	if err != nil {
 		for _, m := range messages {
 			r.failed(aws.ToString(m.MessageId), sqsapi.Said(err))
 		}
 		r.keep(messages)
-		return fmt.Errorf("sending to queue %q: %w", r.Target.Name, sqsapi.Said(err))
+		return nil, fmt.Errorf("sending to queue %q: %w", r.Target.Name, sqsapi.Said(err))
 	}
 	if now := time.Now(); r.Rate > 0 {
 		r.next = now.Add(r.pace.ReserveN(now, len(messages)).DelayFrom(now))
@@ -237,12 +300,20 @@ func (r *run) move(ctx context.Context, messages []types.Message) error {
 		}
 	}
 	for _, f := range out.Failed {
-		if i, err := strconv.Atoi(aws.ToString(f.Id)); err == nil && i >= 0 && i < len(messages) {
+		i, err := strconv.Atoi(aws.ToString(f.Id))
+		switch {
+		case err != nil || i < 0 || i >= len(messages):
+		case sqsapi.Again(f) && !last:
+			refused = append(refused, messages[i])
+		default:
 			r.failed(aws.ToString(messages[i].MessageId), sqsapi.EntryError(f))
 			r.kept.add(messages[i])
+			if r.FIFO {
+				r.blocked[groupOf(&messages[i])] = true
+			}
 		}
 	}
-	return r.remove(context.WithoutCancel(ctx), taken) // what was taken is to be deleted, whatever else
+	return refused, r.remove(context.WithoutCancel(ctx), taken) // what was taken is to be deleted, whatever else
 }
 
 // later says that a message was sent after the run began, by the service's
@@ -274,7 +345,7 @@ func (r *run) copy(i int, m *types.Message) types.SendMessageBatchRequestEntry {
 			string(types.MessageSystemAttributeNameForSendsAWSTraceHeader): {DataType: aws.String("String"), StringValue: &trace},
 		}
 	}
-	if group, ok := m.Attributes[string(types.MessageSystemAttributeNameMessageGroupId)]; ok {
+	if group := groupOf(m); group != "" {
 		e.MessageGroupId = &group
 	}
 	if r.FIFO {
