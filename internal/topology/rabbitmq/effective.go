@@ -92,16 +92,21 @@ func (p Policy) matches(q Queue) (matches, known bool) {
 			return false, true
 		}
 	}
+	return p.MatchesName(q.Name)
+}
+
+// MatchesName reports whether the policy's pattern matches the name of a queue or an exchange, and whether that is known.
+func (p Policy) MatchesName(name string) (matches, known bool) {
 	if p.compiled == nil && p.only == "" {
 		p = p.Compiled(nil)
 	}
 	switch {
 	case p.only != "":
-		return p.only == q.Name, true
+		return p.only == name, true
 	case p.compiled == nil:
 		return p.assumed, false
 	}
-	found, err := p.compiled.MatchString(q.Name)
+	found, err := p.compiled.MatchString(name)
 	return found || err != nil && p.assumed, err == nil
 }
 

@@ -1,0 +1,96 @@
+package routes
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+// Route is how a queue dead-letters.
+type Route struct {
+	// Exchange is the dead-letter exchange, "" being the default one.
+	Exchange string
+	// Key is what dead letters are routed by. KeepsKey: they keep the keys that they came with.
+	Key      string
+	KeepsKey bool
+}
+
+// DeadLetterRoute is where a queue dead-letters to by its arguments and the policies of the vhost. live is the name of the
+// policy that the broker says applies to it, "" where it does not say. ok is false if dead letters are discarded.
+func (m *Map) DeadLetterRoute(q rabbitmq.Queue, live string) (route Route, ok bool) {
+	policies := m.policies
+	if own, ok := m.ownPolicies[q.Name]; ok {
+		policies = append(slices.Clone(policies), own)
+	}
+	set := map[string]string{}
+	for _, e := range q.Effects(policies, live) {
+		if e.Key == rabbitmq.ArgDeadLetterExchange || e.Key == rabbitmq.ArgDeadLetterKey {
+			set[e.Key] = e.Effective
+		}
+	}
+	applies := q.Settings()
+	if byPolicy, err := topology.ParseCanonical(set); err == nil && len(set) > 0 {
+		applies = applies.Clone()
+		maps.Copy(applies, byPolicy)
+	}
+	exchange, ok := applies[rabbitmq.ArgDeadLetterExchange].(string)
+	key, hasKey := applies[rabbitmq.ArgDeadLetterKey].(string)
+	return Route{Exchange: exchange, Key: key, KeepsKey: !hasKey}, ok
+}
+
+// DeadLetters says where the dead letters of a queue get by a route. A queue is certain if every one of them gets there,
+// whatever key it came with.
+func (m *Map) DeadLetters(queue string, route Route) Reached {
+	if !route.KeepsKey {
+		return m.Publish(route.Exchange, Message{Key: route.Key, AnyHeaders: true})
+	}
+	var out Reached
+	for i, message := range m.keysOf(queue) {
+		next := m.Publish(route.Exchange, message)
+		if i == 0 {
+			out = next
+			continue
+		}
+		out = out.or(next)
+	}
+	return out
+}
+
+// or is where one of two messages gets, of which nobody knows which it is.
+func (r Reached) or(other Reached) Reached {
+	both := slices.DeleteFunc(slices.Clone(r.Certain), func(queue string) bool { return !has(other.Certain, queue) })
+	all := slices.Concat(r.Certain, r.Possible, other.Certain, other.Possible)
+	slices.Sort(all)
+	out := Reached{Certain: both, Possible: slices.DeleteFunc(slices.Compact(all), func(queue string) bool { return has(both, queue) })}
+	if len(out.Possible) > 0 {
+		out.Unknown = "it depends on the routing keys that messages come with"
+	}
+	return out
+}
+
+func has(sorted []string, name string) bool {
+	_, found := slices.BinarySearch(sorted, name)
+	return found
+}
+
+// keysOf are the messages that can be in a queue, by their routing keys: its own name, by which the default exchange leads to
+// it, and what its bindings take.
+func (m *Map) keysOf(queue string) []Message {
+	keys := map[string]bool{queue: true}
+	for _, b := range m.inbound[queue] {
+		switch kind := m.exchanges[b.Source].Type; {
+		case kind == "direct", kind == "topic" && !strings.ContainsAny(b.RoutingKey, oneWord+anyWords):
+			keys[b.RoutingKey] = true
+		default:
+			return []Message{{AnyKey: true, AnyHeaders: true}}
+		}
+	}
+	var out []Message
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
+		out = append(out, Message{Key: key, AnyHeaders: true})
+	}
+	return out
+}

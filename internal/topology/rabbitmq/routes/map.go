@@ -1,0 +1,121 @@
+package routes
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+// argAlternateExchange is what both arguments and policies call it.
+const argAlternateExchange = "alternate-exchange"
+
+// Exchange is an exchange of a vhost.
+type Exchange struct {
+	Name string
+	// Type is "direct", "fanout", "topic", "headers" or a plugin's.
+	Type string
+	// Arguments may name an alternate exchange.
+	Arguments topology.Arguments
+}
+
+// VHost is what messages are routed by.
+type VHost struct {
+	Exchanges []Exchange
+	// Queues are needed by name alone, unless [Map.DeadLetters] is asked about them.
+	Queues   []rabbitmq.Queue
+	Bindings []rabbitmq.Binding
+	// Policies may name alternate exchanges, and where queues dead-letter to.
+	Policies []rabbitmq.Policy
+}
+
+// Map is a vhost, indexed: a question takes as long as its answer is, however many queues there are. Questions may be asked
+// from several goroutines, and not while [Map.Add] runs.
+type Map struct {
+	exchanges map[string]*exchange
+	queues    map[string]bool
+	// inbound are the bindings by the queue that they lead to.
+	inbound map[string][]rabbitmq.Binding
+	// ownPolicies are those that apply to one queue alone, by queue: there may be as many. policies are the others, and
+	// exchangePolicies those of them that can apply to exchanges, the first of them first.
+	ownPolicies                map[string]rabbitmq.Policy
+	policies, exchangePolicies []rabbitmq.Policy
+
+	mu sync.Mutex
+	// anything is where a message gets of which nothing is known, by exchange.
+	anything map[string]Reached
+}
+
+// exchange is an exchange with the bindings that start there.
+type exchange struct {
+	Exchange
+	bindings []rabbitmq.Binding
+	// byKey has the bindings of a direct exchange, and words those of a topic exchange.
+	byKey map[string][]rabbitmq.Binding
+	words *words
+}
+
+// New returns the map of a vhost.
+func New(v VHost) *Map {
+	m := &Map{
+		exchanges: map[string]*exchange{}, queues: map[string]bool{}, inbound: map[string][]rabbitmq.Binding{}, ownPolicies: map[string]rabbitmq.Policy{},
+	}
+	m.Add(v)
+	return m
+}
+
+// Add adds to the vhost. An exchange that is there already is replaced and keeps its bindings; what binds an exchange that
+// is not there leads nowhere until it is.
+func (m *Map) Add(v VHost) {
+	m.anything = map[string]Reached{}
+	for _, e := range v.Exchanges {
+		added := &exchange{Exchange: e, byKey: map[string][]rabbitmq.Binding{}, words: &words{}}
+		if before := m.exchanges[e.Name]; before != nil {
+			for _, b := range before.bindings {
+				added.bind(b)
+			}
+		}
+		m.exchanges[e.Name] = added
+	}
+	for _, q := range v.Queues {
+		m.queues[q.Name] = true
+	}
+	for _, b := range v.Bindings {
+		if b.Source == "" {
+			continue // every queue has it
+		}
+		if m.exchanges[b.Source] == nil {
+			m.exchanges[b.Source] = &exchange{byKey: map[string][]rabbitmq.Binding{}, words: &words{}}
+		}
+		m.exchanges[b.Source].bind(b)
+		if b.DestinationType != rabbitmq.BindingToExchange {
+			m.queues[b.Destination] = true
+			m.inbound[b.Destination] = append(m.inbound[b.Destination], b)
+		}
+	}
+	for _, p := range v.Policies {
+		if own := rabbitmq.OwnPolicies([]rabbitmq.Policy{p}); len(own) > 0 {
+			maps.Copy(m.ownPolicies, own)
+			continue
+		}
+		m.policies = append(m.policies, p)
+		if !p.Operator && (p.ApplyTo == "all" || p.ApplyTo == "exchanges" || p.ApplyTo == "") {
+			m.exchangePolicies = append(m.exchangePolicies, p)
+		}
+	}
+	slices.SortStableFunc(m.exchangePolicies, func(a, b rabbitmq.Policy) int { return cmp.Compare(b.Priority, a.Priority) })
+}
+
+func (e *exchange) bind(b rabbitmq.Binding) {
+	e.bindings = append(e.bindings, b)
+	e.byKey[b.RoutingKey] = append(e.byKey[b.RoutingKey], b)
+	if e.Type == "topic" {
+		e.words.add(b)
+	}
+}
+
+// exists: bindings may have been added before their exchange.
+func (e *exchange) exists() bool { return e != nil && e.Type != "" }
