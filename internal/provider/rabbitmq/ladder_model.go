@@ -17,6 +17,7 @@ type holdLadderModel struct {
 	partModel
 	Topic               types.String   `tfsdk:"topic"`
 	AcknowledgeWarnings types.Set      `tfsdk:"acknowledge_warnings"`
+	AllowMessageLoss    types.Bool     `tfsdk:"allow_message_loss"`
 	Delays              types.List     `tfsdk:"delays"`
 	JitterShards        types.Int64    `tfsdk:"jitter_shards"`
 	JitterFactor        types.Float64  `tfsdk:"jitter_factor"`

@@ -56,6 +56,7 @@ func (rt *Runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnos
 		return false
 	}
 	rt.planOf(p.vhost).Add(p.objects)
+	rt.routingOf(p.vhost).planObjects(p.objects)
 	if !rt.AsksLive(p.exists) {
 		return true
 	}

@@ -18,6 +18,7 @@ import (
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/routes"
 )
 
 const bindingTypeName = tfutil.TypeName + "_rabbitmq_binding"
@@ -138,6 +139,7 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 	plan.ID = types.StringUnknown()
 	if known && tfutil.AllKnown([]attr.Value{plan.VHost, plan.Source, plan.Destination, plan.DestinationType, plan.RoutingKey}) {
 		plan.ID = types.StringValue(plan.importID(b.Arguments))
+		r.rt.routingOf(plan.VHost.ValueString()).plan(routes.VHost{Bindings: []rmqtopology.Binding{b}})
 		if state == nil {
 			r.warnOfExisting(ctx, plan, b, &resp.Diagnostics)
 		}

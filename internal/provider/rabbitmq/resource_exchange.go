@@ -18,6 +18,7 @@ import (
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/routes"
 )
 
 const exchangeTypeName = tfutil.TypeName + "_rabbitmq_exchange"
@@ -147,6 +148,10 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 	plan.ID, plan.Arguments = types.StringUnknown(), types.MapUnknown(types.StringType)
 	if !plan.VHost.IsUnknown() && !plan.Name.IsUnknown() {
 		plan.ID = types.StringValue(plan.importID())
+	}
+	if known && !plan.ID.IsUnknown() && !plan.Type.IsUnknown() {
+		planned := routes.Exchange{Name: plan.Name.ValueString(), Type: plan.Type.ValueString(), Arguments: args}
+		r.rt.routingOf(plan.VHost.ValueString()).plan(routes.VHost{Exchanges: []routes.Exchange{planned}})
 	}
 	if known {
 		differences := exchangeDifferences(args, shown)

@@ -80,7 +80,11 @@ func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 				}},
 				MarkdownDescription: "The hold queues, to hand over to the topic's `hold_queues`.",
 			},
-			"acknowledge_warnings": tfutil.WarningsAttribute(warningPolicy, warningDefaultType),
+			"acknowledge_warnings": tfutil.WarningsAttribute(warningPolicy, warningDefaultType, warningRoute),
+			"allow_message_loss": schema.BoolAttribute{
+				Optional:            true,
+				MarkdownDescription: "Accept hold queues whose messages do not come home to the topic because of `ignore_arguments`: they are discarded after their delay. Defaults to `false`.",
+			},
 			"arguments": schema.MapAttribute{
 				Computed: true, ElementType: queueArgumentsType,
 				MarkdownDescription: "Every argument of every hold queue as canonical JSON, by queue and name. RabbitMQ cannot change a queue's arguments: " +
@@ -175,6 +179,9 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 			have, havePolicies = ladderArguments(state), argumentsByQueue(ctx, state.Policies)
 		}
 		plan.Arguments = r.planTiers(ctx, plan, objects, have, &resp.Diagnostics)
+		if !plan.AllowMessageLoss.ValueBool() {
+			r.rt.checkRoutes(ctx, plan.VHost.ValueString(), "", objects.Queues, ladderArguments(plan), acknowledged, &resp.Diagnostics)
+		}
 		if plan.Policies = plan.policyUnknown(queueArgumentsType); unmerged == nil {
 			plan.Policies = plan.policiesOf(r.rt.planPolicies(ctx, &plan.partModel, objects.Queues, havePolicies, &resp.Diagnostics))
 		} else {

@@ -39,6 +39,8 @@ type Runtime struct {
 	circles map[string]bool
 	// plans are what this run plans, by vhost.
 	plans map[string]*rabbitmqadmin.Plan
+	// routing is where messages go, by vhost.
+	routing map[string]*routing
 	// carried are the bindings that went with what this run deleted, by its name: a replacement gets them back.
 	carried map[string][]rmqtopology.Binding
 }
@@ -47,7 +49,7 @@ type Runtime struct {
 func NewRuntime(defaults *tfutil.Run) *Runtime {
 	return &Runtime{
 		Run: defaults, vhost: types.StringValue(rmqtopology.DefaultVHost),
-		circles: map[string]bool{}, plans: map[string]*rabbitmqadmin.Plan{}, carried: map[string][]rmqtopology.Binding{},
+		circles: map[string]bool{}, plans: map[string]*rabbitmqadmin.Plan{}, routing: map[string]*routing{}, carried: map[string][]rmqtopology.Binding{},
 	}
 }
 

@@ -80,6 +80,9 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 			return
 		}
 		r.planWorkQueues(ctx, plan, state, objects.Queues, unmerged, resp)
+		if spec.DeadLetterQueue != "" && !spec.AllowMessageLoss {
+			r.rt.checkRoutes(ctx, spec.VHost, spec.DeadLetterQueue, objects.Queues, plan.shown(ctx), acknowledged, &resp.Diagnostics)
+		}
 		r.rt.planMigration(ctx, plan.migration(ctx, state, objects), resp)
 	}
 	if state != nil && len(resp.RequiresReplace) > 0 {

@@ -127,14 +127,14 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			},
 			"allow_message_loss": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "Accept a topic without a dead-letter queue, whose rejected and exhausted messages are discarded. Defaults to `false`.",
+				MarkdownDescription: "Accept a topic without a dead-letter queue, or one whose dead letters do not reach it because of `ignore_arguments`: rejected and exhausted messages are discarded. Defaults to `false`.",
 			},
 			"bindings": schema.SetNestedAttribute{
 				Optional: true, NestedObject: bindingAttributes(false),
 				MarkdownDescription: "Where the topic's messages come from. Not authoritative: bindings made elsewhere stay. Bindings with arguments are `redeliver_rabbitmq_binding` resources. " +
 					"With `sequence_shards` they lead to the exchange that spreads messages over the shards, and a message's routing key is its key.",
 			},
-			"acknowledge_warnings": tfutil.WarningsAttribute(tfutil.WarningForeignDeadEnd, warningUnusedParkedQueue, warningUnusedHoldQueues, warningClassicInPlace, warningPolicy, warningDefaultType, warningCycle),
+			"acknowledge_warnings": tfutil.WarningsAttribute(tfutil.WarningForeignDeadEnd, warningUnusedParkedQueue, warningUnusedHoldQueues, warningClassicInPlace, warningPolicy, warningDefaultType, warningCycle, warningRoute),
 			"arguments":            argumentsAttribute("the work queue"),
 			"shard_arguments": schema.MapAttribute{
 				Computed: true, ElementType: queueArgumentsType,

@@ -143,7 +143,7 @@ func (w *cycleWalk) targets(ctx context.Context, route deadLetterRoute, visited 
 	}
 	var out []string
 	for _, b := range slices.Concat(bindings, planned) {
-		if !route.keepsKey && !routes(kind, b.RoutingKey, route.key) {
+		if !route.keepsKey && !mayRoute(kind, b.RoutingKey, route.key) {
 			continue
 		}
 		if destinationType(b) == toQueue {

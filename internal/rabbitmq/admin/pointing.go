@@ -254,7 +254,7 @@ func (in inbound) reaches(exchange, key string, anyKey bool, visited []string) b
 	}
 	visited = append(visited, exchange)
 	for _, edge := range in.edges[exchange] {
-		if !anyKey && !edge.alternate && !routes(in.kinds[exchange], edge.key, key) {
+		if !anyKey && !edge.alternate && !mayRoute(in.kinds[exchange], edge.key, key) {
 			continue
 		}
 		if edge.atQueue || in.reaches(edge.to, key, anyKey, visited) {
@@ -264,8 +264,8 @@ func (in inbound) reaches(exchange, key string, anyKey bool, visited []string) b
 	return false
 }
 
-// routes reports whether an exchange of this type can send a message with key through a binding.
-func routes(kind, bindingKey, key string) bool {
+// mayRoute reports whether an exchange of this type can send a message with key through a binding.
+func mayRoute(kind, bindingKey, key string) bool {
 	switch kind {
 	case "direct":
 		return bindingKey == key
