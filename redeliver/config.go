@@ -116,6 +116,13 @@ type Config struct {
 	// happens after a failure.
 	Sequence *Sequence
 
+	// OtherTopics has HandleDead also handle messages of other topics that share the
+	// dead-letter queue. Otherwise they stay for the consumers of those topics: each is
+	// received, waits for half a minute or more, and is given back.
+	//
+	// Defaults to false.
+	OtherTopics bool
+
 	// Telemetry watches the consumer, for metrics and traces: see package
 	// redeliver/redeliverotel.
 	//

@@ -41,6 +41,13 @@ type ReplayOptions struct {
 	// Filter, where it is set, says which messages are replayed. The others stay.
 	Filter func(*DeadMessage) bool
 
+	// OtherTopics also replays messages of other topics that share the queue. They
+	// go where those of this topic go.
+	//
+	// Defaults to false: a message that says that it failed in a queue of another
+	// topic stays, and counts as Skipped.
+	OtherTopics bool
+
 	// DryRun replays nothing and reports what would be. Where the target would take
 	// nothing, the messages count as Failed, and the error says why: the exchange or,
 	// of the default exchange, the queue does not exist, or the user may not write to
@@ -97,7 +104,7 @@ type ReplayReport struct {
 	// Replayed were copied, confirmed by the broker, taken by a queue, and removed
 	// from the queue; in a dry run, would have been.
 	Replayed int
-	// Skipped were not wanted by the filter. They are still there.
+	// Skipped were not wanted by the filter, or are another topic's. They are still there.
 	Skipped int
 	// Failed could not be copied; Failures says why. They are still there.
 	Failed int

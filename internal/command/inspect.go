@@ -26,7 +26,7 @@ const defaultInspected = 10
 func (a *app) inspectCommand(s failedQueue) *cobra.Command {
 	var filters ops.Filters
 	var limit int
-	var full, acceptLoss bool
+	var full, acceptLoss, others bool
 	cmd := &cobra.Command{
 		Use: "inspect MANIFEST", Short: "Show the messages of the " + s.noun,
 		Long: "Inspect shows messages and leaves them where they are, in their order: why each was set aside, when, after how many attempts, where it failed,\n" +
@@ -51,7 +51,7 @@ func (a *app) inspectCommand(s failedQueue) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			got, err := topic.Peek(ctx, s.role, ops.PeekOptions{Limit: limit, Filter: filter, AcceptLoss: acceptLoss})
+			got, err := topic.Peek(ctx, s.role, ops.PeekOptions{Limit: limit, Filter: filter, AcceptLoss: acceptLoss, OtherTopics: others})
 			if err != nil {
 				for _, note := range got.Notes {
 					a.say("note: %s", note)
@@ -71,12 +71,17 @@ func (a *app) inspectCommand(s failedQueue) *cobra.Command {
 	cmd.Flags().IntVar(&limit, "limit", defaultInspected, "how many messages are shown at most; 0 is all")
 	cmd.Flags().BoolVar(&full, "full", false, fmt.Sprintf("show whole bodies, and not only the first %d bytes", ops.BodyShown))
 	addAcceptLoss(cmd, &acceptLoss)
+	addOtherTopics(cmd, &others)
 	addFilters(cmd, &filters)
 	return a.connects(cmd)
 }
 
 func addAcceptLoss(cmd *cobra.Command, accept *bool) {
 	cmd.Flags().BoolVar(accept, "accept-loss", false, "go on even where the broker may drop a message that was delivered too often, or where nobody can be asked whether it does")
+}
+
+func addOtherTopics(cmd *cobra.Command, others *bool) {
+	cmd.Flags().BoolVar(others, "other-topics", false, "include messages that failed in queues of other topics, which share this one")
 }
 
 func (a *app) printMessages(m topology.Manifest, v ops.PeekView, got ops.Peeked, full bool) error {

@@ -24,12 +24,14 @@ func (f *moveFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.o.Exchange, "to-exchange", "", "publish them to this exchange, with the routing key that each had unless --routing-key says another; one whose key is unknown stays")
 	cmd.Flags().StringVar(&f.o.RoutingKey, "routing-key", "", "the routing key that goes with --to-exchange")
 	addAcceptLoss(cmd, &f.o.AcceptLoss)
+	addOtherTopics(cmd, &f.o.OtherTopics)
 	addFilters(cmd, &f.filters)
 }
 
 const moveHelp = `A message leaves the queue when the broker has confirmed its copy and a queue has taken it, and not before: whatever is interrupted
 when, nothing is lost, and the same command goes on where it ended. What was on its way may be there twice, and is counted as doubtful;
 after kill -9 nobody counts it, and it is one prefetch at most: 256 messages, or 10 on Amazon SQS.
+Messages of other topics that share the queue stay there too, unless --other-topics is given.
 Messages that cannot be moved stay where they are and are counted. Messages that somebody has been handed are not looked at,
 and are counted where the management API tells. The first Ctrl-C ends it in good order, a second one at once.
 
@@ -38,8 +40,8 @@ the result, and where it could lose a message it is refused. Every run gives bac
 low delivery limit is always refused without --accept-loss; where the management API cannot be asked, a plain run believes the manifest.
 Refused too is a target queue that is being migrated, or whose length limit would drop messages. Where an exchange leads is not checked.
 
-On Amazon SQS the replay of a whole dead-letter queue is the service's own message-move task, which Ctrl-C cancels; with a filter, a
-limit, a rate or --to, and from a parked queue, each message is sent and, when SQS has taken it, deleted. There are no exchanges, and
+On Amazon SQS the replay of a whole dead-letter queue that no other queue uses is the service's own message-move task, which Ctrl-C
+cancels; with a filter, a limit, a rate or --to, and from a parked queue, each message is sent and, when SQS has taken it, deleted. There are no exchanges, and
 --keep-count is impossible: SQS counts receives, and what arrives is a new message.
 
 Exit codes: 0 all that were wanted were moved, 1 some were not, or are doubtful, or --where could not be evaluated on some, 2 it ended
@@ -159,7 +161,7 @@ func sumUp(r ops.Moved, done string) string {
 	for _, part := range []struct {
 		n    int
 		what string
-	}{{r.Skipped, "not wanted by the filter"}, {r.Failed, "failed and " + ops.Plural(r.Failed, "stays", "stay")}, {r.Doubtful, "doubtful, which may be there twice"}} {
+	}{{r.Skipped - r.Others, "not wanted by the filter"}, {r.Others, "of other topics"}, {r.Failed, "failed and " + ops.Plural(r.Failed, "stays", "stay")}, {r.Doubtful, "doubtful, which may be there twice"}} {
 		if part.n > 0 {
 			text += fmt.Sprintf(", %s %s", ops.Count(part.n), part.what)
 		}

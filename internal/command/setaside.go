@@ -153,11 +153,12 @@ func held(p ops.Purged) string {
 
 func (a *app) purgeCommand(s failedQueue) *cobra.Command {
 	var yes bool
+	var o ops.PurgeOptions
 	cmd := &cobra.Command{
 		Use: "purge MANIFEST", Short: "Discard all messages of the " + s.noun,
-		Long: "Purge discards all messages that are ready in the " + s.noun + ". They are gone for good. It says how many they are and asks, unless --yes\n" +
-			"is given; messages that a consumer has been handed stay, and are counted where the management API tells. Amazon SQS discards those too,\n" +
-			"counts approximately, and purges a queue once in 60 seconds; it takes sqs:PurgeQueue, which the role operator of permissions has not.",
+		Long: "Purge discards the messages of the topic that are ready in the " + s.noun + ". They are gone for good. It says how many messages the queue has\n" +
+			"and asks, unless --yes is given. Messages that a consumer has been handed stay, and so do those of other topics that share the queue.\n" +
+			"With --other-topics everything is discarded at once. On Amazon SQS that includes what a consumer has been handed, and works once in 60 seconds.",
 		Example: "  redeliver " + s.use + " purge orders.json",
 		Args:    manifestArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -171,7 +172,6 @@ func (a *app) purgeCommand(s failedQueue) *cobra.Command {
 				}
 				return fmt.Sprintf("; %s that somebody has been handed %s", ops.MessageCount(p.Kept), ops.Plural(p.Kept, "stays", "stay"))
 			}
-			var o ops.PurgeOptions
 			if !yes {
 				o.Confirm = func(p ops.Purged) error {
 					ok, err := a.confirm(cmd.Context(), fmt.Sprintf("Discard %s of queue %q (%s of topic %q %s) for good%s?", held(p), q.Name, s.noun, m.Topic, shown(brokers.All.Location(m)), stay(p)),
@@ -190,10 +190,11 @@ func (a *app) purgeCommand(s failedQueue) *cobra.Command {
 			if a.json() {
 				return a.printJSON(ops.PurgeView{VHost: m.VHost, Topic: m.Topic, Queue: q.Name, Purged: purged.Messages, Unacked: purged.Unacked})
 			}
-			a.printf("queue %s: %s discarded%s\n", shown(q.Name), held(purged), stay(purged))
+			a.printf("queue %s: %s discarded%s\n%s", shown(q.Name), held(purged), stay(purged), a.notes(ops.OthersNote(purged.Others)))
 			return nil
 		},
 	}
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	addOtherTopics(cmd, &o.OtherTopics)
 	return a.connects(cmd)
 }

@@ -414,3 +414,25 @@ func TestMoveToAShortQueue(t *testing.T) {
 	b.waitDepth("orders-dlq", 1)
 	move("--accept-loss").exits(0).says("1 moved")
 }
+
+// TestSharedDeadLetterQueue: messages of another topic are neither shown, moved nor discarded unless that is asked for.
+func TestSharedDeadLetterQueue(t *testing.T) {
+	b := setup(t)
+	b.provision(b.spec())
+	b.send("orders-dlq", amqp091.Publishing{MessageId: "mail-1", Headers: amqp091.Table{topology.HeaderFailedIn: "mail"}})
+	b.publish("orders-dlq", "one", "two", "three")
+	b.waitDepth("orders-dlq", 4)
+	const note = "1 message of other topics, which share the queue, was left alone; --other-topics includes it"
+	b.run("dlq", "inspect", "orders.json").exits(0).says("3 shown", note).lacks("mail-1")
+	b.run("dlq", "inspect", "orders.json", "--other-topics").exits(0).says("4 shown", "mail-1").lacks("share the queue")
+	b.run("dlq", "replay", "orders.json", "--limit", "1").exits(0).says("1 replayed, 1 of other topics, 3 left", note)
+	b.run("dlq", "move", "orders.json", "--to", "orders-parked", "--limit", "1").exits(0).says("1 moved", "2 left")
+	b.run("dlq", "purge", "orders.json", "--yes").exits(0).says("1 message discarded", note)
+	if ids := b.drained("orders-dlq"); !slices.Equal(ids, []string{"mail-1"}) {
+		t.Errorf("left: %q", ids)
+	}
+	b.send("orders-dlq", amqp091.Publishing{MessageId: "mail-1", Headers: amqp091.Table{topology.HeaderFailedIn: "mail"}})
+	b.waitDepth("orders-dlq", 1)
+	b.run("dlq", "purge", "orders.json", "--yes", "--other-topics").exits(0).says("1 message discarded")
+	b.waitDepth("orders-dlq", 0)
+}

@@ -273,7 +273,16 @@ func TestSQSInspectInOrder(t *testing.T) {
 // TestSQSReplayByTask: the service moves a whole dead-letter queue itself, and cannot move a parked one.
 func TestSQSReplayByTask(t *testing.T) {
 	b := setupSQS(t, sqstest.Local(t))
-	b.put(b.m.DeadLetter.URL, numbered("d", 25)...)
+	b.set(b.m.DeadLetter.URL, sqstopology.Attributes{sqstopology.AttrVisibilityTimeout: "2"})
+	redrive := fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":1}`, b.m.DeadLetter.ARN)
+	b.set(b.m.WorkQueue.URL, sqstopology.Attributes{sqstopology.AttrVisibilityTimeout: "1", sqstopology.AttrRedrivePolicy: redrive})
+	b.put(b.m.WorkQueue.URL, numbered("d", 20)...)
+	brokertest.WaitFor(t, func() (bool, string) { // SQS moves them here
+		must(b.client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &b.m.WorkQueue.URL, MaxNumberOfMessages: 10}))(t)
+		n := b.visible(b.m.DeadLetter.URL)
+		return n == 20, fmt.Sprint(n)
+	})
+	b.put(b.m.DeadLetter.URL, numbered("d", 25)[20:]...) // of which the task does not know where they belong
 	b.put(b.m.Parked.URL, numbered("p", 12)...)
 	b.run("dlq", "replay", "orders.json").exits(0).says("25 replayed")
 	b.run("parked", "replay", "orders.json").exits(0).says("12 replayed")

@@ -32,6 +32,9 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 		made.restorePriority()
 		setReason(made.Set, h, t, a, c.manifest.WorkQueue.Name, now)
 	}
+	if !a.Fate.waits() && h.OriginalQueue == "" {
+		made.Set[topology.HeaderFailedIn] = c.manifest.WorkQueue.Name
+	}
 	if a.Hops {
 		made.Set[topology.HeaderNotBefore] = a.Until.Add(time.Millisecond - 1).UnixMilli() // never early
 	} else {

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"strings"
@@ -76,11 +77,18 @@ func named(headers map[string]any, name string) any {
 	return headers[name]
 }
 
+// errOtherTopic is why a dead letter is not handled that is another topic's.
+var errOtherTopic = errors.New("it failed in a queue of another topic, which shares this dead-letter queue: handle dead letters of that topic too, set OtherTopics, or give each topic a queue of its own")
+
 // DeadHandler is a handler that hands messages of a dead-letter queue to handle,
-// with what is known about how they got there.
-func DeadHandler(m topology.Manifest, handle redeliver.DeadHandler) redeliver.Handler {
+// with what is known about how they got there. Those of other topics stay, unless
+// others is set.
+func DeadHandler(m topology.Manifest, handle redeliver.DeadHandler, others bool) redeliver.Handler {
 	return redeliver.HandlerFunc(func(ctx context.Context, msg *redeliver.Message) redeliver.Outcome {
 		dead := ParseDead(*msg, m.Headers)
+		if !others && !m.Owns(dead.OriginalQueue) {
+			return redeliver.Retry(fmt.Errorf("queue %q: %w", dead.OriginalQueue, errOtherTopic))
+		}
 		if dead.OriginalQueue == "" && m.Sequence == nil { // a copy's queue is the one that this queue belongs to
 			dead.OriginalQueue = m.WorkQueue.Name
 		}

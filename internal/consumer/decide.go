@@ -121,7 +121,14 @@ const (
 func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 	if p.NeverGivesUp && o.Kind() != redeliver.OutcomeAck {
 		a := Action{Fate: FateRetried, Verb: VerbAgain, RetryCount: f.RetryCount + 1, Reason: o.Err()}
-		delay := p.delay(f.RetryCount, f.Random)
+		count := f.RetryCount
+		if errors.Is(o.Err(), errOtherTopic) { // it is for another consumer, if there is one
+			count = max(count, othersTier)
+			if p.Requeues {
+				a.Verb = VerbHandBack
+			}
+		}
+		delay := p.delay(count, f.Random)
 		if p.delaysRequeue() {
 			return p.requeueWithDelay(f, a, delay)
 		}

@@ -44,6 +44,8 @@ type Policy struct {
 	// NeverGivesUp says that whatever is not acknowledged comes back: a message of a dead-letter queue has nowhere else to
 	// go. See [DeadPolicy].
 	NeverGivesUp bool
+	// Requeues says that the dead-letter queue drops no message that is requeued time and again.
+	Requeues bool
 	// DeadLetter is where messages go that failed for good; nil discards them.
 	DeadLetter *topology.ManifestTarget
 	// PublishFinal says that such a message is published there.
@@ -97,6 +99,8 @@ func NewPolicy(m topology.Manifest, can topology.Capabilities, cfg redeliver.Con
 const (
 	deadPauseFirst = time.Second
 	deadPauseLast  = 5 * time.Minute
+	// othersTier is the first pause of a message that is another topic's: half a minute.
+	othersTier = 5
 )
 
 // DeadPolicy is the policy of a consumer of a dead-letter or parked queue. A
@@ -106,6 +110,9 @@ const (
 // If the broker can delay a requeued message, it waits there.
 func DeadPolicy(m topology.Manifest, can topology.Capabilities) Policy {
 	p := Policy{Capabilities: can, NeverGivesUp: true, MaxRetries: math.MaxInt32, Jitter: topology.DefaultJitter, Headers: m.Headers}
+	if m.DeadLetter != nil {
+		p.Requeues = rmqtopology.DeliveriesOf(m.DeadLetter.ManifestQueue).Check("4") == nil
+	}
 	for pause := deadPauseFirst; pause < deadPauseLast; pause *= 2 {
 		p.Delays = append(p.Delays, pause)
 	}

@@ -50,8 +50,8 @@ type PeekOptions struct {
 	Limit int
 	// Filter says which; nil wants all.
 	Filter Filter
-	// AcceptLoss peeks even if that may lose a message.
-	AcceptLoss bool
+	// AcceptLoss peeks even if that may lose a message. OtherTopics also reads messages of other topics that share the queue.
+	AcceptLoss, OtherTopics bool
 }
 
 // Peeked is what Peek read.
@@ -75,8 +75,9 @@ type MoveOptions struct {
 	Limit                       int
 	Rate                        float64
 	Filter                      Filter
-	// DryRun moves nothing and counts what would be. AcceptLoss moves even if that may lose a message.
-	DryRun, AcceptLoss bool
+	// DryRun moves nothing and counts what would be. AcceptLoss moves even if that may lose a message. OtherTopics also moves
+	// messages of other topics that share the queue.
+	DryRun, AcceptLoss, OtherTopics bool
 	// Progress is called a few times a second; nil is not.
 	Progress func(transfer.Report)
 }
@@ -120,6 +121,8 @@ func (m *Moved) Missed(o MoveOptions, sentence func(n int) string) {
 
 // PurgeOptions say who is asked before messages are discarded.
 type PurgeOptions struct {
+	// OtherTopics also discards messages of other topics that share the queue.
+	OtherTopics bool
 	// Confirm is asked with what would be discarded, and keeps it by an error, which Purge returns. Nil discards at once.
 	Confirm func(Purged) error
 }
@@ -132,10 +135,21 @@ type Purged struct {
 	// Unacked is how many messages were delivered to others when it began; nil if that is not known. Kept of them stay.
 	Unacked *int64
 	Kept    int64
+	// Others are how many stay because they are another topic's.
+	Others int
 }
 
-// Purge asks before it discards by purge, unless the queue is empty.
-func (o PurgeOptions) Purge(would Purged, purge func() (int, error)) (Purged, error) {
+// OthersNote tells of messages that a run left because they are another topic's; nil if there are none.
+func OthersNote(n int) []string {
+	if n == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s of other topics, which share the queue, %s left alone; --other-topics includes %s.", MessageCount(n), Plural(n, "was", "were"), Plural(n, "it", "them"))}
+}
+
+// Purge asks before it discards by purge, unless the queue is empty. purge says how many messages it discarded, and how many
+// it left because they are another topic's.
+func (o PurgeOptions) Purge(would Purged, purge func() (discarded, others int, err error)) (Purged, error) {
 	if would.Messages == 0 && !would.Approximate {
 		return would, nil
 	}
@@ -145,6 +159,6 @@ func (o PurgeOptions) Purge(would Purged, purge func() (int, error)) (Purged, er
 		}
 	}
 	var err error
-	would.Messages, err = purge()
+	would.Messages, would.Others, err = purge()
 	return would, err
 }

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -191,6 +192,12 @@ func (c Convention) DerivedFrom(name string) (base, ending string) {
 		return "", ""
 	}
 	return name[:match[2]], name[match[2]:]
+}
+
+// baseOf is the topic that a queue's name is derived from, or the name itself.
+func (c Convention) baseOf(queue string) string {
+	base, _ := c.DerivedFrom(queue)
+	return cmp.Or(base, queue)
 }
 
 // QuotedList writes values as "a", "b", "c".

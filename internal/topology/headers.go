@@ -36,6 +36,10 @@ const (
 // name the broker would take it for a cycle, and could drop the message.
 const HeaderMovedDeath = "x-redeliver-death"
 
+// HeaderFailedIn names, under every convention, the queue that a message failed in whose consumer published it to its
+// dead-letter or parked queue. Topics can share those, and a copy carries no x-death.
+const HeaderFailedIn = "x-redeliver-failed-in"
+
 // HeaderOriginalPriority is, under every convention, the priority that a deferred
 // copy had before it got the queue's top one. The next copy that is no deferral
 // has it again.

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"slices"
 )
 
 //go:generate go run ./manifestschema/generate -out ../../schemas/manifest.v1.json
@@ -160,6 +161,19 @@ func (m Manifest) WorkQueues() []ManifestQueue {
 		return m.Sequence.Shards
 	}
 	return []ManifestQueue{m.WorkQueue}
+}
+
+// Owns reports whether a queue is one of the topic's, by its name: also a hold queue or a shard that the topic had once. ""
+// is: a message that does not say where it failed is the topic's whose dead-letter queue it is in.
+func (m Manifest) Owns(queue string) bool {
+	known := func(q ManifestQueue) bool { return q.Name == queue }
+	switch {
+	case queue == "", slices.ContainsFunc(m.WorkQueues(), known), slices.ContainsFunc(m.HoldQueues, func(q ManifestHoldQueue) bool { return known(q.ManifestQueue) }):
+		return true
+	case m.DeadLetter != nil && known(m.DeadLetter.ManifestQueue), m.Parked != nil && known(m.Parked.ManifestQueue):
+		return true
+	}
+	return m.Convention.baseOf(queue) == m.Convention.baseOf(m.WorkQueue.Name)
 }
 
 // Encode writes the manifest as indented JSON that is the same, byte for byte,

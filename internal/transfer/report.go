@@ -12,8 +12,10 @@ type Report struct {
 	Found int
 	// Moved have been copied, confirmed and acknowledged; in a dry run, would be.
 	Moved int
-	// Skipped were not wanted by the filter. They are in the source.
+	// Skipped were not wanted by the filter, or are another topic's. They are in the source.
 	Skipped int
+	// Others are how many of those are another topic's.
+	Others int
 	// Failed could not be copied; Failures says why. They are in the source.
 	Failed int
 	// Doubtful may be there twice: the broker did not confirm their copies, which it may have all the same (Failures says
@@ -52,6 +54,13 @@ func (r *Report) Fail(id string, err error, unknown bool, same func(a, b error) 
 		r.Failures = append(r.Failures, Failure{Err: err, MessageID: id, Unknown: unknown})
 	}
 	r.Failures[i].Count++
+}
+
+// After is the report of a run that went on where another one ended.
+func (r Report) After(begun Report) Report {
+	r.Found = max(r.Found+begun.Moved, begun.Found)
+	r.Moved += begun.Moved
+	return r
 }
 
 // String sums the report up for a log.

@@ -96,7 +96,8 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 // process after pauses that grow from a second to five minutes, and given back
 // to the broker when its consumer timeout is near, or at shutdown. Nothing is
 // ever given up, so that more than Config.MaxHeld messages which keep failing take
-// the workers too, and hold up the rest.
+// the workers too, and hold up the rest. So do those of other topics that share
+// the queue and that nobody handles: see Config.OtherTopics.
 //
 // Of cfg, Handler is not used, and neither are Consumer.MaxRetries,
 // MaxMessageSize and Sequence. The user needs read permission on the dead-letter
@@ -112,7 +113,7 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 		return nil, fmt.Errorf("opening a consumer of dead letters: there is no handler")
 	}
 	cfg.Consumer.Sequence, cfg.Consumer.MaxMessageSize = nil, math.MaxInt
-	c, err := cfg.open(ctx, consumer.Options{Handler: consumer.DeadHandler(doc, handler), Dead: true}, doc.DeadLetter.ManifestQueue)
+	c, err := cfg.open(ctx, consumer.Options{Handler: consumer.DeadHandler(doc, handler, cfg.Consumer.OtherTopics), Dead: true}, doc.DeadLetter.ManifestQueue)
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer of dead letters: %w", err)
 	}

@@ -124,7 +124,7 @@ func TestParkedCopy(t *testing.T) {
 	maps.DeleteFunc(want, func(key string, _ any) bool {
 		return key == "x-delivery-count" || key == "x-acquired-count" || key == "CC" || key == "BCC" || strings.Contains(key, "death")
 	})
-	want["x-redeliver-error"] = "unreadable: boom"
+	want["x-redeliver-error"], want["x-redeliver-failed-in"] = "unreadable: boom", "orders"
 	want["x-redeliver-expiration"], want["x-redeliver-user-id"] = "600000", w.broker.Username()
 	if fmt.Sprint(got.Headers) != fmt.Sprint(want) {
 		t.Errorf("headers\n got %v\nwant %v", got.Headers, want)

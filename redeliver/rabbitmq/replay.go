@@ -77,6 +77,9 @@ func replayOf(doc topology.Manifest, o redeliver.ReplayOptions, queue string, br
 	t := rabbitmqtransfer.Replay(doc, rabbitmqtransfer.Options{
 		Dial: broker.Dial, Source: queue, Exchange: o.Exchange, RoutingKey: o.RoutingKey, Limit: o.Limit, DryRun: o.DryRun, Rate: o.Rate,
 	}, o.KeepCount)
+	if !o.OtherTopics {
+		t.Own = rabbitmqtransfer.Own(doc)
+	}
 	if o.Filter != nil {
 		t.Filter = func(d *amqp091.Delivery) bool {
 			msg := consumer.ParseDead(transport.MessageOf(d), doc.Headers)

@@ -40,7 +40,7 @@ func (b *Broker) HandleDead(handler redeliver.DeadHandler) *Consumer {
 	if b.doc.DeadLetter == nil {
 		b.t.Fatalf("topic %q has no dead-letter queue", b.doc.Topic)
 	}
-	o := consumer.Options{Dead: true, Handler: consumer.DeadHandler(b.doc, handler), Config: redeliver.Config{MaxMessageSize: math.MaxInt}}
+	o := consumer.Options{Dead: true, Handler: consumer.DeadHandler(b.doc, handler, false), Config: redeliver.Config{MaxMessageSize: math.MaxInt}}
 	return b.consume(o, b.doc.DeadLetter.ManifestQueue)
 }
 

@@ -100,7 +100,8 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 // learns why each message failed, as far as that is known: SQS moves messages
 // without saying. A message is deleted, and so gone, when the handler returns
 // nil; else it is received again after a pause that grows with the number of its
-// receives, from a second to five minutes. Nothing is ever given up.
+// receives, from a second to five minutes. Nothing is ever given up. Messages of
+// other topics that share the queue stay there: see Config.OtherTopics.
 //
 // Each dead letter is dealt with by itself, also those of one group of a FIFO
 // queue: they are handled side by side unless Consumer.Workers is 1, and one that
@@ -123,7 +124,7 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 		return nil, fmt.Errorf("opening a consumer of dead letters: %w", err)
 	}
 	cfg.Consumer.Sequence, cfg.Consumer.MaxMessageSize = nil, math.MaxInt
-	c, err := cfg.open(ctx, doc, consumer.Options{Handler: consumer.DeadHandler(doc, handler), Dead: true}, doc.DeadLetter.ManifestQueue)
+	c, err := cfg.open(ctx, doc, consumer.Options{Handler: consumer.DeadHandler(doc, handler, cfg.Consumer.OtherTopics), Dead: true}, doc.DeadLetter.ManifestQueue)
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer of dead letters: %w", err)
 	}

@@ -78,9 +78,12 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 		}
 	}
 	log := cfg.Consumer.WithDefaults().Logger.With("topic", doc.Topic, "queue", source.Name, "target", target.Name)
+	if !o.OtherTopics {
+		t.Own = transport.Own(doc)
+	}
 	move := sqstransfer.Move
-	if t.Native(o.From != redeliver.ReplayParked) {
-		move = sqstransfer.Task
+	if o.From != redeliver.ReplayParked && doc.Final == topology.FinalBroker && o.RoutingKey == "" && t.Native() {
+		move = sqstransfer.Replay
 	}
 	log.Info("replaying", "dry_run", o.DryRun, "limit", o.Limit)
 	moved, err := move(ctx, t)

@@ -53,7 +53,7 @@ func (w *world) replay(ctx context.Context, o redeliver.ReplayOptions) (redelive
 // says how far it is.
 func TestReplayAll(t *testing.T) {
 	inFake(t, func(w *world) {
-		w.bury(ids(50)...)
+		w.fail("orders", ids(50)...)
 		var told []int
 		report, err := w.replay(w.t.Context(), redeliver.ReplayOptions{Rate: 10, Progress: func(r redeliver.ReplayReport) { told = append(told, r.Replayed) }})
 		if err != nil || report.Replayed != 50 || report.Left != 0 || report.RoutingKey != "orders" || report.From != "orders-dlq" {
@@ -65,7 +65,7 @@ func TestReplayAll(t *testing.T) {
 		if got := w.in("orders"); len(got) != 50 {
 			t.Errorf("%d messages in the work queue", len(got))
 		}
-		if n := w.fake.Requests()["SendMessageBatch"]; n != 5 { // the test's own
+		if n := w.fake.Requests()["SendMessageBatch"]; n != 50 { // the test's own
 			t.Errorf("%d batches were sent", n)
 		}
 	})
@@ -74,7 +74,7 @@ func TestReplayAll(t *testing.T) {
 // TestReplayCancelled: what was moved stays moved, and the rest is still there.
 func TestReplayCancelled(t *testing.T) {
 	inFake(t, func(w *world) {
-		w.bury(ids(50)...)
+		w.fail("orders", ids(50)...)
 		ctx, cancel := context.WithTimeout(w.t.Context(), 2500*time.Millisecond)
 		defer cancel()
 		report, err := w.replay(ctx, redeliver.ReplayOptions{Rate: 5})

@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -56,6 +57,13 @@ func MessageOf(from *types.Message) redeliver.Message {
 		m.Timestamp = time.UnixMilli(ms)
 	}
 	return m
+}
+
+// Own says which messages of a dead-letter or parked queue are a topic's: topics can share those.
+func Own(m topology.Manifest) func(*types.Message) bool {
+	return func(from *types.Message) bool {
+		return m.Owns(consumer.ParseDead(MessageOf(from), m.Headers).OriginalQueue)
+	}
 }
 
 func headersOf(from *types.Message) map[string]any {

@@ -2,6 +2,7 @@ package rabbitmq
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -32,6 +33,14 @@ func filterOf(m topology.Manifest, want ops.Filter) func(*amqp091.Delivery) bool
 	}
 }
 
+// own says which messages are the topic's; nil takes all.
+func (t *topic) own(others bool) func(*amqp091.Delivery) bool {
+	if others {
+		return nil
+	}
+	return rabbitmqtransfer.Own(t.m)
+}
+
 // Peek takes messages and requeues them, whatever ends it.
 func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions) (ops.Peeked, error) {
 	var out ops.Peeked
@@ -47,7 +56,7 @@ func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions)
 		return out, err
 	}
 	report, err := rabbitmqtransfer.Move(ctx, rabbitmqtransfer.Options{
-		Dial: dial, Source: queue.Name, Limit: peek.wanted(o.Limit), DryRun: true, Filter: filterOf(t.m, o.Filter),
+		Dial: dial, Source: queue.Name, Limit: peek.wanted(o.Limit), DryRun: true, Own: t.own(o.OtherTopics), Filter: filterOf(t.m, o.Filter),
 		Each: func(d *amqp091.Delivery) {
 			if o.Limit == 0 || len(out.Messages) < o.Limit {
 				out.Messages = append(out.Messages, messageOf(t.m, d))
@@ -55,7 +64,7 @@ func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions)
 		},
 	})
 	out.Found, out.Scanned, out.Unacked = report.Found, report.Moved+report.Skipped, unacked
-	out.Notes = peek.notes(out.Scanned, out.Scanned >= out.Found)
+	out.Notes = append(ops.OthersNote(report.Others), peek.notes(out.Scanned, out.Scanned >= out.Found)...)
 	if err != nil {
 		return out, fmt.Errorf("looking at queue %q: %w", queue.Name, advised(t.m, queue, err))
 	}
@@ -104,7 +113,7 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 	}
 	options := rabbitmqtransfer.Options{
 		Dial: dial, Source: queue.Name, Exchange: o.Exchange, RoutingKey: o.RoutingKey, Limit: o.Limit, Rate: o.Rate,
-		DryRun: o.DryRun, Filter: filterOf(t.m, o.Filter), Progress: o.Progress,
+		DryRun: o.DryRun, Own: t.own(o.OtherTopics), Filter: filterOf(t.m, o.Filter), Progress: o.Progress,
 	}
 	if o.Queue != "" {
 		options.Exchange, options.RoutingKey = "", o.Queue
@@ -122,6 +131,7 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 	}
 	out.Unacked = unacked
 	r, err := rabbitmqtransfer.Move(ctx, options)
+	out.Notes = append(out.Notes, ops.OthersNote(r.Others)...)
 	out.Notes = append(out.Notes, peek.notes(o.Requeued(r), r.Moved+r.Skipped+r.Failed+r.Doubtful >= r.Found)...)
 	for i := range r.Failures {
 		r.Failures[i].Err = advised(t.m, queue, r.Failures[i].Err)
@@ -151,10 +161,15 @@ func (t *topic) guard(ctx context.Context, queue topology.ManifestQueue, options
 			return options, notes, fmt.Errorf("what is moved to a queue may be deleted with it, and %s; wait for that, %s", text, elseAccept)
 		}
 	}
-	return rabbitmqtransfer.Guarded(t.m, queue, options, func(q topology.ManifestQueue) rmqtopology.Deliveries {
+	return rabbitmqtransfer.Guarded(t.m, queue, options, t.known(ctx)), notes, nil
+}
+
+// known is what is known of a queue's deliveries: with AMQP alone, what its manifest says.
+func (t *topic) known(ctx context.Context) func(topology.ManifestQueue) rmqtopology.Deliveries {
+	return func(q topology.ManifestQueue) rmqtopology.Deliveries {
 		known, _ := t.deliveries(ctx, q)
 		return known
-	}), notes, nil
+	}
 }
 
 // migration tells of one of the queue that is not finished; "" where none is seen, or nobody can be asked.
@@ -195,7 +210,7 @@ func (t *topic) unacked(ctx context.Context, dial rabbitmqtransfer.Dial, queue t
 	return &n, nil
 }
 
-// Purge discards what is ready. Unacked messages stay.
+// Purge discards what is ready. Unacked messages stay, and those of other topics unless they are asked for.
 func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
 	queue, dial, unacked, err := t.begin(ctx, role)
 	if err != nil {
@@ -205,8 +220,17 @@ func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOption
 	if err != nil {
 		return ops.Purged{}, advised(t.m, queue, err)
 	}
-	return o.Purge(ops.Purged{Messages: ready, Unacked: unacked, Kept: held(unacked)}, func() (int, error) {
-		n, err := rabbitmqtransfer.Purge(ctx, dial, queue.Name)
-		return n, advised(t.m, queue, err)
+	return o.Purge(ops.Purged{Messages: ready, Unacked: unacked, Kept: held(unacked)}, func() (int, int, error) {
+		if o.OtherTopics {
+			n, err := rabbitmqtransfer.Purge(ctx, dial, queue.Name)
+			return n, 0, advised(t.m, queue, err)
+		}
+		r, err := rabbitmqtransfer.Move(ctx, rabbitmqtransfer.Guarded(t.m, queue, rabbitmqtransfer.Options{
+			Dial: dial, Source: queue.Name, Discard: true, Own: rabbitmqtransfer.Own(t.m),
+		}, t.known(ctx)))
+		if errors.Is(err, rmqtopology.ErrMayLose) { // what is another topic's is requeued
+			return 0, 0, fmt.Errorf("%w; or discard all messages, those of other topics too, with --other-topics", err)
+		}
+		return r.Moved, r.Others, advised(t.m, queue, err)
 	})
 }

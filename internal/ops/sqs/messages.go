@@ -41,6 +41,14 @@ func transferred(q topology.ManifestQueue) sqstransfer.Queue {
 	return sqstransfer.Queue{Name: q.Name, URL: q.URL, ARN: q.ARN}
 }
 
+// own says which messages are the topic's; nil takes all.
+func (t *topic) own(others bool) func(*types.Message) bool {
+	if others {
+		return nil
+	}
+	return transport.Own(t.m)
+}
+
 // Peek receives messages and makes them visible again, whatever ends it. Meanwhile nobody else receives them.
 func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions) (ops.Peeked, error) {
 	queue, err := ops.FailedQueue(t.m, role)
@@ -57,7 +65,7 @@ func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions)
 	inFlight := int64(live.Depth().InFlight)
 	out := ops.Peeked{Unacked: &inFlight}
 	report, err := sqstransfer.Move(ctx, sqstransfer.Options{
-		Client: t.Client, Source: transferred(queue), Limit: o.Limit, DryRun: true, System: transport.SystemAttributes(),
+		Client: t.Client, Source: transferred(queue), Limit: o.Limit, DryRun: true, System: transport.SystemAttributes(), Own: t.own(o.OtherTopics),
 		Filter: func(from *types.Message) bool {
 			msg := messageOf(t.m, from)
 			if o.Filter != nil && !o.Filter(&msg) {
@@ -71,7 +79,7 @@ func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions)
 		return ops.Peeked{}, fmt.Errorf("looking at queue %q: %w", queue.Name, caused(ctx, err))
 	}
 	out.Found, out.Scanned = max(0, report.Found, report.Moved+report.Skipped), report.Moved+report.Skipped
-	out.Notes = peekNotes(queue, live.Depth(), out.Scanned)
+	out.Notes = append(ops.OthersNote(report.Others), peekNotes(queue, live.Depth(), out.Scanned)...)
 	return out, nil
 }
 
@@ -120,7 +128,7 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 	}
 	options := sqstransfer.Options{
 		Client: t.Client, Source: transferred(queue), Target: target, FIFO: strings.HasSuffix(target.Name, ".fifo"), Limit: o.Limit, Rate: o.Rate,
-		DryRun: o.DryRun, System: transport.SystemAttributes(),
+		DryRun: o.DryRun, System: transport.SystemAttributes(), Own: t.own(o.OtherTopics),
 	}
 	if o.Replay { // what counts the retries begins again
 		options.Without = append([]string{t.m.Headers.RetryCount, t.m.Headers.Attempts, t.m.Headers.FirstSeen}, t.m.Headers.RetryCountAlso...)
@@ -135,14 +143,14 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 		options.Progress = func(r transfer.Report) { o.Progress(counted(r)) }
 	}
 	move := sqstransfer.Move
-	if options.Native(role == topology.RoleDeadLetter) && o.Rate == 0 && o.Queue == "" {
-		move = sqstransfer.Task
+	if role == topology.RoleDeadLetter && t.m.Final == topology.FinalBroker && options.Native() && o.Rate == 0 && o.Queue == "" {
+		move = sqstransfer.Replay
 	} else if err := t.mayMove(ctx, queue, target, o); err != nil {
 		return out, err
 	}
 	moved, err := move(ctx, options)
 	out.Report = counted(moved)
-	out.Notes = peekNotes(queue, sqsadmin.Depth{}, o.Requeued(out.Report)) // what is in flight the report counts
+	out.Notes = append(ops.OthersNote(out.Others), peekNotes(queue, sqsadmin.Depth{}, o.Requeued(out.Report))...) // what is in flight the report counts
 	if err == nil && queue.Type == sqstopology.FIFO && (o.DryRun || out.Skipped+out.Failed > 0) {
 		out.Missed(o, func(n int) string {
 			return fmt.Sprintf("about %s %s not seen: a FIFO queue gives out nothing of a group behind a message that stays; move that one elsewhere first", ops.MessageCount(n), ops.Plural(n, "was", "were"))
@@ -206,7 +214,7 @@ func caused(ctx context.Context, err error) error {
 	return errors.Join(why...)
 }
 
-// Purge discards all messages, those in flight and delayed too.
+// Purge discards the topic's messages one by one; with those of other topics all at once, those in flight and delayed too.
 func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
 	queue, err := ops.FailedQueue(t.m, role)
 	if err != nil {
@@ -217,15 +225,25 @@ func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOption
 		return ops.Purged{}, err
 	}
 	inFlight := int64(live.Depth().InFlight)
-	return o.Purge(ops.Purged{Messages: live.Depth().Total(), Approximate: true, Unacked: &inFlight}, func() (int, error) {
+	would := ops.Purged{Messages: live.Depth().Total(), Approximate: true, Unacked: &inFlight}
+	if !o.OtherTopics {
+		would.Messages, would.Kept = would.Messages-int(inFlight), inFlight
+	}
+	return o.Purge(would, func() (int, int, error) {
+		if !o.OtherTopics {
+			r, err := sqstransfer.Move(ctx, sqstransfer.Options{
+				Client: t.Client, Source: transferred(queue), Discard: true, System: transport.SystemAttributes(), Own: t.own(false),
+			})
+			return r.Moved, r.Others, caused(ctx, err)
+		}
 		live, err := t.Attributes(ctx, queue) // the question may have waited for its answer
 		if err != nil {
-			return 0, err
+			return 0, 0, err
 		}
 		if _, err := t.Client.PurgeQueue(ctx, &sqs.PurgeQueueInput{QueueUrl: &queue.URL}); err != nil {
-			return 0, fmt.Errorf("purging queue %q: %w%s", queue.Name, sqsapi.Said(err), purgeAdvice(err))
+			return 0, 0, fmt.Errorf("purging queue %q: %w%s", queue.Name, sqsapi.Said(err), purgeAdvice(err))
 		}
-		return live.Depth().Total(), nil
+		return live.Depth().Total(), 0, nil
 	})
 }
 

@@ -160,7 +160,7 @@ func (a *replayAction) options(ctx context.Context, m *replayModel, diags *diag.
 		return rabbitmqtransfer.Options{}, false
 	}
 	options := rabbitmqtransfer.Replay(manifest, rabbitmqtransfer.Options{
-		Dial: broker.Dial, Source: from.Name, Limit: int(m.Limit.ValueInt64()), Rate: m.Rate.ValueFloat64(), DryRun: m.DryRun.ValueBool(),
+		Dial: broker.Dial, Source: from.Name, Own: rabbitmqtransfer.Own(manifest), Limit: int(m.Limit.ValueInt64()), Rate: m.Rate.ValueFloat64(), DryRun: m.DryRun.ValueBool(),
 	}, m.KeepCount.ValueBool())
 	if !m.AcceptLoss.ValueBool() {
 		options = rabbitmqtransfer.Guarded(manifest, from.ManifestQueue, options, func(q topology.ManifestQueue) rmqtopology.Deliveries {

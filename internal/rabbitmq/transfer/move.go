@@ -109,7 +109,7 @@ func (m *mover) prepare(ctx context.Context) error {
 		return err
 	}
 	m.most = m.report.Found
-	if m.o.Limit > 0 && m.o.Filter == nil {
+	if m.o.Limit > 0 && m.o.Filter == nil { // it grows by one for each that is another topic's
 		m.most = min(m.most, m.o.Limit)
 	}
 	if m.most == 0 || !m.o.hasTarget() {
@@ -254,6 +254,13 @@ func (m *mover) delivered(d *amqp091.Delivery, ok bool) error {
 		return nil
 	}
 	s.take(d)
+	if m.o.Own != nil && !m.o.Own(d) {
+		m.report.Skipped++
+		m.report.Others++
+		m.most = min(m.most+1, m.report.Found)
+		s.hold(d.DeliveryTag)
+		return nil
+	}
 	if m.o.Filter != nil && !m.o.Filter(d) {
 		m.report.Skipped++
 		s.hold(d.DeliveryTag)
@@ -274,6 +281,8 @@ func (m *mover) delivered(d *amqp091.Delivery, ok bool) error {
 	case m.o.DryRun:
 		m.report.Moved++
 		s.hold(d.DeliveryTag)
+	case m.o.Discard:
+		m.ack(d.DeliveryTag)
 	default:
 		m.publish(d)
 	}

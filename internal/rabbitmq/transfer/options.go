@@ -12,6 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
@@ -50,8 +51,14 @@ type Options struct {
 	// Defaults to 0: as many as there are.
 	Limit int
 
+	// Own, where it is set, says which messages are the topic's: see [Own]. The others stay, and no other function sees them.
+	Own func(*amqp091.Delivery) bool
+
 	// Filter, where it is set, says which messages are moved. The others stay.
 	Filter func(*amqp091.Delivery) bool
+
+	// Discard acknowledges the messages and publishes none.
+	Discard bool
 
 	// Each, where it is set, is told of every message that is to be moved, in a dry run too.
 	Each func(*amqp091.Delivery)
@@ -78,6 +85,13 @@ type Options struct {
 	Progress func(transfer.Report)
 }
 
+// Own says which messages of a dead-letter or parked queue are a topic's: topics can share those.
+func Own(m topology.Manifest) func(*amqp091.Delivery) bool {
+	return func(d *amqp091.Delivery) bool {
+		return m.Owns(rmqtopology.OriginOf(amqp.PlainHeaders(d.Headers), m.Headers).Queue)
+	}
+}
+
 func (o Options) hasTarget() bool { return o.Exchange != "" || o.RoutingKey != "" || o.Route != nil }
 
 // pace allows Rate. It makes up for a tenth of a second in which nothing was published, because timers are late by more
@@ -101,7 +115,7 @@ func (o Options) withDefaults() (Options, error) {
 	switch {
 	case o.Source == "":
 		return o, errors.New("there is no source queue")
-	case !o.hasTarget() && !o.DryRun:
+	case !o.hasTarget() && !o.DryRun && !o.Discard:
 		return o, errors.New("there is neither a target exchange nor a target queue")
 	case max(len(o.Exchange), len(o.RoutingKey)) > rmqtopology.MaxNameBytes:
 		return o, fmt.Errorf("the target's name or routing key is longer than the %d bytes that AMQP allows", rmqtopology.MaxNameBytes)

@@ -13,7 +13,7 @@ import (
 )
 
 // Replay completes the options of a run that moves messages of a topic's
-// dead-letter or parked queue back. Where they name no target, it is the work
+// dead-letter or parked queue back. Own is the caller's. Where they name no target, it is the work
 // queue or, where the topic is sequenced over shards, the exchange that spreads
 // messages over them, with the routing key that each message had. Unless
 // keepCount is set, copies begin again: what counts a message's retries and its

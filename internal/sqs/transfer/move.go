@@ -167,6 +167,10 @@ func (r *run) deal(ctx context.Context, messages []types.Message) error {
 		r.looked++
 		r.Found = max(r.Found, r.looked) // which is an approximate count
 		switch {
+		case r.Own != nil && !r.Own(&m):
+			r.Skipped++
+			r.Others++
+			r.kept.add(m)
 		case r.Filter != nil && !r.Filter(&m):
 			r.Skipped++
 			r.kept.add(m)
@@ -257,6 +261,9 @@ func (r *run) move(ctx context.Context, messages []types.Message, last bool) (re
 	if err := ctx.Err(); err != nil { // they were not tried, and have not failed
 		r.keep(messages)
 		return nil, err
+	}
+	if r.Discard {
+		return nil, r.remove(ctx, messages)
 	}
 	entries := make([]types.SendMessageBatchRequestEntry, len(messages))
 	for i := range messages {
@@ -370,7 +377,7 @@ func (r *run) remove(ctx context.Context, messages []types.Message) error {
 	})
 	if err != nil {
 		r.Doubtful += len(messages)
-		return fmt.Errorf("deleting from queue %q what has been sent to queue %q: %w", r.Source.Name, r.Target.Name, sqsapi.Said(err))
+		return fmt.Errorf("deleting messages of queue %q: %w", r.Source.Name, sqsapi.Said(err))
 	}
 	r.Doubtful += len(out.Failed)
 	r.Moved += len(messages) - len(out.Failed)

@@ -25,8 +25,12 @@ type Options struct {
 	FIFO bool
 	// Limit is how many messages are moved at most; 0 is as many as there are.
 	Limit int
+	// Own, where it is set, says which messages are the topic's. The others stay, and Filter does not see them.
+	Own func(*types.Message) bool
 	// Filter, where it is set, says which messages are moved. The others stay.
 	Filter func(*types.Message) bool
+	// Discard deletes the messages and sends none.
+	Discard bool
 	// Without are the names of attributes that a copy does not have.
 	Without []string
 	// DryRun looks at the messages and sends none. Moved is then how many would be.
@@ -39,10 +43,9 @@ type Options struct {
 	System []types.MessageSystemAttributeName
 }
 
-// Native says whether the service's own move does what the options ask for.
-// dead says that the source is the dead-letter queue of another.
-func (o Options) Native(dead bool) bool {
-	return dead && o.Limit == 0 && o.Filter == nil && !o.DryRun && (o.Rate == 0 || o.Rate >= 1 && o.Rate <= maxTaskRate && o.Rate == float64(int(o.Rate)))
+// Native says whether the service's own move can do what the options ask for. The source is a dead-letter queue.
+func (o Options) Native() bool {
+	return o.Limit == 0 && o.Filter == nil && !o.DryRun && (o.Rate == 0 || o.Rate >= 1 && o.Rate <= maxTaskRate && o.Rate == float64(int(o.Rate)))
 }
 
 // slowest is the lowest rate, a message a day: the pauses of lower ones have no end that a clock can tell.
@@ -54,7 +57,7 @@ func (o Options) validate() error {
 		return fmt.Errorf("rate %v: use a number of messages in a second, at least %g (one a day), or 0 for no limit", o.Rate, slowest)
 	case o.Limit < 0, o.Rate < 0:
 		return fmt.Errorf("limit %d, rate %v: they are not negative", o.Limit, o.Rate)
-	case o.Source == o.Target:
+	case !o.Discard && o.Source == o.Target:
 		return errors.New("the messages are in that queue already")
 	default:
 		return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -35,14 +36,58 @@ const (
 	taskCancelled  = "CANCELLED"
 )
 
+// errStopped is why a task came to an end before the queue was empty, which nobody asked for.
+var errStopped = errors.New("the service stopped its message-move task")
+
+// Replay moves all dead letters of a topic back to its queue. The service does it if no other queue dead-letters to the
+// source. What it then cannot move, such as messages that were sent there, is moved by send.
+func Replay(ctx context.Context, o Options) (transfer.Report, error) {
+	if o.Own != nil && !o.alone(ctx) {
+		return Move(ctx, o)
+	}
+	begun, err := Task(ctx, o)
+	if o.Own == nil || !errors.Is(err, errStopped) && (err != nil || begun.Left <= 0) {
+		return begun, err
+	}
+	if tell := o.Progress; tell != nil {
+		o.Progress = func(r transfer.Report) { tell(r.After(begun)) }
+	}
+	o.awaitReturned(ctx)
+	rest, err := Move(ctx, o)
+	return rest.After(begun), err
+}
+
+// returnedWithin is how long messages are waited for that a task received and did not move: mostly a visibility timeout.
+const returnedWithin = time.Minute
+
+func (o Options) awaitReturned(ctx context.Context) {
+	for begun := time.Now(); time.Since(begun) < returnedWithin; {
+		if count(ctx, o, types.QueueAttributeNameApproximateNumberOfMessagesNotVisible) <= 0 || sleep.For(ctx, lookEvery) != nil {
+			return
+		}
+	}
+}
+
+// alone reports whether the target is the only queue that dead-letters to the source, as far as the service says.
+func (o Options) alone(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, sqsapi.Timeout)
+	defer cancel()
+	out, err := o.Client.ListDeadLetterSourceQueues(ctx, &sqs.ListDeadLetterSourceQueuesInput{QueueUrl: &o.Source.URL}, sqsapi.Once)
+	return err == nil && len(out.QueueUrls) == 1 && strings.HasSuffix(out.QueueUrls[0], "/"+o.Target.Name) && out.NextToken == nil
+}
+
 // Task moves all messages with the service's own move, and follows it to its
-// end. When ctx is done, the task is cancelled: what it moved stays moved.
+// end: with Own each to the queue that it failed in, else all to the target. When
+// ctx is done, the task is cancelled: what it moved stays moved.
 func Task(ctx context.Context, o Options) (transfer.Report, error) {
 	r := transfer.Report{Left: -1}
 	if err := o.validate(); err != nil {
 		return r, err
 	}
-	in := &sqs.StartMessageMoveTaskInput{SourceArn: &o.Source.ARN, DestinationArn: &o.Target.ARN}
+	in := &sqs.StartMessageMoveTaskInput{SourceArn: &o.Source.ARN}
+	if o.Own == nil {
+		in.DestinationArn = &o.Target.ARN
+	}
 	if o.Rate > 0 {
 		in.MaxNumberOfMessagesPerSecond = aws.Int32(int32(o.Rate))
 	}
@@ -101,7 +146,7 @@ func follow(ctx context.Context, o Options, r *transfer.Report, handle *string, 
 		case taskCancelled:
 			return errors.New("somebody cancelled the message-move task; run the replay again to go on")
 		default:
-			return fmt.Errorf("the message-move task from queue %q to queue %q is %s: %s", o.Source.Name, o.Target.Name, status, aws.ToString(task.FailureReason))
+			return fmt.Errorf("%w from queue %q to queue %q, which is %s: %s", errStopped, o.Source.Name, o.Target.Name, status, aws.ToString(task.FailureReason))
 		}
 	}
 	return ctx.Err()
@@ -158,9 +203,12 @@ func cancelTask(o Options, r *transfer.Report, handle *string) error {
 // left is how many messages the source has, by the service's approximate count;
 // -1 where it does not say.
 func left(ctx context.Context, o Options) int {
+	return count(ctx, o, types.QueueAttributeNameApproximateNumberOfMessages)
+}
+
+func count(ctx context.Context, o Options, name types.QueueAttributeName) int {
 	ctx, cancel := context.WithTimeout(ctx, sqsapi.Timeout)
 	defer cancel()
-	name := types.QueueAttributeNameApproximateNumberOfMessages
 	out, err := o.Client.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: &o.Source.URL, AttributeNames: []types.QueueAttributeName{name}}, sqsapi.Once)
 	if err != nil {
 		return -1

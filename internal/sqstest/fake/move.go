@@ -57,13 +57,26 @@ func (s *Service) startMove(c *call) (any, *Error) {
 	return map[string]string{"TaskHandle": t.handle}, nil
 }
 
-func (s *Service) isDeadLetterQueue(arn string) bool {
+func (s *Service) isDeadLetterQueue(arn string) bool { return len(s.sourcesOf(arn)) > 0 }
+
+// sourcesOf are the URLs of the queues that dead-letter to this one. s.mu is held.
+func (s *Service) sourcesOf(arn string) []string {
+	urls := []string{}
 	for _, q := range s.queues {
 		if target, _, ok := q.redrive(); ok && target == arn {
-			return true
+			urls = append(urls, q.url)
 		}
 	}
-	return false
+	slices.Sort(urls)
+	return urls
+}
+
+func (s *Service) listSources(c *call) (any, *Error) {
+	q, err := s.findQueue(c, &struct{}{})
+	if err != nil {
+		return nil, err
+	}
+	return map[string]any{"queueUrls": s.sourcesOf(QueueARN(q.name))}, nil
 }
 
 // run moves messages, some each second, until none is left. No goroutine waits in

@@ -139,6 +139,7 @@ func actions() map[string]action {
 		"DeleteMessage":  (*Service).deleteOne, "DeleteMessageBatch": (*Service).deleteBatch,
 		"ChangeMessageVisibility": (*Service).changeOne, "ChangeMessageVisibilityBatch": (*Service).changeBatch,
 		"StartMessageMoveTask": (*Service).startMove, "ListMessageMoveTasks": (*Service).listMoves, "CancelMessageMoveTask": (*Service).cancelMove,
+		"ListDeadLetterSourceQueues": (*Service).listSources,
 	}
 }
 

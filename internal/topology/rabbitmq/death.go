@@ -103,6 +103,9 @@ func OriginOf(headers map[string]any, h topology.Headers) Origin {
 			o.RoutingKey, o.KeyKnown = failed.RoutingKeys[0], true
 		}
 	}
+	if o.Queue == "" {
+		o.Queue = topology.HeaderText(headers[topology.HeaderFailedIn])
+	}
 	for name, value := range map[string]*string{h.OriginalQueue: &o.Queue, h.OriginalExchange: &o.Exchange, h.OriginalRoutingKey: &o.RoutingKey} {
 		if header, ok := headers[name]; ok && name != "" {
 			*value = topology.HeaderText(header)
