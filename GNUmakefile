@@ -98,7 +98,7 @@ bench-provider: withbroker ## apply, plan and destroy 50 topics, in 5 minutes; L
 	@go build -o bin/bench-provider ./bench/provider
 	@go build -o bin/terraform-provider-redeliver .
 	terraform=$(TERRAFORM); bin/withbroker -- bin/bench-provider -terraform "$$terraform" -provider bin/terraform-provider-redeliver \
-		$(if $(LONG),-topics 1000 -o bench/provider.json) $(BENCHFLAGS)
+		$(if $(LONG),-topics 1000 -o bench/provider.json,-without-amqp) $(BENCHFLAGS)
 
 .PHONY: bench-sqs
 bench-sqs: emulators ## requests per message and idle requests on Amazon SQS: a table, and bench/sqs.json

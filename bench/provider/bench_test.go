@@ -34,7 +34,7 @@ func TestSmoke(t *testing.T) {
 	dir := t.TempDir()
 	o := options{
 		provider: filepath.Join(dir, "terraform-provider-redeliver"), terraform: os.Getenv("TF_ACC_TERRAFORM_PATH"),
-		topics: 5, parallelism: 10, output: filepath.Join(dir, "provider.json"),
+		topics: 5, parallelism: 10, alone: true, output: filepath.Join(dir, "provider.json"),
 	}
 	if o.terraform == "" {
 		o.terraform = "terraform"

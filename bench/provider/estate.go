@@ -83,7 +83,9 @@ resource "redeliver_rabbitmq_topic" "this" {
 type measured struct {
 	vhost                string
 	apply, plan, destroy phase
-	memory               int64 // the most that one process of the provider had resident, in bytes
+	// destroyAlone is a destroy for which no AMQP endpoint is configured.
+	destroyAlone phase
+	memory       int64 // the most that one process of the provider had resident, in bytes
 }
 
 // phase is one run of terraform.
@@ -91,6 +93,9 @@ type phase struct {
 	took, cpu time.Duration // cpu is that of terraform and its providers
 	requests  []request
 }
+
+// envAMQP is where the provider reads its AMQP endpoints.
+const envAMQP = "REDELIVER_RABBITMQ_AMQP_ENDPOINTS"
 
 // kinds lists how many requests of each kind there were.
 func (p phase) kinds() string {
@@ -141,9 +146,15 @@ func measure(ctx context.Context, o options, messages io.Writer, b *broker, dir,
 		{&m.apply, []string{"apply", "-auto-approve"}},
 		{&m.plan, []string{"plan", "-detailed-exitcode"}}, // a change is an error
 		{&m.destroy, []string{"destroy", "-auto-approve"}},
+		{&ignored, []string{"apply", "-auto-approve"}},
+		{&m.destroyAlone, []string{"destroy", "-auto-approve"}},
 	} {
-		if p.into == &m.destroy && (o.keep || through == nil) { // no goal needs terraform's own, the longest of all
+		switch {
+		case m.plan.took > 0 && (o.keep || through == nil), // no goal needs terraform's own destroy, the longest of all
+			m.destroy.took > 0 && !o.alone:
 			continue
+		case p.into == &m.destroyAlone:
+			t.env = append(t.env, envAMQP+"=")
 		}
 		if *p.into, err = t.run(ctx, p.args...); err != nil {
 			return nil, err
@@ -198,7 +209,7 @@ func newTerraform(o options, b *broker, dir, program, vhost string, through *pro
 	}
 	password, _ := b.user.Password()
 	t.env = append(os.Environ(), "TF_CLI_CONFIG_FILE="+rc, "CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1",
-		"REDELIVER_RABBITMQ_USERNAME="+b.user.Username(), "REDELIVER_RABBITMQ_PASSWORD="+password, "REDELIVER_RABBITMQ_AMQP_ENDPOINTS="+b.amqp)
+		"REDELIVER_RABBITMQ_USERNAME="+b.user.Username(), "REDELIVER_RABBITMQ_PASSWORD="+password, envAMQP+"="+b.amqp)
 	if through != nil {
 		t.env = append(t.env, "REDELIVER_RABBITMQ_ENDPOINTS="+through.url.String())
 	}

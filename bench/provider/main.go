@@ -32,6 +32,8 @@ type options struct {
 	topics, parallelism         int
 	// keep leaves the estate to the deletion of its vhost: no destroy is measured.
 	keep bool
+	// alone measures another destroy, without AMQP endpoints.
+	alone bool
 }
 
 func main() {
@@ -49,6 +51,7 @@ func main() {
 	flags.IntVar(&o.topics, "topics", 50, "how many topics, each with three tiers, a dead-letter queue and a parked queue")
 	flags.IntVar(&o.parallelism, "parallelism", 10, "how many walkers terraform has, and how many senders the bare run")
 	flags.BoolVar(&o.keep, "no-destroy", false, "measure no destroy, the longest of the three")
+	flags.BoolVar(&o.alone, "without-amqp", false, "apply once more, and measure a destroy without amqp_endpoints")
 	flags.StringVar(&o.output, "o", "", "write the results to this `file`, as JSON")
 	if err := flags.Parse(os.Args[1:]); err != nil {
 		os.Exit(exitUsage)

@@ -10,8 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
 )
 
-// The goals: requests of a plan without changes, how many times the bare time of its writes an apply may take besides
-// terraform's own, and memory.
+// The goals: requests of a plan without changes; how many times the bare time of its writes an apply may take besides
+// terraform's own, and how many times its time with AMQP endpoints a destroy without them; and memory.
 const (
 	goalRequests = 20
 	goalTimes    = 1.5
@@ -37,16 +37,22 @@ func report(o options, out io.Writer, b *broker, real, idle *measured, bare bare
 		figure("plan_wall", real.plan.took.Seconds(), "s; baseline: terraform's own time and the bare reads", idle.plan.took.Seconds()+bare.reads.Seconds()),
 		figure("destroy_wall", real.destroy.took.Seconds(), "s; baseline: the bare deletes", bare.deletes.Seconds()),
 		figure("destroy_requests", float64(len(real.destroy.requests)), "requests; baseline: resources", resources),
+		figure("destroy_without_amqp", real.destroyAlone.took.Seconds(), "s; baseline: with amqp_endpoints", real.destroy.took.Seconds()),
 		figure("peak_memory", float64(real.memory), "bytes; baseline: a provider that does nothing", float64(idle.memory)),
 	}
 	if o.keep {
 		figures = slices.DeleteFunc(figures, func(f results.Figure) bool { return strings.HasPrefix(f.Name, "destroy_") })
+	}
+	if !o.alone {
+		figures = slices.DeleteFunc(figures, func(f results.Figure) bool { return f.Name == "destroy_without_amqp" })
 	}
 	memory := figures[len(figures)-1].Value
 	goals := map[string]string{
 		"plan_requests": verdict(figures[0].Value, goalRequests, "%.0f"),
 		"apply_wall":    verdict(figures[1].Value, goalApply, "%.1f"),
 		"peak_memory":   verdict(memory, goalMemory, "%.0f"),
+		// in seconds, as its value
+		"destroy_without_amqp": verdict(real.destroyAlone.took.Seconds(), goalTimes*real.destroy.took.Seconds(), "%.1f"),
 	}
 	applied := map[bool]int{}
 	for _, r := range real.apply.requests {
