@@ -29,8 +29,8 @@ func configSchema() schema.Attribute {
 			"amqp_endpoints": schema.ListAttribute{
 				Optional: true, ElementType: types.StringType,
 				MarkdownDescription: env("amqp_endpoints", "AMQP addresses of the same broker, such as `amqps://rabbit.example.com:5671`, without credentials. Optional: "+
-					"with them, a queue's depth is known exactly and at once before it is deleted; without them the broker's statistics are waited for, about 7 seconds in which the queue's bindings are away "+
-					"and what is published to its exchanges is not routed to it. A queue that is replaced stays away for another second, so that its consumers are told."),
+					"over AMQP a queue's depth is known exactly and at once before it is deleted. By default the provider tries the broker's AMQP listener on the host of `endpoints`, as the same user, and only with TLS where `endpoints` has it. "+
+					"Where that cannot be reached, new counts are waited for, 5 to 10 seconds in which the queue's bindings are away and what is published to its exchanges is not routed to it. A queue that is replaced stays away for another second, so that its consumers are told."),
 			},
 			"username": schema.StringAttribute{
 				Optional:            true,

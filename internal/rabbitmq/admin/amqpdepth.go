@@ -19,8 +19,11 @@ import (
 // neither what is unacknowledged nor what waits to be dead-lettered. It opens one connection per vhost when it is first
 // needed and keeps it.
 type amqpDepths struct {
-	cfg       Config
-	endpoints []*url.URL
+	cfg         Config
+	endpoints   []*url.URL
+	dialTimeout time.Duration
+	// verify judges a new connection, which is for a question about this queue; nil takes every one.
+	verify func(ctx context.Context, conn *amqp091.Connection, vhost, queue string) error
 
 	mu     sync.Mutex
 	vhosts map[string]*amqpVHost
@@ -43,12 +46,15 @@ type amqpDepth struct {
 const closeTimeout = 2 * time.Second
 
 func newAMQPDepths(cfg Config, endpoints []*url.URL) *amqpDepths {
-	return &amqpDepths{cfg: cfg, endpoints: endpoints, vhosts: map[string]*amqpVHost{}}
+	return &amqpDepths{cfg: cfg, endpoints: endpoints, dialTimeout: dialTimeout, vhosts: map[string]*amqpVHost{}}
 }
 
 // depths asks for the depth of each queue. Any permission on a queue is enough on most versions; 4.2 and 4.3.0 want
 // configure.
 func (a *amqpDepths) depths(ctx context.Context, vhost string, queues []string) (map[string]amqpDepth, error) {
+	if len(queues) == 0 {
+		return map[string]amqpDepth{}, nil
+	}
 	v := a.vhost(vhost)
 	if err := take(ctx, v.turn); err != nil {
 		return nil, ctx.Err()
@@ -105,7 +111,7 @@ func (a *amqpDepths) vhost(name string) *amqpVHost {
 
 func (a *amqpDepths) ask(ctx context.Context, v *amqpVHost, vhost string, queues []string) (map[string]amqpDepth, error) {
 	if v.conn == nil || v.conn.IsClosed() {
-		if err := a.connect(ctx, v, vhost); err != nil {
+		if err := a.connect(ctx, v, vhost, queues[0]); err != nil {
 			return nil, err
 		}
 	}
@@ -157,10 +163,17 @@ func amqpAdvice(refusal *amqp091.Error) string {
 }
 
 // connect tries the endpoints in turn.
-func (a *amqpDepths) connect(ctx context.Context, v *amqpVHost, vhost string) error {
+func (a *amqpDepths) connect(ctx context.Context, v *amqpVHost, vhost, queue string) error {
 	e := &UnreachableError{Op: "connect to", Object: "RabbitMQ over AMQP", VHost: vhost, Tries: 1}
 	for _, endpoint := range a.endpoints {
 		conn, raw, err := a.dial(ctx, endpoint, vhost)
+		if err == nil && a.verify != nil {
+			stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
+			err = a.verify(ctx, conn, vhost, queue)
+			if stop(); err != nil {
+				_ = conn.CloseDeadline(time.Now().Add(closeTimeout))
+			}
+		}
 		if err == nil {
 			v.conn, v.raw = conn, raw
 			return nil
@@ -186,7 +199,7 @@ func (a *amqpDepths) dial(ctx context.Context, endpoint *url.URL, vhost string) 
 		SASL:       []amqp091.Authentication{sasl},
 		Properties: amqp091.NewConnectionProperties(),
 		Dial: func(network, address string) (net.Conn, error) {
-			conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, address)
+			conn, err := (&net.Dialer{Timeout: a.dialTimeout}).DialContext(ctx, network, address)
 			if err != nil {
 				return nil, err
 			}

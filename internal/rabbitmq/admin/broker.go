@@ -20,6 +20,15 @@ type Broker struct {
 	StatisticsDisabled bool
 	// Queues and Exchanges are how many of them the user can see in all vhosts, when the broker was first asked.
 	Queues, Exchanges int
+
+	// listeners are all of the cluster's; none where the user may not see them, or no statistics are kept.
+	listeners []listener
+}
+
+// listener is a port of a node.
+type listener struct {
+	Protocol string `json:"protocol"` // "amqp", "amqp/ssl", "http", ...
+	Port     int    `json:"port"`
 }
 
 type wireOverview struct {
@@ -31,6 +40,7 @@ type wireOverview struct {
 		Queues    int `json:"queues"`
 		Exchanges int `json:"exchanges"`
 	} `json:"object_totals"`
+	Listeners     []listener `json:"listeners"`
 	ExchangeTypes []struct {
 		Name    string `json:"name"`
 		Enabled bool   `json:"enabled"`
@@ -60,7 +70,7 @@ func (c *Client) Ping(ctx context.Context) (Broker, error) {
 	}
 	b := Broker{
 		Version: got.RabbitMQVersion, ClusterName: got.ClusterName, Node: got.Node, StatisticsDisabled: got.DisableStats,
-		Queues: got.ObjectTotals.Queues, Exchanges: got.ObjectTotals.Exchanges,
+		Queues: got.ObjectTotals.Queues, Exchanges: got.ObjectTotals.Exchanges, listeners: got.Listeners,
 	}
 	for _, t := range got.ExchangeTypes {
 		if t.Enabled {

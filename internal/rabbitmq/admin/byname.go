@@ -54,10 +54,16 @@ func deadLetteringByName(ctx context.Context, at reader, vhost, queue string) ([
 // keepsUntilRouted: a queue that dead-letters at least once keeps a message that finds no target, and tries again after
 // some minutes. Without overflow = reject-publish the broker takes the strategy and dead-letters at most once.
 func keepsUntilRouted(q LiveQueue, policies []rmqtopology.Policy) bool {
+	applies := effective(q, policies)
+	return q.Type == rmqtopology.Quorum && applies[rmqtopology.ArgDeadLetterStrategy] == topology.CanonicalJSON("at-least-once") &&
+		applies[rmqtopology.ArgOverflow] == topology.CanonicalJSON("reject-publish")
+}
+
+// effective are the settings that apply to a queue: its arguments, and what policies make of them.
+func effective(q LiveQueue, policies []rmqtopology.Policy) map[string]string {
 	applies := q.Arguments.Canonical()
 	for _, e := range (rmqtopology.Queue{Name: q.Name, Type: q.Type, Arguments: q.Arguments}).Effects(policies, q.Policy) {
 		applies[e.Key] = e.Effective
 	}
-	return q.Type == rmqtopology.Quorum && applies[rmqtopology.ArgDeadLetterStrategy] == topology.CanonicalJSON("at-least-once") &&
-		applies[rmqtopology.ArgOverflow] == topology.CanonicalJSON("reject-publish")
+	return applies
 }

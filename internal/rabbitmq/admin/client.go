@@ -19,11 +19,13 @@ type Client struct {
 	endpoints []endpoint
 	http      *http.Transport
 	amqp      *amqpDepths  // nil without AMQP endpoints
+	beside    amqpBeside   // for want of those
 	current   atomic.Int64 // the endpoint that answered last
 	requests  atomic.Int64
 
 	exchanges    exchangeLocks
 	deleted      deletions
+	emptied      emptied
 	policyWrites chan struct{} // a slot for each
 	counts       *sharedRead[map[string]counts]
 	queues       *sharedRead[[]LiveQueue]
@@ -39,6 +41,8 @@ type Client struct {
 	pause       func(context.Context, time.Duration) error
 	unknownWait time.Duration
 	unknownPoll time.Duration
+	countWait   time.Duration
+	countPoll   time.Duration
 	pageAbove   int
 }
 
@@ -46,6 +50,9 @@ const (
 	// unknownWait is how long counts that are absent are waited for.
 	unknownWait = 15 * time.Second
 	unknownPoll = time.Second
+	// countWait is how long new counts are waited for. At RabbitMQ's defaults they take 5 to 10 s.
+	countWait = time.Minute
+	countPoll = 500 * time.Millisecond
 
 	dialTimeout         = 10 * time.Second
 	idleTimeout         = 90 * time.Second
@@ -85,6 +92,9 @@ func New(cfg Config) (*Client, error) {
 		pause:        sleep.For,
 		unknownWait:  unknownWait,
 		unknownPoll:  unknownPoll,
+		countWait:    countWait,
+		countPoll:    countPoll,
+		beside:       amqpBeside{turn: make(chan struct{}, 1)},
 		pageAbove:    pageAbove,
 	}
 	if len(amqpEndpoints) > 0 {
@@ -103,7 +113,11 @@ func (c *Client) Requests() int64 { return c.requests.Load() }
 // Close closes the client's connections. Calls that are running fail or finish. It may be called more than once.
 func (c *Client) Close() {
 	c.http.CloseIdleConnections()
-	if c.amqp != nil {
-		c.amqp.close()
+	c.beside.turn <- struct{}{}
+	defer release(c.beside.turn, 1)
+	for _, depths := range []*amqpDepths{c.amqp, c.beside.depths} {
+		if depths != nil {
+			depths.close()
+		}
 	}
 }

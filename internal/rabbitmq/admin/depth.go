@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -80,19 +81,31 @@ func (c *Client) DepthsNow(ctx context.Context, vhost string, queues []string) (
 	return publicDepths(c.depths(ctx, vhost, queues, time.Now(), 0))
 }
 
-// ExactDepths is [Client.Depths] with the messages that are ready at this moment, where there are AMQP endpoints.
+// ExactDepths is [Client.Depths] with the messages that are ready at this moment, or, if AMQP cannot be had, with counts that
+// queues take after it was called. Those that do not are unknown.
 func (c *Client) ExactDepths(ctx context.Context, vhost string, queues []string) ([]Depth, error) {
-	depths, err := c.Depths(ctx, vhost, queues)
-	if err != nil || c.amqp == nil {
-		return depths, err
+	exact, err := c.exactDepths(ctx, vhost, queues)
+	if err != nil {
+		return nil, err
 	}
-	exact, err := c.amqp.depths(ctx, vhost, queues)
+	depths, err := c.depths(ctx, vhost, queues, time.Now(), 0)
+	if err != nil {
+		return nil, err
+	}
+	var open []string
 	for i, name := range queues {
-		if exact[name].exists {
+		switch {
+		case exact[name].exists:
 			depths[i].setReady(exact[name].messages)
+		case exact == nil && depths[i].Exists && !depths[i].exact:
+			open = append(open, name)
 		}
 	}
-	return depths, err
+	counted, err := c.countedSince(ctx, vhost, open)
+	for _, d := range counted {
+		depths[slices.Index(queues, d.Queue)] = d
+	}
+	return publicDepths(depths, err)
 }
 
 // setReady corrects counts by what the queue itself has said.
@@ -118,6 +131,8 @@ type depth struct {
 	// disputed: the list says 0 and the statistics do not. Either they are older, or the queue has a new leader, whose
 	// node says 0 until it has counted. Total is then what the statistics say.
 	disputed bool
+	// live is the queue itself, if it was read.
+	live LiveQueue
 }
 
 func (d depth) empty() bool { return d.Known && d.Total == 0 }
@@ -175,7 +190,7 @@ func (c *Client) depthIn(ctx context.Context, vhost, name string, list map[strin
 	if err != nil {
 		return depth{}, err
 	}
-	d.kind, d.consumers = live.Type, live.Consumers
+	d.kind, d.consumers, d.live = live.Type, live.Consumers, live.live()
 	if !listed || !running(live.State) {
 		d.Known = false
 	}

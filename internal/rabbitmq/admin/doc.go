@@ -31,31 +31,29 @@
 //
 // # Empty
 //
-// [Client.SafeDelete] takes a queue for empty when, after the own bindings were removed,
-//   - the broker's total count is 0, which includes what is unacknowledged and what waits to be dead-lettered, in a count
-//     that was read later than the removal by the statistics interval and a quarter (6.25 s), because a quorum queue
-//     reports its counts every 5 s (measured: up to 5.1 s late);
-//   - with AMQP endpoints, the exact depth of a passive declare is 0 as well. Where in addition no consumer is attached,
-//     the count need not be that old: it shows everything that arrived more than an interval ago, in whatever state it
-//     is now, and the exact depth shows what arrived since.
+// [Client.SafeDelete] deletes a queue on evidence, none of which depends on how the broker is configured. After the own
+// bindings were removed,
+//   - a classic queue says itself what it holds, when the API lists its totals;
+//   - a quorum queue says over AMQP, by a passive declare, how many messages are ready and how many consumers it has, among
+//     which RabbitMQ counts everybody who holds a message (3.10, 4.0 and 4.3). Without either it is empty, unless it may keep
+//     messages that wait to be delivered again or find no target as dead letters: see [Client.hides];
+//   - else a quorum queue has to have counted anew: see [Client.countedSince]. That takes 5 to 10 s at RabbitMQ's defaults, and
+//     twice the broker's quorum_tick_interval where that is more.
 //
-// Counts that the broker does not have (a quorum queue that is some seconds old, or has no leader) are waited for up to
-// 15 s and then count as not empty. Deletions that run at the same time share their reads: one list of names and counts
-// serves all that removed their bindings early enough.
+// AMQP is asked at the configured endpoints, or else beside the management API, if the broker listens there: see
+// amqpbeside.go. Where there is no evidence within a minute the queue is not deleted.
 //
 // # The race that remains
 //
 // RabbitMQ cannot delete a quorum queue on the condition that it is empty. A message is lost that arrives between the
 // count and the deletion: through a binding that is not the resource's own, or through the default exchange, which can
-// publish to every queue by its name. Without AMQP endpoints that is what arrived at a quorum queue within the last 5 s
-// before the count; with them it is the time between two requests, some milliseconds, and what arrived within the last
-// 5 s and was at once taken without an acknowledgement by somebody who polls (basic.get), or expired or was rejected
-// without a target. Classic queues are deleted with if-empty, which the broker checks itself; there the gap is open
+// publish to every queue by its name. Over AMQP that is the time between two requests, some milliseconds; without it, the
+// time since the queue's last count. Classic queues are deleted with if-empty, which the broker checks itself; there the gap is open
 // only for messages that are taken and not acknowledged. Stop publishers before a queue is deleted, and there is none.
 // Whether other queues dead-letter to one that is deleted is looked at before that: a queue that somebody else makes since
 // then is not seen, nor, in a vhost so large that its list takes longer than 250 ms, one that was made up to 5 s before.
 //
 // From the removal of the own bindings on, what is published to their exchanges is not routed to the queue: until the
-// queue is deleted and made again, or the bindings are restored. Without AMQP endpoints that is about 7 s, and a queue that
+// queue is deleted and made again, or the bindings are restored. Without AMQP that is 5 to 10 s, and a queue that
 // is made again is away for another second ([Client.DeclareQueue]).
 package admin

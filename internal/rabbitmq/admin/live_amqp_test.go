@@ -91,6 +91,7 @@ func TestLiveAMQPFailover(t *testing.T) {
 func TestLiveSafeDeleteFailsHalfway(t *testing.T) {
 	t.Parallel()
 	c, b, vhost := live(t, nil)
+	withoutAMQP(c)
 	makeExchange(t, c, vhost, "e", "direct")
 	makeQueue(t, c, vhost, "first", rmqtopology.Quorum, nil)
 	makeQueue(t, c, vhost, "third", rmqtopology.Quorum, nil)

@@ -12,7 +12,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 	"golang.org/x/sync/errgroup"
@@ -241,39 +240,4 @@ func TestLiveDelayedRetries(t *testing.T) {
 	})
 	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}})
 	_ = wantRefused(t, result, err, "q")
-}
-
-// TestLiveCountsAreRecent measures what SafeDelete relies on: how long after a publish the counts of queues that
-// reported before know of it. 5.1 s was the most that was seen.
-func TestLiveCountsAreRecent(t *testing.T) {
-	t.Parallel()
-	c, b, vhost := live(t, nil)
-	queues := make([]string, 6)
-	for i := range queues {
-		queues[i] = fmt.Sprint("q", i)
-		makeQueue(t, c, vhost, queues[i], rmqtopology.Quorum, nil)
-	}
-	for _, queue := range queues {
-		waitKnown(t, c, vhost, queue)
-	}
-	published := map[string]time.Time{}
-	for _, queue := range queues {
-		brokertest.Publish(t, b, vhost, "", queue, amqp091.Publishing{})
-		published[queue] = time.Now()
-	}
-	brokertest.WaitFor(t, func() (bool, string) {
-		asked := time.Now()
-		list, err := c.readCounts(t.Context(), vhost)
-		must(t, err)
-		for queue, at := range published {
-			age := asked.Sub(at)
-			switch {
-			case list[queue].total == 1:
-				delete(published, queue)
-			case age > c.settling():
-				t.Fatalf("%s after a publish the counts of %q do not know it", age, queue)
-			}
-		}
-		return len(published) == 0, "not all are known"
-	})
 }

@@ -29,14 +29,28 @@ func withAMQP(t *testing.T, b *brokertest.Broker) func(*Config) {
 	return func(cfg *Config) { cfg.AMQPEndpoints = []string{"amqp://" + u.Host} }
 }
 
-// bothWays runs a test without and with AMQP endpoints, in vhosts of their own.
-func bothWays(t *testing.T, test func(t *testing.T, c *Client, b *brokertest.Broker, vhost string)) {
+// withoutAMQP has a client do with what the management API tells.
+func withoutAMQP(c *Client) { c.beside.sought, c.beside.why = true, "there is none in this test" }
+
+// keepsDeadLetters are the arguments of a queue that keeps what finds no target.
+func keepsDeadLetters(target string) topology.Arguments {
+	return topology.Arguments{
+		rmqtopology.ArgDeadLetterExchange: "", rmqtopology.ArgDeadLetterKey: target,
+		rmqtopology.ArgDeadLetterStrategy: "at-least-once", rmqtopology.ArgOverflow: "reject-publish",
+	}
+}
+
+// eachWay runs a test without AMQP, with it beside the management API, and with AMQP endpoints, in vhosts of their own.
+func eachWay(t *testing.T, test func(t *testing.T, c *Client, b *brokertest.Broker, vhost string)) {
 	t.Parallel()
 	b := brokertest.Shared(t)
-	for name, change := range map[string]func(*Config){"statistics": nil, "amqp": withAMQP(t, b)} {
+	for name, change := range map[string]func(*Config){"statistics": nil, "found": nil, "amqp": withAMQP(t, b)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c, b, vhost := live(t, change)
+			if name == "statistics" {
+				withoutAMQP(c)
+			}
 			test(t, c, b, vhost)
 		})
 	}
@@ -78,7 +92,7 @@ func wantRefused(t *testing.T, result SafeDeleteResult, err error, queues ...str
 }
 
 func TestLiveSafeDeleteEmpty(t *testing.T) {
-	bothWays(t, func(t *testing.T, c *Client, _ *brokertest.Broker, vhost string) {
+	eachWay(t, func(t *testing.T, c *Client, _ *brokertest.Broker, vhost string) {
 		makeExchange(t, c, vhost, "own", "direct")
 		makeExchange(t, c, vhost, "foreign", "topic")
 		makeQueue(t, c, vhost, "classic", rmqtopology.Classic, nil)
@@ -108,18 +122,18 @@ func TestLiveSafeDeleteEmpty(t *testing.T) {
 }
 
 // TestLiveSafeDeleteJustPublished: the statistics do not know the message yet.
-func TestLiveSafeDeleteJustPublished(t *testing.T) { bothWays(t, deleteJustPublished) }
+func TestLiveSafeDeleteJustPublished(t *testing.T) { eachWay(t, deleteJustPublished) }
 
 // TestLiveSafeDeleteAtDefaultIntervals: a broker that nobody has configured counts every 5 s.
 func TestLiveSafeDeleteAtDefaultIntervals(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
 	b := brokertest.Dedicated(t, brokertest.Options{DefaultStatistics: true})
-	for name, change := range map[string]func(*Config){"statistics": func(*Config) {}, "amqp": withAMQP(t, b)} {
-		c := liveClient(t, b, func(cfg *Config) {
-			cfg.StatisticsInterval = 0
-			change(cfg)
-		})
+	for name, change := range map[string]func(*Config){"statistics": nil, "amqp": withAMQP(t, b)} {
+		c := liveClient(t, b, change)
+		if name == "statistics" {
+			withoutAMQP(c)
+		}
 		for what, test := range map[string]func(*testing.T, *Client, *brokertest.Broker, string){"published": deleteJustPublished, "unacknowledged": deleteUnacknowledged} {
 			t.Run(name+", "+what, func(t *testing.T) {
 				t.Parallel()
@@ -169,7 +183,7 @@ func waitKnown(t *testing.T, c *Client, vhost, queue string) {
 }
 
 // TestLiveSafeDeleteUnacknowledged: a consumer took the message as soon as it was there.
-func TestLiveSafeDeleteUnacknowledged(t *testing.T) { bothWays(t, deleteUnacknowledged) }
+func TestLiveSafeDeleteUnacknowledged(t *testing.T) { eachWay(t, deleteUnacknowledged) }
 
 func deleteUnacknowledged(t *testing.T, c *Client, b *brokertest.Broker, vhost string) {
 	for _, kind := range bothTypes {
@@ -197,7 +211,7 @@ func deleteUnacknowledged(t *testing.T, c *Client, b *brokertest.Broker, vhost s
 
 // TestLiveSafeDeleteWaitingToBeDeadLettered: at-least-once without a target keeps a message that only the total shows.
 func TestLiveSafeDeleteWaitingToBeDeadLettered(t *testing.T) {
-	bothWays(t, func(t *testing.T, c *Client, b *brokertest.Broker, vhost string) {
+	eachWay(t, func(t *testing.T, c *Client, b *brokertest.Broker, vhost string) {
 		makeExchange(t, c, vhost, "dlx", "direct")
 		makeQueue(t, c, vhost, "q", rmqtopology.Quorum, topology.Arguments{
 			rmqtopology.ArgDeadLetterExchange: "dlx", rmqtopology.ArgDeadLetterKey: "nowhere",
@@ -225,7 +239,7 @@ func TestLiveSafeDeleteWaitingToBeDeadLettered(t *testing.T) {
 }
 
 func TestLiveSafeDeleteAlsoEmpty(t *testing.T) {
-	bothWays(t, func(t *testing.T, c *Client, b *brokertest.Broker, vhost string) {
+	eachWay(t, func(t *testing.T, c *Client, b *brokertest.Broker, vhost string) {
 		makeExchange(t, c, vhost, "e", "direct")
 		makeQueue(t, c, vhost, "work", rmqtopology.Quorum, nil)
 		makeQueue(t, c, vhost, "hold", rmqtopology.Quorum, topology.Arguments{rmqtopology.ArgMessageTTL: int64(3_600_000)})
@@ -299,8 +313,8 @@ func TestLiveFreshQueue(t *testing.T) {
 	if want := []Depth{{Queue: queue, Exists: true, Known: true}, {Queue: "none", Known: true}}; err != nil || !reflect.DeepEqual(waited, want) {
 		t.Fatalf("after waiting: %+v, %v", waited, err)
 	}
-	c.unknownWait = 0
-	c.cfg.StatisticsInterval = time.Millisecond
+	withoutAMQP(c)
+	c.unknownWait, c.countWait = 0, 0
 	brokertest.WaitFor(t, func() (bool, string) {
 		queue = fresh()
 		result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}})
@@ -317,6 +331,7 @@ func TestLiveFreshQueue(t *testing.T) {
 func TestLiveSafeDeleteRestoresAfterCancellation(t *testing.T) {
 	t.Parallel()
 	c, _, vhost := live(t, nil)
+	withoutAMQP(c)
 	makeExchange(t, c, vhost, "e", "direct")
 	makeQueue(t, c, vhost, "q", rmqtopology.Quorum, nil)
 	own := bindingTo("e", "q", "k")
@@ -344,6 +359,7 @@ func TestLiveSafeDeleteRestoresAfterCancellation(t *testing.T) {
 func TestLiveSafeDeleteSaysWhatItCouldNotRestore(t *testing.T) {
 	t.Parallel()
 	c, b, vhost := live(t, nil)
+	withoutAMQP(c)
 	makeExchange(t, c, vhost, "kept", "direct")
 	makeExchange(t, c, vhost, "lost", "direct")
 	makeQueue(t, c, vhost, "q", rmqtopology.Quorum, nil)
@@ -372,7 +388,7 @@ func TestLiveSafeDeleteSaysWhatItCouldNotRestore(t *testing.T) {
 }
 
 func TestLiveSafeDeleteExclusive(t *testing.T) {
-	bothWays(t, func(t *testing.T, c *Client, b *brokertest.Broker, vhost string) {
+	eachWay(t, func(t *testing.T, c *Client, b *brokertest.Broker, vhost string) {
 		_, err := brokertest.Channel(t, b, vhost).QueueDeclare("q", false, false, true, false, nil)
 		must(t, err)
 		result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}})

@@ -24,6 +24,7 @@ func TestLiveSafeDeletesShareReads(t *testing.T) {
 			}
 		}
 	})
+	withoutAMQP(c)
 	makeExchange(t, c, vhost, "e", "direct")
 	const n = 12
 	for i := range n {
@@ -44,34 +45,32 @@ func TestLiveSafeDeletesShareReads(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if got := lists.Load(); got > 6 {
+	if got := lists.Load(); got > n { // each needs two
 		t.Errorf("%d deletions read %d lists", n, got)
 	}
-	if took := time.Since(start); took > 10*c.settling() {
+	if took := time.Since(start); took > 30*time.Second { // one waits 10 s at most
 		t.Errorf("they took %s: they did not wait together", took)
 	}
 }
 
-// TestLiveSafeDeleteWithAMQPIsQuick: without consumers nothing has to settle.
-func TestLiveSafeDeleteWithAMQPIsQuick(t *testing.T) {
+// TestLiveSafeDeleteIsQuick: an exact count is there at once, at the configured AMQP endpoint and beside the management API.
+func TestLiveSafeDeleteIsQuick(t *testing.T) {
 	t.Parallel()
-	b := brokertest.Shared(t)
-	c, b, vhost := live(t, withAMQP(t, b))
-	c.cfg.StatisticsInterval = DefaultStatisticsInterval // long enough to tell waiting from a busy machine
-	makeQueue(t, c, vhost, "idle", rmqtopology.Quorum, nil)
-	makeQueue(t, c, vhost, "consumed", rmqtopology.Quorum, nil)
-	waitKnown(t, c, vhost, "idle")
-	waitKnown(t, c, vhost, "consumed")
-	_, err := brokertest.Channel(t, b, vhost).Consume("consumed", "", false, false, false, false, nil)
-	must(t, err)
-	start := time.Now()
-	must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"idle"}})))
-	if took := time.Since(start); took > 4*time.Second {
-		t.Errorf("an idle queue took %s", took)
-	}
-	start = time.Now()
-	must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"consumed"}})))
-	if took := time.Since(start); took < c.settling() {
-		t.Errorf("a queue with a consumer took only %s", took)
+	b := brokertest.Dedicated(t, brokertest.Options{DefaultStatistics: true, Settings: []string{"quorum_tick_interval 60000"}})
+	for name, change := range map[string]func(*Config){"configured": withAMQP(t, b), "found": nil} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, vhost := liveClient(t, b, change), brokertest.VHost(t, b)
+			makeQueue(t, c, vhost, "dlq", rmqtopology.Quorum, nil)
+			makeQueue(t, c, vhost, "work", rmqtopology.Quorum, keepsDeadLetters("dlq"))
+			makeQueue(t, c, vhost, "hold", rmqtopology.Quorum, keepsDeadLetters("work"))
+			start := time.Now()
+			must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"work"}, AlsoEmpty: []string{"hold"}})))
+			must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"hold"}})))
+			must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"dlq"}})))
+			if took := time.Since(start); took > 20*time.Second { // of the 60 that counts take
+				t.Errorf("it took %s", took)
+			}
+		})
 	}
 }

@@ -12,19 +12,19 @@ type NotEmptyError struct {
 	VHost string
 	// Depths are those of the queues that are not known to be empty.
 	Depths []Depth
+	// Evidence says why a count is missing and what would give one; "" where none is.
+	Evidence string
 }
 
 func (e *NotEmptyError) Error() string {
 	parts := make([]string, len(e.Depths))
-	unknown := false
 	for i, d := range e.Depths {
 		parts[i] = d.String()
-		unknown = unknown || !d.Known
 	}
 	text := fmt.Sprintf("refusing to delete from vhost %q: %s; every message would be lost. Let consumers drain %s, move or purge the messages, or set delete_non_empty = true to lose them",
 		e.VHost, strings.Join(parts, ", "), plural(len(e.Depths), "it", "them"))
-	if unknown {
-		text += ". RabbitMQ has no counts of a queue that was just created, or that has no leader: if it stays like this, look at its state"
+	if e.Evidence != "" {
+		text += ". " + e.Evidence
 	}
 	return text
 }

@@ -50,6 +50,8 @@ type wireQueue struct {
 	Messages       *int64             `json:"messages"`
 	Ready          *int64             `json:"messages_ready"`
 	Unacknowledged *int64             `json:"messages_unacknowledged"`
+	// Reductions are what the queue's process has done so far. They come with the counts, from the statistics.
+	Reductions *int64 `json:"reductions"`
 }
 
 // boolean reads a boolean that some versions write as null or "undefined".
@@ -79,7 +81,7 @@ var (
 
 const (
 	columnsList   = "name,vhost,type,durable,auto_delete,exclusive,arguments,policy,state"
-	columnsSingle = columnsList + ",owner_pid_details,consumers,consumer_details,messages,messages_ready,messages_unacknowledged"
+	columnsSingle = columnsList + ",owner_pid_details,consumers,consumer_details,messages,messages_ready,messages_unacknowledged,reductions"
 )
 
 func (w wireQueue) live() LiveQueue {

@@ -52,15 +52,17 @@ func (c *Client) SafeDelete(ctx context.Context, req SafeDelete) (SafeDeleteResu
 		err := d.delete(ctx, nil)
 		return d.result, err
 	}
-	err := d.check(ctx)
+	depths, err := d.check(ctx)
+	if err == nil && (depths == nil || len(req.OwnBindings) > 0) {
+		depths, err = d.detach(ctx)
+	}
 	if err == nil {
-		var depths map[string]depth
-		if depths, err = d.detach(ctx); err == nil {
-			err = d.delete(ctx, depths)
-		}
+		err = d.delete(ctx, depths)
 	}
 	if err != nil {
 		err = d.restore(ctx, err)
+	} else {
+		c.emptied.note(req.VHost, req.AlsoEmpty)
 	}
 	return d.result, err
 }
@@ -85,45 +87,33 @@ func (d *deletion) involved() []string {
 	return names
 }
 
-// check refuses what can be refused before anything is changed.
-func (d *deletion) check(ctx context.Context) error {
+// check refuses what can be refused before anything is changed. It returns depths if they prove that all queues are empty.
+func (d *deletion) check(ctx context.Context) (map[string]depth, error) {
 	if d.req.NotPointedAt {
 		for _, queue := range d.req.Queues {
 			by, err := d.c.PointingAt(ctx, d.req.VHost, queue)
 			if err != nil {
-				return err
+				return nil, err
 			}
 			by = slices.DeleteFunc(by, func(name string) bool { return slices.Contains(d.req.Queues, name) })
 			if len(by) > 0 {
-				return &PointedAtError{VHost: d.req.VHost, Queue: queue, By: by}
+				return nil, &PointedAtError{VHost: d.req.VHost, Queue: queue, By: by}
 			}
 		}
 	}
-	start := time.Now()
 	if _, err := d.exactDepths(ctx); err != nil {
-		return err
+		return nil, err
 	}
-	depths, err := d.c.depths(ctx, d.req.VHost, d.involved(), start, 0)
+	depths, err := d.c.depths(ctx, d.req.VHost, d.involved(), time.Now(), 0)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	// What the counts say may be history: messages that were there some seconds ago. Only a count that is taken now, or
-	// one that stays, is a refusal. Counts that are unknown are waited for later.
-	holds := func(depth depth) bool { return depth.Known && depth.Total > 0 }
-	switch {
-	case slices.ContainsFunc(depths, func(depth depth) bool { return holds(depth) && depth.exact }):
-		return d.notEmpty(depths, holds)
-	case slices.ContainsFunc(depths, holds):
-		if depths, err = d.c.depths(ctx, d.req.VHost, d.involved(), start.Add(d.c.settling()), d.c.unknownWait); err != nil {
-			return err
-		}
-		return d.notEmpty(depths, holds)
+	// What the counts say may be history. Only what stays is a refusal, and what is unknown is looked at later.
+	if slices.ContainsFunc(depths, func(depth depth) bool { return depth.Known && depth.Total > 0 }) {
+		return d.prove(ctx)
 	}
-	return nil
+	return nil, nil
 }
-
-// settling is how much older than a count whatever it is to include has to be: the statistics interval and some.
-func (c *Client) settling() time.Duration { return c.cfg.StatisticsInterval * 5 / 4 }
 
 // detach removes the own bindings, and then proves that all queues are empty.
 func (d *deletion) detach(ctx context.Context) (map[string]depth, error) {
@@ -137,34 +127,53 @@ func (d *deletion) detach(ctx context.Context) (map[string]depth, error) {
 			return nil, err
 		}
 	}
-	detached := time.Now()
-	busy, err := d.exactDepths(ctx)
+	return d.prove(ctx)
+}
+
+// prove shows that all queues are empty, and refuses where it cannot: by what a queue itself says at this moment, and for
+// those of which that is not all, by counts that are taken from now on.
+func (d *deletion) prove(ctx context.Context) (map[string]depth, error) {
+	exact, err := d.exactDepths(ctx)
 	if err != nil {
 		return nil, err
 	}
-	notKnownEmpty := func(depth depth) bool { return !depth.empty() }
-	if d.c.amqp != nil && !busy {
-		// What is ready was counted exactly, and nobody consumes. Recent counts that say 0 settle the rest.
-		depths, err := d.c.depths(ctx, d.req.VHost, d.involved(), detached, 0)
-		if err != nil {
-			return nil, err
-		}
-		if !slices.ContainsFunc(depths, notKnownEmpty) {
-			return byName(depths), nil
-		}
-	}
-	depths, err := d.c.depths(ctx, d.req.VHost, d.involved(), detached.Add(d.c.settling()), d.c.unknownWait)
+	depths, err := d.c.depths(ctx, d.req.VHost, d.involved(), time.Now(), 0)
 	if err != nil {
 		return nil, err
 	}
-	if err := d.notEmpty(depths, notKnownEmpty); err != nil {
+	holds := func(depth depth) bool { return depth.exact && depth.Total > 0 }
+	if err := d.notEmpty(ctx, depths, holds); err != nil {
+		return nil, err
+	}
+	var open []string
+	for _, depth := range depths {
+		shown := !depth.Exists || depth.exact
+		if own := exact[depth.Queue]; !shown && own.exists && own.consumers == 0 {
+			hides, err := d.c.hides(ctx, d.req.VHost, depth)
+			if err != nil {
+				return nil, err
+			}
+			shown = !hides
+		}
+		if !shown {
+			open = append(open, depth.Queue)
+		}
+	}
+	if len(open) == 0 {
+		return byName(depths), nil
+	}
+	counted, err := d.c.countedSince(ctx, d.req.VHost, open)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.notEmpty(ctx, counted, func(depth depth) bool { return !depth.empty() }); err != nil {
 		return nil, err
 	}
 	// Waiting took a while.
 	if _, err := d.exactDepths(ctx); err != nil {
 		return nil, err
 	}
-	return byName(depths), nil
+	return byName(slices.Concat(depths, counted)), nil
 }
 
 func byName(depths []depth) map[string]depth {
@@ -175,43 +184,41 @@ func byName(depths []depth) map[string]depth {
 	return out
 }
 
-// exactDepths asks over AMQP, where that is configured, and refuses what is not empty. busy reports whether a queue has
-// consumers: these can hold messages that were never counted as ready.
-func (d *deletion) exactDepths(ctx context.Context) (busy bool, err error) {
-	if d.c.amqp == nil {
-		return true, nil
-	}
-	exact, err := d.c.amqp.depths(ctx, d.req.VHost, d.involved())
+// exactDepths asks over AMQP, if that can be had, and refuses what is not empty.
+func (d *deletion) exactDepths(ctx context.Context) (map[string]amqpDepth, error) {
+	exact, err := d.c.exactDepths(ctx, d.req.VHost, d.involved())
 	if err != nil {
-		return true, err
+		return nil, err
 	}
 	var full []string
 	for _, name := range d.involved() {
-		busy = busy || exact[name].consumers > 0
 		if exact[name].messages > 0 {
 			full = append(full, name)
 		}
 	}
 	if len(full) == 0 {
-		return busy, nil
+		return exact, nil
 	}
 	// It is refused. What is not ready makes the message complete.
 	depths, err := d.c.depths(ctx, d.req.VHost, full, time.Now(), 0)
 	if err != nil {
-		return busy, err
+		return nil, err
 	}
 	for i, name := range full {
 		depths[i].setReady(exact[name].messages)
 	}
-	return busy, d.notEmpty(depths, func(depth) bool { return true })
+	return nil, d.notEmpty(ctx, depths, func(depth) bool { return true })
 }
 
 // notEmpty is the refusal for those depths that are refused; nil without any.
-func (d *deletion) notEmpty(depths []depth, refused func(depth) bool) error {
+func (d *deletion) notEmpty(ctx context.Context, depths []depth, refused func(depth) bool) error {
 	e := &NotEmptyError{VHost: d.req.VHost}
 	for _, depth := range depths {
 		if refused(depth) {
 			e.Depths = append(e.Depths, depth.Depth)
+			if !depth.Known {
+				e.Evidence = d.c.missingEvidence(ctx)
+			}
 		}
 	}
 	if len(e.Depths) == 0 {
@@ -256,7 +263,7 @@ func (d *deletion) refusedNow(ctx context.Context, name string, ifEmpty bool, er
 	if depthErr != nil {
 		return err
 	}
-	return d.notEmpty(depths, func(depth) bool { return true })
+	return d.notEmpty(ctx, depths, func(depth) bool { return true })
 }
 
 // restore puts the removed bindings back whose queues were not deleted, and returns refusal, or that and what is missing.

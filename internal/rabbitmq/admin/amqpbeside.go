@@ -1,0 +1,200 @@
+package admin
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+)
+
+const (
+	// besideDialTimeout is short: a port that a firewall closes does not answer at all.
+	besideDialTimeout = 2 * time.Second
+	// sameBrokerWithin is how long a node of a cluster may take to learn of a queue that another has.
+	sameBrokerWithin = 2 * time.Second
+	sameBrokerPoll   = 50 * time.Millisecond
+)
+
+// amqpBeside is the broker's AMQP listener on the host of the management API, where no AMQP endpoint is configured. It is
+// looked for once, and not used any more after a failure.
+type amqpBeside struct {
+	turn   chan struct{}
+	sought bool
+	depths *amqpDepths // nil where there is none
+	// why says why there is none.
+	why string
+}
+
+// exactDepths asks for exact depths over AMQP: at the configured endpoints, or else beside the management API. It returns nil
+// if AMQP cannot be had there.
+func (c *Client) exactDepths(ctx context.Context, vhost string, queues []string) (map[string]amqpDepth, error) {
+	if c.amqp != nil {
+		return c.amqp.depths(ctx, vhost, queues)
+	}
+	beside, err := c.findAMQP(ctx)
+	if beside == nil || err != nil {
+		return nil, err
+	}
+	exact, err := beside.depths(ctx, vhost, queues)
+	var refusal *amqp091.Error
+	switch {
+	case err == nil:
+		return exact, nil
+	case ctx.Err() != nil, errors.As(err, &refusal) && refusal.Code == amqp091.ResourceLocked:
+		return nil, err
+	}
+	c.loseAMQP(ctx, beside, err)
+	return nil, nil
+}
+
+// findAMQP returns the source of exact depths beside the management API; nil where there is none.
+func (c *Client) findAMQP(ctx context.Context) (*amqpDepths, error) {
+	b := &c.beside
+	if err := take(ctx, b.turn); err != nil {
+		return nil, err
+	}
+	defer release(b.turn, 1)
+	if b.sought {
+		return b.depths, nil
+	}
+	endpoints, why := c.endpointsBeside(ctx)
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	b.sought, b.why = true, why
+	if len(endpoints) > 0 {
+		cfg := c.cfg
+		cfg.MaxRetries = 0
+		b.depths = newAMQPDepths(cfg, endpoints)
+		b.depths.dialTimeout, b.depths.verify = besideDialTimeout, c.sameBroker
+	}
+	return b.depths, nil
+}
+
+// loseAMQP notes that what was found does not work.
+func (c *Client) loseAMQP(ctx context.Context, failed *amqpDepths, cause error) {
+	c.cfg.Logf(ctx, "AMQP beside the management API cannot be used: depths come from statistics", map[string]any{"error": cause.Error()})
+	b := &c.beside
+	b.turn <- struct{}{}
+	defer release(b.turn, 1)
+	if b.depths == failed {
+		b.depths, b.why = nil, cause.Error()
+	}
+}
+
+// endpointsBeside are the AMQP listeners on the hosts of the management endpoints, or why there are none. The credentials go
+// to no other host, and not in clear text if they do not for the management API.
+func (c *Client) endpointsBeside(ctx context.Context) (found []*url.URL, why string) {
+	if c.cfg.Username == "" && c.cfg.Token == nil {
+		return nil, "there are no credentials for AMQP"
+	}
+	proxy := c.cfg.proxy()
+	for _, endpoint := range c.endpoints {
+		u, err := url.Parse(string(endpoint))
+		if err != nil {
+			continue
+		}
+		if through, err := proxy(&http.Request{URL: u}); through != nil || err != nil {
+			why = fmt.Sprintf("%s is behind an HTTP proxy", u.Host)
+			continue
+		}
+		schemes := []string{"amqp", "amqps"}
+		if u.Scheme == "https" || c.cfg.External {
+			schemes = schemes[1:]
+		}
+		before := len(found)
+		for _, scheme := range schemes {
+			for _, port := range c.amqpPorts(ctx, scheme) {
+				found = append(found, &url.URL{Scheme: scheme, Host: net.JoinHostPort(u.Hostname(), strconv.Itoa(port))})
+			}
+			if len(found) > before {
+				break
+			}
+		}
+		if len(found) == before {
+			why = fmt.Sprintf("the broker tells of no %s listener", strings.Join(schemes, " or "))
+		}
+	}
+	return found, why
+}
+
+// amqpPorts are the ports at which the broker listens for this scheme. It lists its listeners for users with the tag
+// "monitoring" and where statistics are kept; others can ask about a port, which is the usual one here.
+func (c *Client) amqpPorts(ctx context.Context, scheme string) []int {
+	protocol, usual := "amqp", 5672
+	if scheme == "amqps" {
+		protocol, usual = "amqp/ssl", 5671
+	}
+	broker, err := c.Ping(ctx)
+	if err != nil {
+		return nil
+	}
+	if len(broker.listeners) == 0 {
+		if c.listensAt(ctx, usual) {
+			return []int{usual}
+		}
+		return nil
+	}
+	var ports []int
+	seen := map[int]bool{}
+	for _, l := range broker.listeners {
+		if l.Protocol == protocol && !seen[l.Port] {
+			seen[l.Port] = true
+			ports = append(ports, l.Port)
+		}
+	}
+	return ports
+}
+
+// listensAt asks once: the answer for "no" is a 503, after which other requests are repeated.
+func (c *Client) listensAt(ctx context.Context, port int) bool {
+	x := c.newCall(ctx, opRead, "the broker's listeners", "")
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/api/health/checks/port-listener/"+strconv.Itoa(port), nil)
+	if err != nil {
+		return false
+	}
+	req.SetBasicAuth(c.cfg.Username, c.cfg.Password)
+	if err := c.cfg.authorize(req.Header); err != nil {
+		return false
+	}
+	out, _ := x.round(req)
+	return out.answer != nil && out.answer.status == http.StatusOK
+}
+
+// sameBroker proves that a connection leads to the broker of the management API: one host may have several brokers, with
+// queues of the same names. An exclusive queue that is declared over the connection has to show in the API. Its name
+// begins with that of a queue which is to be deleted, so that the user's permissions are likely to cover it.
+func (c *Client) sameBroker(ctx context.Context, conn *amqp091.Connection, vhost, queue string) error {
+	ch, err := conn.Channel()
+	if err != nil {
+		return err
+	}
+	defer ch.Close()
+	name := queue + "-" + strings.ToLower(rand.Text())
+	if _, err := ch.QueueDeclare(name, false, true, true, false, amqp091.Table{"x-queue-type": "classic"}); err != nil {
+		return fmt.Errorf("declaring a queue to see whether this is the broker of the management API: %w", err)
+	}
+	defer func() { _, _ = ch.QueueDelete(name, false, false, false) }()
+	for begun := time.Now(); ; {
+		_, err := c.queue(ctx, vhost, name)
+		if !errors.Is(err, ErrNotFound) {
+			return err
+		}
+		if time.Since(begun) > sameBrokerWithin {
+			return errors.New("this is another broker than that of the management API")
+		}
+		if err := sleep.For(ctx, sameBrokerPoll); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,194 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+// newCounts is how often the work of a queue's process has to change before its counts are known to be new. The first change
+// shows that the broker has collected statistics since, of counts that may be older; only the second shows that the queue has
+// counted since.
+const newCounts = 2
+
+// countedSince are depths that quorum queues counted after this call began. They count at an interval that operators set and
+// no API tells. With each count comes the work that the queue's process has done so far (its reductions), of which counting
+// is a part: when that has changed, it has counted. What does not show it in time is not known.
+func (c *Client) countedSince(ctx context.Context, vhost string, names []string) ([]depth, error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	broker, err := c.Ping(ctx)
+	if err != nil {
+		return nil, err
+	}
+	out := make([]depth, len(names))
+	work, changes := make([]int64, len(names)), make([]int, len(names))
+	for begun := time.Now(); ; {
+		waiting := false
+		for i, name := range names {
+			if out[i].Known {
+				continue
+			}
+			q, err := c.queue(ctx, vhost, name)
+			if errors.Is(err, ErrNotFound) {
+				out[i].Depth = Depth{Queue: name, Known: true}
+				continue
+			}
+			if err != nil {
+				return nil, err
+			}
+			if out[i].Exists && value(q.Reductions) != work[i] {
+				if changes[i]++; changes[i] == newCounts { // the counts in this answer may be from just before
+					if q, err = c.queue(ctx, vhost, name); gone(err) != nil {
+						return nil, err
+					}
+				}
+			}
+			work[i] = value(q.Reductions)
+			out[i] = depth{
+				Depth: Depth{Queue: name, Total: value(q.Messages), Ready: value(q.Ready), Unacknowledged: value(q.Unacknowledged), Exists: true},
+				kind:  q.Type, consumers: q.Consumers,
+			}
+			out[i].Known = changes[i] >= newCounts && q.Messages != nil && running(q.State)
+			waiting = waiting || !out[i].Known
+		}
+		if !waiting || broker.StatisticsDisabled || time.Since(begun) > c.countWait {
+			return out, nil
+		}
+		if err := c.pause(ctx, c.countPoll); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// missingEvidence says why nothing shows that a queue is empty, and what would.
+func (c *Client) missingEvidence(ctx context.Context) string {
+	var text strings.Builder
+	if broker, err := c.Ping(ctx); err == nil && broker.StatisticsDisabled {
+		text.WriteString("This broker keeps no statistics, so that the management API has no new count")
+	} else {
+		fmt.Fprintf(&text, "RabbitMQ took no new count within %s: is the queue's leader there, and how high is the broker's quorum_tick_interval?", c.countWait)
+	}
+	if c.amqp == nil {
+		c.beside.turn <- struct{}{}
+		defer release(c.beside.turn, 1)
+	}
+	if c.amqp == nil && c.beside.depths == nil {
+		fmt.Fprintf(&text, ". An exact count takes AMQP, which was not found beside the management API (%s): set the provider's rabbitmq.amqp_endpoints", c.beside.why)
+	} else {
+		text.WriteString(". Over AMQP only ready messages can be counted: stop the queue's consumers, which may hold others")
+	}
+	return text.String()
+}
+
+// emptied are the queues that this client has shown to be empty when it deleted others.
+type emptied struct {
+	mu     sync.Mutex
+	queues map[queueAt]bool
+}
+
+func (e *emptied) note(vhost string, names []string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.queues == nil {
+		e.queues = map[queueAt]bool{}
+	}
+	for _, name := range names {
+		e.queues[queueAt{vhost, name}] = true
+	}
+}
+
+func (e *emptied) has(vhost, name string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.queues[queueAt{vhost, name}]
+}
+
+// hides reports whether a quorum queue may hold messages although none is ready and no consumer has any: those that wait to
+// be delivered again (4.3), and those that are to be dead-lettered at least once and find no target. The total alone has
+// them. A queue that was empty when this run deleted its target has none from before.
+func (c *Client) hides(ctx context.Context, vhost string, d depth) (bool, error) {
+	live := d.live
+	if live.Name == "" {
+		var err error
+		if live, err = c.Queue(ctx, vhost, d.Queue); err != nil {
+			return false, gone(err)
+		}
+	}
+	policies, err := c.view.Policies(ctx, vhost)
+	if err != nil {
+		return false, err
+	}
+	if kind := effective(live, policies)[rmqtopology.ArgDelayedRetryType]; kind != "" && kind != topology.CanonicalJSON("disabled") {
+		return true, nil
+	}
+	if !keepsUntilRouted(live, policies) {
+		return false, nil
+	}
+	if d.Total > 0 {
+		return true, nil
+	}
+	if c.emptied.has(vhost, d.Queue) {
+		return false, nil
+	}
+	arrive, err := c.deadLettersArrive(ctx, vhost, live, policies)
+	return !arrive, err
+}
+
+// deadLettersArrive reports whether what a queue dead-letters surely finds a queue that takes it.
+func (c *Client) deadLettersArrive(ctx context.Context, vhost string, q LiveQueue, policies []rmqtopology.Policy) (bool, error) {
+	routes, err := deadLetterRoutes(ctx, fresh{c}, vhost, []LiveQueue{q})
+	route, dead := routes[q.Name]
+	switch {
+	case err != nil:
+		return false, err
+	case !dead:
+		return true, nil // it drops them
+	case route.keepsKey:
+		return false, nil
+	}
+	targets := []string{route.key}
+	if route.exchange != "" {
+		if targets, err = c.boundQueues(ctx, vhost, route); err != nil {
+			return false, err
+		}
+	}
+	for _, name := range targets {
+		target, err := c.Queue(ctx, vhost, name)
+		if gone(err) != nil {
+			return false, err
+		}
+		capacity := (rmqtopology.Queue{Name: name, Type: target.Type, Arguments: target.Arguments}).Capacity(policies)
+		if err == nil && running(target.State) && (!capacity.Refuses || capacity.Messages == rmqtopology.Unlimited && capacity.Bytes == rmqtopology.Unlimited) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// boundQueues are the queues to which an exchange sends what comes with the route's key.
+func (c *Client) boundQueues(ctx context.Context, vhost string, route deadLetterRoute) ([]string, error) {
+	exchange, err := c.Exchange(ctx, vhost, route.exchange)
+	if err != nil {
+		return nil, gone(err)
+	}
+	if !slices.Contains([]string{"direct", "topic", "fanout"}, exchange.Type) {
+		return nil, nil // nobody knows
+	}
+	bindings, err := c.BindingsFrom(ctx, vhost, route.exchange)
+	var queues []string
+	for _, b := range bindings {
+		if destinationType(b) == toQueue && mayRoute(exchange.Type, b.RoutingKey, route.key) {
+			queues = append(queues, b.Destination)
+		}
+	}
+	return queues, err
+}
