@@ -122,14 +122,38 @@ func TestNotFoundOfSomebodyElseEmptiesNoState(t *testing.T) {
 	expect(t, c.apply("-destroy", "-refresh=false"), "Resources: 0 added, 0 changed, 6 destroyed")
 }
 
-func TestDestroyOfAVHostThatIsGoneKeepsTheState(t *testing.T) {
+// TestVHostThatIsGone: with a vhost goes everything that is in it, if the user may see that it is gone.
+func TestVHostThatIsGone(t *testing.T) {
+	for name, destroy := range map[string][]string{"refreshed": nil, "not refreshed": {"-refresh=false"}} {
+		t.Run(name, func(t *testing.T) {
+			b := setup(t)
+			c := b.commandLine(b.provider + everything)
+			c.apply()
+			b.request("DELETE", "vhosts/%s", nil)
+			expect(t, c.plan(), "Plan: 6 to add, 0 to change, 0 to destroy", fmt.Sprintf("Warning: Vhost %q does not exist", b.vhost))
+			expect(t, c.applyFails(), fmt.Sprintf("vhost %q does not exist", b.vhost))
+			c.apply(append(destroy, "-destroy")...)
+			if got := len(c.state()); got != 0 {
+				t.Errorf("%d resources are left in state", got)
+			}
+		})
+	}
+}
+
+func TestVHostThatMayBeGoneKeepsTheState(t *testing.T) {
 	b := setup(t)
-	c := b.commandLine(b.provider + losing(pair("")))
+	user, password := brokertest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
+	c := b.commandLine(b.blockAt(b.broker.ManagementURL(), user, password, "") + losing(pair("")))
 	c.apply()
 	b.request("DELETE", "vhosts/%s", nil)
-	out := c.planFails()
-	expect(t, out, "does not exist, or user", "nothing is concluded about what is in it")
+	for _, command := range []string{"plan", "destroy"} {
+		out := c.mustNot(command, "-no-color", "-input=false")
+		expect(t, out, "does not exist, or user", "nothing is concluded about what is in it", `the tag "monitoring" or "administrator"`, "terraform state rm ADDRESS")
+	}
 	if got := len(c.state()); got != 2 {
 		t.Errorf("%d resources are left in state, want 2", got)
 	}
+	// Somebody who may see all vhosts goes on.
+	c.configure(b.provider + losing(pair("")))
+	expect(t, c.plan("-destroy"), "No changes")
 }

@@ -14,7 +14,15 @@ import (
 
 // AddBrokerError is [addError] for RabbitMQ, whose addresses are attributes of the provider.
 func AddBrokerError(diags *diag.Diagnostics, summary string, err error) {
-	tfutil.AddError(diags, summary, err, whichAttribute(err))
+	tfutil.AddError(diags, summary, err, whichAttribute(err)+forgetVHost(err))
+}
+
+// forgetVHost says how to go on where nobody can prove that a vhost was deleted.
+func forgetVHost(err error) string {
+	if !errors.Is(err, rabbitmqadmin.ErrVHostUnreadable) {
+		return ""
+	}
+	return "\nIf the vhost was deleted, run this once as such a user, or take what was in it out of the state: terraform state rm ADDRESS."
 }
 
 // whichAttribute says where to look when no broker answered.

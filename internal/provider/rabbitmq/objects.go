@@ -266,6 +266,9 @@ func (rt *Runtime) remove(ctx context.Context, request rabbitmqadmin.SafeDelete,
 	if err != nil {
 		return err
 	}
+	if admin.VHostGone(ctx, request.VHost) {
+		return nil // and everything in it with it
+	}
 	keys := queueKeys(request.VHost, request.Queues)
 	defer rt.Locks.Lock(keys...)()
 	adopted := func(queue string) bool { return rt.WasAdopted(tfutil.ObjectKey("queue", request.VHost, queue)) }

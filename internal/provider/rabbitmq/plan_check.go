@@ -60,6 +60,12 @@ func (rt *Runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnos
 	if !rt.AsksLive(p.exists) {
 		return true
 	}
+	if client.VHostGone(ctx, p.vhost) {
+		rt.unchecked.Do(func() {
+			diags.AddWarning(fmt.Sprintf("Vhost %q does not exist", p.vhost), "Apply creates objects in it, and no vhost: create it before, or in the same run.")
+		})
+		return true
+	}
 	view := client.View()
 	for _, check := range []func(context.Context, *Runtime, *rabbitmqadmin.View, *diag.Diagnostics) error{
 		p.checkReplicas, p.checkExisting, p.checkOthers, p.checkPolicies, p.checkConsumers, p.checkCycle, p.checkDefaultType,

@@ -74,6 +74,9 @@ func (x *call) failed(err error) error {
 // get reads JSON into a type of this package: rabbit-hole's round large integers and lack fields.
 func get[T any](x *call, params url.Values, path ...string) (got T, err error) {
 	if err = x.send(http.MethodGet, params, nil, path...); err != nil {
+		if x.op == opList && errors.Is(err, ErrVHostGone) {
+			return got, nil // nothing is in it
+		}
 		return got, err
 	}
 	if err = json.Unmarshal(x.answer.body, &got); err != nil {

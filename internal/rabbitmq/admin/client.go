@@ -35,6 +35,7 @@ type Client struct {
 	mu       sync.Mutex
 	broker   *Broker
 	readable map[vhostAt]bool // vhosts that were readable, by endpoint
+	gone     map[string]bool  // vhosts that do not exist
 	large    map[string]bool  // what has more than a page in a vhost, by kind and vhost
 
 	// Tests shorten these.
@@ -88,6 +89,7 @@ func New(cfg Config) (*Client, error) {
 		},
 		policyWrites: make(chan struct{}, policyWritesAtOnce),
 		readable:     map[vhostAt]bool{},
+		gone:         map[string]bool{},
 		large:        map[string]bool{},
 		pause:        sleep.For,
 		unknownWait:  unknownWait,

@@ -57,7 +57,7 @@ func (w wireQueue) subscribed() []Consumer {
 // listConsumers lists the consumers of a vhost by queue. Of the list of consumers a user without the tag "monitoring" is
 // shown their own alone (3.10 and 4.3): then the statistics of the queues say how many there are, up to 10 s late.
 func (c *Client) listConsumers(ctx context.Context, vhost string) (map[string][]Consumer, error) {
-	all, err := c.seesConnections(ctx)
+	all, err := c.seesAll(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -83,10 +83,10 @@ func (c *Client) countConsumers(ctx context.Context, vhost string) (map[string][
 	return out, err
 }
 
-// seesConnections reports whether the user is shown what is not their own.
-func (c *Client) seesConnections(ctx context.Context) (bool, error) {
+// seesAll reports whether the user is shown what is not their own.
+func (c *Client) seesAll(ctx context.Context) (bool, error) {
 	tags, _, err := c.view.user.get(ctx, everything)
-	return slices.Contains(tags, "monitoring") || slices.Contains(tags, "administrator"), err
+	return slices.Contains(tags, tagMonitoring) || slices.Contains(tags, tagAdministrator), err
 }
 
 // userTags are what the user may do with the management API.

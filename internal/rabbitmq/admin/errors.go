@@ -12,7 +12,10 @@ var (
 	// ErrNotFound: RabbitMQ itself said that the object is not there, in a vhost that this client can read. A 404 of a
 	// proxy, of a wrong path or for a vhost that is hidden from the user is never this error.
 	ErrNotFound = errors.New("not found")
-	// ErrVHostUnreadable: the vhost does not exist, or the user may not see it. RabbitMQ does not tell these apart.
+	// ErrVHostGone: the vhost does not exist, by the list of all vhosts, and so nothing is in it. It is also ErrNotFound.
+	ErrVHostGone = errors.New("vhost not found")
+	// ErrVHostUnreadable: the vhost does not exist, or the user may not see it. RabbitMQ tells these apart only to users who
+	// may list all vhosts.
 	ErrVHostUnreadable = errors.New("vhost not readable")
 	// ErrUnauthorized: a 401 or 403. It is also ErrCredentials or ErrPermission where the broker's reason tells.
 	ErrUnauthorized = errors.New("unauthorized")

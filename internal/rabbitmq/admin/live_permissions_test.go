@@ -52,11 +52,24 @@ func TestLivePermissions(t *testing.T) {
 		}
 	})
 	t.Run("no such vhost", func(t *testing.T) {
-		if _, err := admin.Queue(t.Context(), "no such vhost", "q"); !errors.Is(err, ErrVHostUnreadable) || errors.Is(err, ErrNotFound) {
-			t.Error(err)
-		}
-		if err := admin.CreateQueue(t.Context(), "no such vhost", rmqtopology.Queue{Name: "q"}); !errors.Is(err, ErrVHostUnreadable) {
-			t.Error(err)
+		const gone = "no such vhost"
+		for _, tag := range []string{"management", "policymaker", "monitoring", "administrator"} {
+			user, password := brokertest.User(t, b, vhost, ".*", ".*", ".*", tag)
+			c := as(t, b, user, password)
+			seesAll := tag == "monitoring" || tag == "administrator"
+			_, err := c.Queue(t.Context(), gone, "q")
+			if errors.Is(err, ErrNotFound) != seesAll || errors.Is(err, ErrVHostGone) != seesAll || errors.Is(err, ErrVHostUnreadable) == seesAll {
+				t.Errorf("%s reads a queue: %v", tag, err)
+			}
+			if all, err := c.Queues(t.Context(), gone); len(all) > 0 || (err == nil) != seesAll {
+				t.Errorf("%s lists queues: %v, %v", tag, all, err)
+			}
+			if c.VHostGone(t.Context(), gone) != seesAll || c.VHostGone(t.Context(), vhost) || c.VHostGone(t.Context(), other) {
+				t.Errorf("%s: which vhost is gone is wrong", tag)
+			}
+			if err := c.CreateQueue(t.Context(), gone, rmqtopology.Queue{Name: "q"}); err == nil || !strings.Contains(err.Error(), "does not exist") {
+				t.Errorf("%s creates a queue: %v", tag, err)
+			}
 		}
 	})
 	t.Run("no permission on the object", func(t *testing.T) {

@@ -152,7 +152,7 @@ func (x *call) notFound(e *Error, own brokerError, isOwn bool) error {
 		return e
 	}
 	switch err := x.client.vhostReadable(x.ctx, x.answer.endpoint, x.vhost); {
-	case errors.Is(err, ErrVHostUnreadable):
+	case errors.Is(err, ErrVHostUnreadable), errors.Is(err, ErrVHostGone):
 		x.vhostUnreadable(e)
 		return e
 	case err != nil:
@@ -165,7 +165,12 @@ func (x *call) notFound(e *Error, own brokerError, isOwn bool) error {
 }
 
 func (x *call) vhostUnreadable(e *Error) {
+	if x.client.isGone(x.ctx, x.vhost) {
+		e.kinds = append(e.kinds, ErrNotFound, ErrVHostGone)
+		e.Advice = fmt.Sprintf("vhost %q does not exist", x.vhost)
+		return
+	}
 	e.kinds = append(e.kinds, ErrVHostUnreadable)
-	e.Advice = fmt.Sprintf("vhost %q does not exist, or %s has no permissions in it, or the endpoint's path is wrong: nothing is concluded about what is in it",
-		x.vhost, x.client.cfg.identity())
+	e.Advice = fmt.Sprintf("vhost %q does not exist, or %s has no permissions in it, or the endpoint's path is wrong: nothing is concluded about what is in it. "+
+		"To a user with the tag %q or %q RabbitMQ shows whether it exists%s", x.vhost, x.client.cfg.identity(), tagMonitoring, tagAdministrator, x.client.cfg.scope("tag:"+tagMonitoring))
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -48,6 +49,55 @@ func (c *Client) sawVHost(endpoint int, vhost string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.readable[vhostAt{endpoint, vhost}] = true
+	delete(c.gone, vhost)
+}
+
+// The tags of users to whom RabbitMQ shows what is not their own: all connections, and vhosts in which they have no permission
+// (3.10 and 4.3).
+const (
+	tagMonitoring    = "monitoring"
+	tagAdministrator = "administrator"
+)
+
+// VHostGone reports whether the vhost is known not to exist. It is false where that cannot be told.
+func (c *Client) VHostGone(ctx context.Context, vhost string) bool {
+	c.mu.Lock()
+	known := c.gone[vhost]
+	for at := range c.readable {
+		if at.vhost == vhost {
+			c.mu.Unlock()
+			return false
+		}
+	}
+	c.mu.Unlock()
+	if known {
+		return true
+	}
+	_, err := c.Exchange(ctx, vhost, everyVHostHas)
+	return errors.Is(err, ErrVHostGone)
+}
+
+// isGone asks for the list of all vhosts, of a vhost that cannot be read. A list without any is believed no more than a
+// refusal: a proxy may have made it.
+func (c *Client) isGone(ctx context.Context, vhost string) bool {
+	c.mu.Lock()
+	known := c.gone[vhost]
+	c.mu.Unlock()
+	if known {
+		return true
+	}
+	if sees, err := c.seesAll(ctx); err != nil || !sees {
+		return false
+	}
+	all, err := c.listVHosts(ctx)
+	delete(all, "")
+	if _, listed := all[vhost]; err != nil || listed || len(all) == 0 {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.gone[vhost] = true
+	return true
 }
 
 // VHost is what the broker says about a vhost.

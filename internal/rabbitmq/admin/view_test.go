@@ -275,7 +275,7 @@ func TestViewAsksARefusedListOnce(t *testing.T) {
 			t.Errorf("queue %d: %v", i, err)
 		}
 	}
-	if got, want := f.count(), 2*queuesAlone+1; got > want { // each asks whether the vhost is readable
+	if got, want := f.count(), 2*queuesAlone+2; got > want { // each asks whether the vhost is readable, and one who the user is
 		t.Errorf("%d requests, want at most %d: %v", got, want, f.requests())
 	}
 }

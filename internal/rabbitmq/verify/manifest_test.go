@@ -34,7 +34,12 @@ func setup(t *testing.T) *bundle {
 
 func (b *bundle) client() *rabbitmqadmin.Client {
 	b.t.Helper()
-	c, err := rabbitmqadmin.New(rabbitmqadmin.Config{Endpoints: []string{b.broker.ManagementURL()}, Username: b.broker.Username(), Password: b.broker.Password()})
+	return b.clientAs(b.broker.Username(), b.broker.Password())
+}
+
+func (b *bundle) clientAs(user, password string) *rabbitmqadmin.Client {
+	b.t.Helper()
+	c, err := rabbitmqadmin.New(rabbitmqadmin.Config{Endpoints: []string{b.broker.ManagementURL()}, Username: user, Password: password})
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -140,18 +145,22 @@ func TestEveryConventionIsInOrder(t *testing.T) {
 	}
 }
 
-// TestVHostThatNobodySees: of what is in a vhost that is not there, nothing is concluded.
+// TestVHostThatNobodySees: of what is in a vhost that is not there, nothing is concluded, unless the user may see that.
 func TestVHostThatNobodySees(t *testing.T) {
 	b := setup(t)
 	m, err := spec(topology.Redeliver, b.vhost+"-absent").Manifest()
 	b.must(err)
-	r := b.report(m)
-	if len(r.Unseen) == 0 {
-		t.Error("nothing is said to be unseen")
-	}
-	for _, o := range r.Objects {
-		if o.Status != verify.Unknown {
-			t.Errorf("%s %s is %s", o.Kind, o.Name, o.Status)
+	user, password := brokertest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
+	for want, client := range map[verify.Status]*rabbitmqadmin.Client{verify.Unknown: b.clientAs(user, password), verify.Missing: b.client()} {
+		r, err := Manifest(t.Context(), client.View(), m)
+		b.must(err)
+		if (len(r.Unseen) > 0) != (want == verify.Unknown) {
+			t.Errorf("unseen: %q", r.Unseen)
+		}
+		for _, o := range r.Objects {
+			if o.Status != want {
+				t.Errorf("%s %s is %s, want %s", o.Kind, o.Name, o.Status, want)
+			}
 		}
 	}
 }
