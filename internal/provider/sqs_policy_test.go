@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -43,5 +44,55 @@ func TestSQSPolicyOfAnother(t *testing.T) {
 	expect(t, c.apply(), "0 added, 1 changed")
 	has("")
 	expect(t, c.plan(), "No changes")
+	c.apply("-destroy")
+}
+
+// TestSQSSharedDeadLetterQueue: several topics can have one dead-letter queue, and who may redrive there can be left to others.
+func TestSQSSharedDeadLetterQueue(t *testing.T) {
+	b := setupSQS(t)
+	with := func(more string) string {
+		topic := func(label string) string {
+			return `
+resource "redeliver_sqs_topic" "` + label + `" {
+  name                 = "TOPIC-` + label + `"
+  dead_letter_queue    = redeliver_sqs_dead_letter_queue.all.name
+  acknowledge_warnings = ["foreign_dead_end"]
+  retry                = { max_retries = 0 }
+}
+`
+		}
+		return b.config(`
+resource "redeliver_sqs_dead_letter_queue" "all" {
+  topic = "TOPIC"
+  name  = "TOPIC-failed"
+` + more + `
+}
+` + topic("pay") + topic("mail"))
+	}
+	both := `source_queues = ["TOPIC-pay", "TOPIC-mail"]`
+	c := b.commandLine(with(both))
+	c.apply()
+	expect(t, c.plan(), "No changes")
+	lets := func(queues ...string) {
+		t.Helper()
+		have := b.live(b.name("-failed"))
+		for _, queue := range []string{"-pay", "-mail", "-other"} {
+			if want := slices.Contains(queues, queue); have.Allows(b.service.QueueARN(b.name(queue))) != want {
+				t.Errorf("%s allows %s: %t", have["RedriveAllowPolicy"], queue, !want)
+			}
+		}
+	}
+	lets("-pay", "-mail")
+	c.configure(with(`source_queue = "TOPIC-pay"`))
+	expect(t, c.plan(), "is to refuse dead letters of other queues", b.service.QueueARN(b.name("-mail")), "source_queues")
+	c.configure(with(`allowed_sources = "all"`))
+	expect(t, c.apply(), "0 added, 1 changed")
+	lets("-pay", "-mail", "-other")
+	expect(t, c.plan(), "No changes")
+	c.configure(with(`allowed_sources = "unmanaged"`))
+	c.apply()
+	b.set(b.name("-failed"), map[string]string{"RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["` + b.service.QueueARN(b.name("-pay")) + `"]}`})
+	expect(t, c.plan(), "No changes")
+	lets("-pay")
 	c.apply("-destroy")
 }

@@ -160,7 +160,7 @@ func (v *regionState) end(id sqstopology.Identity, role topology.Role, name stri
 	if name != end.QueueName() {
 		end.Name = name
 	}
-	end.SourceQueue = end.SourceQueueIn(live)
+	end.SourceQueues = end.SourceQueuesIn(live)
 	attributes, err := end.Attributes()
 	if err != nil {
 		return end, err.Error()

@@ -74,8 +74,16 @@ func (w *configWriter) deadEnd(ctx context.Context, t foundTopic, role topology.
 	if end.Name != "" {
 		body.SetAttributeValue("name", importconfig.Text(end.Name))
 	}
-	if end.SourceQueue != "" {
-		body.SetAttributeValue("source_queue", importconfig.Text(end.SourceQueue))
+	switch names := end.SourceQueues; len(names) {
+	case 0:
+	case 1:
+		body.SetAttributeValue("source_queue", importconfig.Text(names[0]))
+	default:
+		list := make([]cty.Value, len(names))
+		for i, name := range names {
+			list[i] = importconfig.Text(name)
+		}
+		body.SetAttributeValue("source_queues", cty.TupleVal(list))
 	}
 	w.settings(body, end.QueueSettings, tags)
 	return true, nil

@@ -2,8 +2,10 @@ package sqs
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -41,9 +43,11 @@ func newParkedQueueResource() resource.Resource {
 
 type sqsDeadEndModel struct {
 	partModel
-	Topic       types.String `tfsdk:"topic"`
-	Name        types.String `tfsdk:"name"`
-	SourceQueue types.String `tfsdk:"source_queue"`
+	Topic          types.String `tfsdk:"topic"`
+	Name           types.String `tfsdk:"name"`
+	SourceQueue    types.String `tfsdk:"source_queue"`
+	SourceQueues   types.Set    `tfsdk:"source_queues"`
+	AllowedSources types.String `tfsdk:"allowed_sources"`
 }
 
 // noun is what the queue is called in text.
@@ -80,6 +84,15 @@ func (r *deadEndResource) Schema(ctx context.Context, _ resource.SchemaRequest, 
 				Optional:            true,
 				MarkdownDescription: "The name of the only queue that may redrive to this one, where it is not the topic's work queue. A parked queue takes none.",
 			},
+			"source_queues": schema.SetAttribute{
+				Optional: true, ElementType: types.StringType, Validators: []validator.Set{setvalidator.SizeAtLeast(1)},
+				MarkdownDescription: fmt.Sprintf("The names of all queues that may redrive to this one, if topics share it: at most %d. Instead of `source_queue`.", sqstopology.MaxSourceQueues),
+			},
+			"allowed_sources": schema.StringAttribute{
+				Optional: true, Validators: tfutil.OneOf(sqstopology.SourceModes()),
+				MarkdownDescription: "Which queues may redrive to this one: `listed` (those in `source_queues` or `source_queue`, else the topic's work queue; the default), `all` (every queue of the account and region) or " +
+					"`unmanaged` (the queue's `RedriveAllowPolicy` is left as it is).",
+			},
 		}),
 	}
 }
@@ -89,9 +102,10 @@ func (r *deadEndResource) Configure(_ context.Context, req resource.ConfigureReq
 }
 
 // spec is what is asked for, but for its settings, at a place that need not be known.
-func (r *deadEndResource) spec(m *sqsDeadEndModel, place location) sqstopology.DeadEnd {
+func (r *deadEndResource) spec(ctx context.Context, m *sqsDeadEndModel, place location) sqstopology.DeadEnd {
 	return sqstopology.DeadEnd{
-		Identity: place.in(m.identityOf(m.Topic)), Role: r.role, Name: m.Name.ValueString(), SourceQueue: m.SourceQueue.ValueString(),
+		Identity: place.in(m.identityOf(m.Topic)), Role: r.role, Name: m.Name.ValueString(),
+		SourceQueue: m.SourceQueue.ValueString(), SourceQueues: tfutil.StringsOf(ctx, m.SourceQueues), Sources: sqstopology.Sources(m.AllowedSources.ValueString()),
 	}
 }
 
@@ -124,8 +138,8 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		return
 	}
 	var attributes sqstopology.Attributes
-	if known := p.known && tfutil.AllKnown([]attr.Value{plan.Topic, plan.Name, plan.SourceQueue}); known {
-		end := r.spec(plan, p.place)
+	if known := p.known && tfutil.AllKnown([]attr.Value{plan.Topic, plan.Name, plan.SourceQueue, plan.SourceQueues, plan.AllowedSources}); known {
+		end := r.spec(ctx, plan, p.place)
 		if settled {
 			end.QueueSettings = settings
 		}
@@ -146,8 +160,13 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 	}
 	p.nameKnown(plan.Name, func() string { return r.importID(plan) })
 	p.settle(ctx, plan.Name.ValueString(), attributes)
-	if attributes != nil && r.role == topology.RoleDeadLetter && !plan.FIFO.ValueBool() {
-		p.warnOfRetention(ctx, r.spec(plan, p.place).SourceQueueName(), attributes.Retention())
+	if attributes != nil && r.role == topology.RoleDeadLetter {
+		if !plan.FIFO.ValueBool() {
+			for _, source := range r.spec(ctx, plan, p.place).SourceQueueNames() {
+				p.warnOfRetention(ctx, source, attributes.Retention())
+			}
+		}
+		p.warnOfExcluded(ctx, plan.Name.ValueString(), attributes)
 	}
 	if state != nil {
 		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"name": {state.Name, plan.Name}})
@@ -168,7 +187,7 @@ func (r *deadEndResource) finish(ctx context.Context, plan *sqsDeadEndModel, dia
 	if plan.Name.IsUnknown() {
 		plan.Name = types.StringNull()
 	}
-	end := r.spec(plan, place)
+	end := r.spec(ctx, plan, place)
 	end.QueueSettings, _ = plan.settings(ctx, diags)
 	attributes, err := end.Attributes()
 	if tfutil.AddError(diags, "Invalid "+r.noun(), err); diags.HasError() {
@@ -216,9 +235,18 @@ func (r *deadEndResource) Read(ctx context.Context, req resource.ReadRequest, re
 		state.recogniseSettings(live.Attributes, r.role)
 		state.recogniseTags(r.rt, live.Tags)
 		markImported(ctx, !state.AccessPolicy.IsNull(), resp)
-		if source := r.spec(&state, place).SourceQueueIn(live.Attributes); source != "" {
-			state.SourceQueue = types.StringValue(source)
+		switch sources := r.spec(ctx, &state, place).SourceQueuesIn(live.Attributes); len(sources) {
+		case 0:
+		case 1:
+			state.SourceQueue = types.StringValue(sources[0])
+		default:
+			state.SourceQueues = tfutil.StringSet(sources)
 		}
+	}
+	if state.AllowedSources.ValueString() == string(sqstopology.SourcesUnmanaged) {
+		shown := tfutil.MapOf(ctx, state.Attributes)
+		delete(shown, sqstopology.AttrRedriveAllowPolicy)
+		state.Attributes = tfutil.StringMap(shown)
 	}
 	state.ID = types.StringValue(r.importID(&state))
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
@@ -255,7 +283,7 @@ func (r *deadEndResource) Delete(ctx context.Context, req resource.DeleteRequest
 
 func (r *deadEndResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	defer deadEndForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	m := sqsDeadEndModel{partModel: nullSQSPart()}
+	m := sqsDeadEndModel{partModel: nullSQSPart(), SourceQueues: types.SetNull(types.StringType)}
 	id := deadEndForm.ImportText(ctx, req, &resp.Diagnostics)
 	topic, err := m.importSQS(ctx, r.rt, id, r.role)
 	if tfutil.AddError(&resp.Diagnostics, "Invalid import id", err); err != nil {

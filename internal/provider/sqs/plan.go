@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -202,6 +203,22 @@ func (rt *runtime) warnOfRedriving(ctx context.Context, diags *diag.Diagnostics,
 	}
 	diags.AddWarning(fmt.Sprintf("Queue %q is to be replaced and is still redriven to", name),
 		fmt.Sprintf("These queues have it as their dead-letter queue: %s. Apply will refuse to delete it while they do. %s", strings.Join(by, ", "), ledElsewhere))
+}
+
+// warnOfExcluded names the queues whose dead letters SQS would no longer move here.
+func (p *planning) warnOfExcluded(ctx context.Context, name string, planned sqstopology.Attributes) {
+	_, managed := planned[sqstopology.AttrRedriveAllowPolicy]
+	if !managed || p.before == nil || p.place.client == nil || !p.rt.AsksLive(true) ||
+		planned.Managed()[sqstopology.AttrRedriveAllowPolicy] == tfutil.MapOf(ctx, p.before.Attributes)[sqstopology.AttrRedriveAllowPolicy] {
+		return
+	}
+	by, err := p.place.client.PointingAt(ctx, p.place.address(name))
+	if by = slices.DeleteFunc(by, planned.Allows); err != nil || len(by) == 0 {
+		return
+	}
+	p.resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q is to refuse dead letters of other queues", name),
+		fmt.Sprintf("These queues have it as their dead-letter queue and may no longer redrive to it: %s. Their messages that fail would stay there, and be received again until their retention ends. "+
+			"Name all of them in source_queues, or set allowed_sources = %q.", strings.Join(by, ", "), sqstopology.SourcesAll))
 }
 
 // noteSQS notes what this run read or plans of a queue, for the topics that point at it.

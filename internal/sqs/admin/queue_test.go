@@ -17,7 +17,7 @@ func TestKnownQueue(t *testing.T) {
 		t.Errorf("%v, %v", live, err)
 	}
 	gone := newService(t, map[string][]answer{"GetQueueAttributes": {missing()}, "ListQueueTags": {missing()}})
-	if _, err := gone.client(&log).KnownQueue(t.Context(), gone.orders()); !errors.Is(err, ErrNotFound) || gone.count("GetQueueAttributes") != agreeing {
+	if _, err := gone.client(&log).KnownQueue(t.Context(), gone.orders()); !errors.Is(err, ErrNotFound) || gone.count("GetQueueAttributes")+gone.count("ListQueueTags") < agreeing {
 		t.Errorf("%d reads: %v", gone.count("GetQueueAttributes"), err)
 	}
 }

@@ -3,7 +3,9 @@ package admin
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -43,7 +45,10 @@ func newService(t *testing.T, scripts map[string][]answer) *service {
 func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, operation, _ := strings.Cut(r.Header.Get("X-Amz-Target"), ".")
 	var input map[string]any
-	if err := json.NewDecoder(r.Body).Decode(&input); err != nil {
+	switch err := json.NewDecoder(r.Body).Decode(&input); {
+	case errors.Is(err, io.ErrUnexpectedEOF): // the client has given the request up
+		return
+	case err != nil:
 		s.t.Errorf("%s: %v", operation, err)
 	}
 	s.mu.Lock()

@@ -2,10 +2,9 @@ package verify
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
+	"maps"
 	"strconv"
 
 	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
@@ -80,6 +79,8 @@ func (q sqsQueue) look(ctx context.Context, read Read, m topology.Manifest) (ver
 // workDifferences are those of the work queue's attributes, of which a manifest has all but the access policy.
 func workDifferences(want, have sqstopology.Attributes) []topology.Difference {
 	var out []topology.Difference
+	want = maps.Clone(want)
+	want[sqstopology.AttrRedriveAllowPolicy] = "" // a manifest leaves out what is not set
 	for _, d := range sqstopology.DiffAttributes(want, have) {
 		out = append(out, topology.Difference{Key: d.Key, Want: d.Want, Live: d.Have, Meaning: topology.ChangesBehaviour, Explanation: d.Explanation})
 	}
@@ -96,7 +97,7 @@ func (q sqsQueue) deadEndDifferences(have sqstopology.Attributes, m topology.Man
 	if want := q.Type == sqstopology.FIFO; want != have.FIFO() {
 		differ(sqstopology.AttrFIFO, strconv.FormatBool(want), strconv.FormatBool(have.FIFO()), "SQS moves messages between queues of one type only, and a queue's type cannot be changed")
 	}
-	if q.role == topology.RoleDeadLetter && !lets(have[sqstopology.AttrRedriveAllowPolicy], m.WorkQueue.ARN) {
+	if q.role == topology.RoleDeadLetter && !have.Allows(m.WorkQueue.ARN) {
 		want := topology.CanonicalJSON(map[string]any{"redrivePermission": "byQueue", "sourceQueueArns": []any{m.WorkQueue.ARN}})
 		differ(sqstopology.AttrRedriveAllowPolicy, want, have[sqstopology.AttrRedriveAllowPolicy],
 			"it does not let the work queue in: messages that fail stay in the work queue, and are received again until their retention ends")
@@ -109,24 +110,6 @@ func (q sqsQueue) deadEndDifferences(have sqstopology.Attributes, m topology.Man
 		differ(sqstopology.AttrRetention, fmt.Sprintf("at least %d", int64(work.Seconds())), strconv.FormatInt(int64(have.Retention().Seconds()), 10), meaning)
 	}
 	return out
-}
-
-// lets reports whether a redrive-allow policy lets a queue use the one that has it as its dead-letter queue.
-func lets(policy, source string) bool {
-	var read struct {
-		Permission string   `json:"redrivePermission"`
-		Sources    []string `json:"sourceQueueArns"`
-	}
-	if policy == "" || json.Unmarshal([]byte(policy), &read) != nil {
-		return true
-	}
-	switch read.Permission {
-	case "denyAll":
-		return false
-	case "byQueue":
-		return slices.Contains(read.Sources, source)
-	}
-	return true
 }
 
 // checkRedriveTarget finds that the work queue leads to a dead-letter queue that is not there.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -76,26 +77,57 @@ func (e DeadEnd) Attributes() (Attributes, error) {
 	if !e.Placed() {
 		return nil, fmt.Errorf("dead-letter queue %q of topic %q: %w", e.QueueName(), e.Topic, errUnplaced)
 	}
-	attributes[AttrRedriveAllowPolicy] = topology.CanonicalJSON(map[string]any{redrivePermission: "byQueue", redriveSources: []any{e.ARN(e.SourceQueueName())}})
+	switch e.Sources {
+	case SourcesUnmanaged:
+		delete(attributes, AttrRedriveAllowPolicy)
+	case SourcesAll:
+		attributes[AttrRedriveAllowPolicy] = topology.CanonicalJSON(map[string]any{redrivePermission: redriveAllowAll})
+	default:
+		var arns []any
+		for _, name := range e.SourceQueueNames() {
+			arns = append(arns, e.ARN(name))
+		}
+		attributes[AttrRedriveAllowPolicy] = topology.CanonicalJSON(map[string]any{redrivePermission: "byQueue", redriveSources: sortedSet(arns)})
+	}
 	return attributes, nil
 }
 
-// SourceQueueIn is the source queue of a live dead-letter queue whose redrive-allow policy names one queue beside it that is
-// not the topic's own; "" where it names that, several, one elsewhere, or none.
-func (e DeadEnd) SourceQueueIn(live Attributes) string {
+// SourceQueuesIn are the source queues of a live dead-letter queue whose redrive-allow policy names queues beside it; nil if it
+// names only the topic's own, one elsewhere, or none.
+func (e DeadEnd) SourceQueuesIn(live Attributes) []string {
 	var policy struct {
 		Permission string   `json:"redrivePermission"`
 		Sources    []string `json:"sourceQueueArns"`
 	}
 	err := json.Unmarshal([]byte(live[AttrRedriveAllowPolicy]), &policy)
-	if err != nil || e.Role != topology.RoleDeadLetter || policy.Permission != "byQueue" || len(policy.Sources) != 1 {
-		return ""
+	if err != nil || e.Role != topology.RoleDeadLetter || policy.Permission != "byQueue" {
+		return nil
 	}
-	_, name, err := ParseARN(policy.Sources[0])
-	if err != nil || name == e.WorkQueueName() || policy.Sources[0] != e.ARN(name) {
-		return ""
+	var names []string
+	for _, arn := range policy.Sources {
+		_, name, err := ParseARN(arn)
+		if err != nil || arn != e.ARN(name) {
+			return nil
+		}
+		names = append(names, name)
 	}
-	return name
+	if len(names) == 1 && names[0] == e.WorkQueueName() {
+		return nil
+	}
+	slices.Sort(names)
+	return names
+}
+
+// Allows reports whether the redrive-allow policy of a queue lets SQS move the messages of another one there.
+func (a Attributes) Allows(source string) bool {
+	var policy struct {
+		Permission string   `json:"redrivePermission"`
+		Sources    []string `json:"sourceQueueArns"`
+	}
+	if text := a[AttrRedriveAllowPolicy]; text == "" || json.Unmarshal([]byte(text), &policy) != nil {
+		return true
+	}
+	return policy.Permission != "denyAll" && (policy.Permission != "byQueue" || slices.Contains(policy.Sources, source))
 }
 
 // The keys of redrive policies and of redrive-allow policies.

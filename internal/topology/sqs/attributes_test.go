@@ -333,7 +333,7 @@ func TestSQSAttributesRead(t *testing.T) {
 }
 
 // Whose messages a dead-letter queue takes is read back from what it was given, and from nothing that means something else.
-func TestSourceQueueIn(t *testing.T) {
+func TestSourceQueuesIn(t *testing.T) {
 	t.Parallel()
 	dead := DeadEnd{Identity: here, Role: topology.RoleDeadLetter}
 	parked := DeadEnd{Identity: here, Role: topology.RoleParked}
@@ -346,7 +346,7 @@ func TestSourceQueueIn(t *testing.T) {
 	}{
 		"another queue":       {dead, of(here.ARN("invoices")), "invoices"},
 		"its topic's":         {dead, of(here.ARN("orders")), ""},
-		"two queues":          {dead, of(here.ARN("invoices"), here.ARN("orders")), ""},
+		"two queues":          {dead, of(here.ARN("orders"), here.ARN("invoices")), "invoices orders"},
 		"in another region":   {dead, of("arn:aws:sqs:us-east-1:123456789012:invoices"), ""},
 		"in another account":  {dead, of("arn:aws:sqs:eu-central-1:210987654321:invoices"), ""},
 		"everybody":           {dead, `{"redrivePermission":"allowAll"}`, ""},
@@ -356,7 +356,7 @@ func TestSourceQueueIn(t *testing.T) {
 		"of a parked queue":   {parked, of(here.ARN("invoices")), ""},
 		"denied, with a list": {dead, `{"redrivePermission":"denyAll","sourceQueueArns":["` + here.ARN("invoices") + `"]}`, ""},
 	} {
-		if got := c.end.SourceQueueIn(Attributes{AttrRedriveAllowPolicy: c.policy}); got != c.want {
+		if got := c.end.SourceQueuesIn(Attributes{AttrRedriveAllowPolicy: c.policy}); strings.Join(got, " ") != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}
@@ -366,7 +366,7 @@ func TestSourceQueueIn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := dead.SourceQueueIn(attributes); got != "invoices" {
+	if got := dead.SourceQueuesIn(attributes); strings.Join(got, " ") != "invoices" {
 		t.Errorf("of what it was given itself: %q", got)
 	}
 }

@@ -165,11 +165,13 @@ func (d Difference) String() string {
 
 // DiffAttributes compares the attributes of a live queue with those it should have, by meaning, and returns what
 // differs, sorted by name. Attributes that are not managed are not looked at, and an absent one has AWS's default. An
-// access policy is managed only where want has one, be it "": others attach theirs.
+// access policy and a redrive-allow policy are managed only if want has them, be they "": others attach theirs.
 func DiffAttributes(want, have Attributes) []Difference {
 	wanted, live := want.ManagedOn(have), have.Managed()
-	if _, managed := want[AttrPolicy]; !managed {
-		delete(live, AttrPolicy)
+	for _, name := range []string{AttrPolicy, AttrRedriveAllowPolicy} {
+		if _, managed := want[name]; !managed {
+			delete(live, name)
+		}
 	}
 	var out []Difference
 	for _, name := range slices.Sorted(maps.Keys(defaults)) {

@@ -1,6 +1,7 @@
 package sqs
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -166,7 +167,30 @@ type DeadEnd struct {
 	// SourceQueue is the name of the only queue whose messages SQS may move here; "" is the topic's work queue. A parked
 	// queue takes none.
 	SourceQueue string
+	// SourceQueues are the names of those queues if there are several.
+	SourceQueues []string
+	// Sources says who decides on them; "" is [SourcesListed].
+	Sources Sources
 }
+
+// Sources says which queues' messages SQS may move to a dead-letter queue.
+type Sources string
+
+// The ways to choose them.
+const (
+	// SourcesListed allows the source queues only.
+	SourcesListed Sources = "listed"
+	// SourcesAll allows every queue of the account and region.
+	SourcesAll Sources = "all"
+	// SourcesUnmanaged leaves the queue's redrive-allow policy as it is.
+	SourcesUnmanaged Sources = "unmanaged"
+)
+
+// SourceModes lists every way, the default first.
+func SourceModes() []Sources { return []Sources{SourcesListed, SourcesAll, SourcesUnmanaged} }
+
+// MaxSourceQueues is how many queues a redrive-allow policy can name.
+const MaxSourceQueues = 10
 
 // QueueName is the queue's name: its own, or the convention's.
 func (e DeadEnd) QueueName() string {
@@ -180,12 +204,12 @@ func (e DeadEnd) QueueName() string {
 	}
 }
 
-// SourceQueueName is the name of the queue whose messages SQS moves to a dead-letter queue.
-func (e DeadEnd) SourceQueueName() string {
-	if e.SourceQueue == "" {
-		return e.WorkQueueName()
+// SourceQueueNames are the names of the queues whose messages SQS moves to a dead-letter queue, as far as they are listed.
+func (e DeadEnd) SourceQueueNames() []string {
+	if len(e.SourceQueues) > 0 {
+		return e.SourceQueues
 	}
-	return e.SourceQueue
+	return []string{cmp.Or(e.SourceQueue, e.WorkQueueName())}
 }
 
 // deadLetterVia is the way to the dead-letter queue with the zero value spelled out.

@@ -40,18 +40,38 @@ func (e DeadEnd) Validate() error {
 	if err := e.validateDeadEnd(e.Role, e.QueueName()); err != nil {
 		return err
 	}
+	if err := e.validateSources(); err != nil {
+		return err
+	}
+	return e.QueueSettings.validate(e.FIFO)
+}
+
+func (e DeadEnd) validateSources() error {
+	attribute, names := "source_queues", e.SourceQueues
+	if e.SourceQueue != "" {
+		attribute, names = "source_queue", []string{e.SourceQueue}
+	}
 	switch {
-	case e.SourceQueue == "":
-	case e.Role == topology.RoleParked:
-		return fmt.Errorf("source_queue %q: SQS moves no messages to a parked queue, consumers send them there; leave it out", e.SourceQueue)
-	case e.SourceQueue == e.QueueName():
-		return fmt.Errorf("source_queue %q: this is the dead-letter queue itself; name the queue whose messages it takes", e.SourceQueue)
-	default:
-		if err := e.validateSQSQueue("source_queue", e.SourceQueue); err != nil {
+	case e.SourceQueue != "" && len(e.SourceQueues) > 0:
+		return fmt.Errorf("source_queue %q and source_queues: they say the same thing; name all queues in source_queues", e.SourceQueue)
+	case e.Role == topology.RoleParked && (len(names) > 0 || e.Sources != ""):
+		return fmt.Errorf("%s %s: SQS moves no messages to a parked queue, consumers send them there; leave it out", attribute, topology.QuotedList(names))
+	case e.Sources != "" && !slices.Contains(SourceModes(), e.Sources):
+		return fmt.Errorf("allowed_sources %q: use one of %s", e.Sources, topology.QuotedList(SourceModes()))
+	case len(names) > 0 && e.Sources != "" && e.Sources != SourcesListed:
+		return fmt.Errorf("%s %s: under allowed_sources = %q no queue is listed; leave one of them out", attribute, topology.QuotedList(names), e.Sources)
+	case len(names) > MaxSourceQueues:
+		return fmt.Errorf("source_queues: there are %d, and SQS takes %d; use allowed_sources = %q", len(names), MaxSourceQueues, SourcesAll)
+	}
+	for _, name := range names {
+		if name == e.QueueName() {
+			return fmt.Errorf("%s %q: this is the dead-letter queue itself; name the queue whose messages it takes", attribute, name)
+		}
+		if err := e.validateSQSQueue(attribute, name); err != nil {
 			return err
 		}
 	}
-	return e.QueueSettings.validate(e.FIFO)
+	return nil
 }
 
 func (s Spec) validateDeadEnds() error {
