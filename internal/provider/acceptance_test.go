@@ -22,6 +22,9 @@ import (
 
 func TestMain(m *testing.M) {
 	brokertest.AtOnce(6) // most of their time they wait for the broker's statistics
+	if err := quietLogs(); err != nil {
+		panic(err) // outside of a test
+	}
 	code := m.Run()
 	removeBuilt()
 	os.Exit(code)

@@ -9,6 +9,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // invoke carries an action out as terraform apply does, and returns what it told on the way.
@@ -124,6 +125,7 @@ func TestReplayAction(t *testing.T) {
 // TestReplayActionOfShards: messages of a topic that is sequenced over shards go back to the exchange that spreads them, by
 // the key that they had.
 func TestReplayActionOfShards(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(`
 resource "redeliver_rabbitmq_dead_letter_queue" "ledger" {

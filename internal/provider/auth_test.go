@@ -58,6 +58,7 @@ func TestAuthenticationThatCannotWorkNamesTheAttribute(t *testing.T) {
 
 // TestTokenAuthenticatesAnApply is the whole way with a real issuer: an apply by a token in a file, a plan after it expired.
 func TestTokenAuthenticatesAnApply(t *testing.T) {
+	testtier.Full(t)
 	if os.Getenv("TF_ACC") == "" {
 		t.Skip("no TF_ACC: run make test")
 	}
@@ -170,7 +171,7 @@ func TestSecretsAreNowhere(t *testing.T) {
 				}
 				c := b.commandLine(shop)
 				log := filepath.Join(c.dir, "log")
-				c.env = append(c.env, "TF_LOG=TRACE", "TF_LOG_PATH="+log)
+				c.setenv("TF_LOG=TRACE", "TF_LOG_PATH="+log)
 				written := "provider \"redeliver\" {}\n"
 				if from == "environment" {
 					for _, variable := range used {

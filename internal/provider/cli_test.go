@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -15,8 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 )
 
-// built is the provider's binary, made once for all tests that run the command line itself: plugin-testing shows no
-// warnings and no text of a plan.
+// built is the provider's binary, made once for all tests whose provider is a process of its own.
 var built struct {
 	once sync.Once
 	dir  string
@@ -43,11 +43,15 @@ func removeBuilt() {
 	}
 }
 
-// commandLine is a working directory in which the real command line runs with the real provider.
+// commandLine is a working directory in which the real command line runs: plugin-testing shows no warnings and no text of a
+// plan. The provider is served by the test, see attach, which takes half the CPU time of a process of its own.
 type commandLine struct {
 	b        *bundle
 	dir, bin string
-	env      []string
+	// env is the command line's environment. A provider that the test serves sees the variables in it that are its own.
+	env []string
+	// ownProcess is set by setenv.
+	ownProcess bool
 }
 
 // commandLine makes a working directory with this configuration.
@@ -62,21 +66,54 @@ func (b *bundle) commandLine(config string) *commandLine {
 	if c.bin == "" {
 		b.t.Skip("neither terraform nor tofu is on PATH")
 	}
-	provider, err := buildProvider()
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	rc := filepath.Join(c.dir, "cli.tfrc")
-	c.write("cli.tfrc", fmt.Sprintf("provider_installation {\n  dev_overrides { \"redeliver/redeliver\" = %q }\n  direct {}\n}\n", provider))
 	for _, variable := range os.Environ() {
 		// What the test's provider is configured with is in the test.
 		if !strings.HasPrefix(variable, "REDELIVER_") && !strings.HasPrefix(variable, "TF_") {
 			c.env = append(c.env, variable)
 		}
 	}
-	c.env = append(c.env, "TF_CLI_CONFIG_FILE="+rc, "CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1")
+	c.env = append(c.env, "CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1")
 	c.configure(config)
 	return c
+}
+
+// setenv sets variables that a provider has to be a process of its own for: those of AWS, of proxies and of logs.
+func (c *commandLine) setenv(variables ...string) {
+	c.b.t.Helper()
+	c.env = append(c.env, variables...)
+	if c.ownProcess {
+		return
+	}
+	provider, err := buildProvider()
+	if err != nil {
+		c.b.t.Fatal(err)
+	}
+	c.write("cli.tfrc", fmt.Sprintf("provider_installation {\n  dev_overrides { \"redeliver/redeliver\" = %q }\n  direct {}\n}\n", provider))
+	c.env = append(c.env, "TF_CLI_CONFIG_FILE="+filepath.Join(c.dir, "cli.tfrc"))
+	c.ownProcess = true
+}
+
+// command makes a command that has a provider until the test calls end.
+func (c *commandLine) command(args ...string) (cmd *exec.Cmd, end func()) {
+	c.b.t.Helper()
+	cmd = exec.CommandContext(c.b.t.Context(), c.bin, args...)
+	cmd.Dir, cmd.Env = c.dir, c.env
+	if c.ownProcess {
+		return cmd, func() {}
+	}
+	attached, end := attach(c.b.t, c.getenv)
+	cmd.Env = append(slices.Clone(c.env), attached)
+	return cmd, end
+}
+
+// getenv reads the command line's environment.
+func (c *commandLine) getenv(name string) string {
+	for _, variable := range slices.Backward(c.env) {
+		if value, ok := strings.CutPrefix(variable, name+"="); ok {
+			return value
+		}
+	}
+	return ""
 }
 
 // configure replaces the configuration.
@@ -95,8 +132,8 @@ func (c *commandLine) write(name, content string) {
 // try runs a command and returns what it printed.
 func (c *commandLine) try(args ...string) (string, error) {
 	c.b.t.Helper()
-	cmd := exec.CommandContext(c.b.t.Context(), c.bin, args...)
-	cmd.Dir, cmd.Env = c.dir, c.env
+	cmd, end := c.command(args...)
+	defer end()
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -105,8 +142,9 @@ func (c *commandLine) try(args ...string) (string, error) {
 func (c *commandLine) interrupt(when func() bool, args ...string) string {
 	c.b.t.Helper()
 	var out bytes.Buffer
-	cmd := exec.CommandContext(c.b.t.Context(), c.bin, args...)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = c.dir, c.env, &out, &out
+	cmd, end := c.command(args...)
+	defer end()
+	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Start(); err != nil {
 		c.b.t.Fatal(err)
 	}
@@ -169,8 +207,8 @@ type stateResource struct {
 // state is what the command line knows now, by address.
 func (c *commandLine) state() map[string]stateResource {
 	c.b.t.Helper()
-	cmd := exec.CommandContext(c.b.t.Context(), c.bin, "show", "-json")
-	cmd.Dir, cmd.Env = c.dir, c.env
+	cmd, end := c.command("show", "-json")
+	defer end()
 	out, err := cmd.Output()
 	if err != nil {
 		c.b.t.Fatal(err)

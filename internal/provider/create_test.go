@@ -257,6 +257,7 @@ func TestTaintedResourceIsReplacedWithDeleteNonEmptyOfTheSameApply(t *testing.T)
 }
 
 func TestCreateThatFailsNeverDeletesWhatItAdopted(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	b.request("PUT", "queues/%s/orders", map[string]any{"durable": true})
 	b.request("POST", "bindings/%s/e/amq.topic/q/orders", map[string]any{"routing_key": "mine"})

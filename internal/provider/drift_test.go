@@ -130,6 +130,7 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 }
 
 func TestTierThatIsMissingIsMadeAgain(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(`
 resource "redeliver_rabbitmq_hold_ladder" "orders" {
@@ -181,6 +182,7 @@ func TestMissingRoutesAreShownAndRepaired(t *testing.T) {
 }
 
 func TestMissingWayHomeIsShownAndRepaired(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	// A binding of the topic's own that repeats the convention's is still the convention's.
 	c := b.commandLine(b.provider + losing(`
@@ -245,6 +247,7 @@ func TestIgnoredArgumentsAreLeftAsTheyAre(t *testing.T) {
 }
 
 func TestClassicQueueWithoutItsTypeWrittenOutIsNoDrift(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(shovePair("")))
 	c.apply()
@@ -272,6 +275,7 @@ func TestClassicQueueStaysClassicWhereTheVHostsDefaultIsQuorum(t *testing.T) {
 }
 
 func TestExtraArgumentsKeepTheirTypes(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(length string) string {
 		return b.provider + losing(fmt.Sprintf(`

@@ -41,7 +41,7 @@ func TestExamplesAreApplied(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no examples: %v", err)
 	}
-	for _, path := range files {
+	for _, path := range testtier.Sample(t, 8, files) {
 		t.Run(strings.TrimPrefix(path, examplesDir+"/"), func(t *testing.T) {
 			c := exampleLine(t, path)
 			c.apply()
@@ -147,6 +147,6 @@ func sqsExampleLine(t *testing.T, text string) *commandLine {
 		c.write("main.tf", text)
 	}
 	key, secret := service.Credentials()
-	c.env = append(c.env, "AWS_REGION="+service.Region(), "AWS_ENDPOINT_URL_SQS="+service.Endpoint(), "AWS_ACCESS_KEY_ID="+key, "AWS_SECRET_ACCESS_KEY="+secret, "AWS_ACCOUNT_ID="+service.Account())
+	c.setenv("AWS_REGION="+service.Region(), "AWS_ENDPOINT_URL_SQS="+service.Endpoint(), "AWS_ACCESS_KEY_ID="+key, "AWS_SECRET_ACCESS_KEY="+secret, "AWS_ACCOUNT_ID="+service.Account())
 	return c
 }

@@ -1,9 +1,14 @@
 package provider
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+)
 
 // TestPlanSaysThatNoRetryWaitsInAHoldQueue: hold_from is longer than the longest of 5s, 30s and 2m.
 func TestPlanSaysThatNoRetryWaitsInAHoldQueue(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	const summary = "No retry waits in a hold queue"
 	c := b.commandLine(b.provider + orders(`retry = { strategy = "hybrid", hold_from = "3m" }`))

@@ -142,14 +142,14 @@ func TestHTTPProxyOfTheEnvironment(t *testing.T) {
 	b := setup(t)
 	forward := newForwardProxy(t, b.managementAddress(), "", "")
 	c := b.commandLine(b.blockAt("http://rabbit.invalid:15672", b.broker.Username(), b.broker.Password(), "max_retries = 0") + shop)
-	c.env = append(c.env, "HTTP_PROXY="+forward.url("", ""))
+	c.setenv("HTTP_PROXY=" + forward.url("", ""))
 	c.apply()
 	b.mustExist("exchanges/%s/shop")
 	through := forward.requests.Load()
 	if through == 0 {
 		t.Error("no request came through the proxy")
 	}
-	c.env = append(c.env, "NO_PROXY=.invalid")
+	c.setenv("NO_PROXY=.invalid")
 	expect(t, c.planFails(), "RabbitMQ does not answer", "there is no host of this name")
 	if again := forward.requests.Load(); again != through {
 		t.Errorf("%d requests came through the proxy that were not to", again-through)

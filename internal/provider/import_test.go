@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // odd are names that a path, a query, a regular expression or HCL may get wrong.
@@ -20,6 +21,7 @@ var odd = []string{
 // TestOddNames provisions and imports names that hold what AMQP allows: as topic, dead-letter queue, exchange, routing
 // key, argument and vhost.
 func TestOddNames(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	b.vhost += ` /@%?#;ü"'`
 	path := "/api/vhosts/" + url.PathEscape(b.vhost)
@@ -143,6 +145,7 @@ resource "redeliver_rabbitmq_binding" "shop" {
 }
 
 func TestImportOfAQueueThatDiffersShowsWhatDiffers(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	b.request("PUT", "queues/%s/orders", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "classic", "x-message-ttl": 1000}})
 	b.request("PUT", "queues/%s/orders-dlq", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "quorum", "x-delivery-limit": 5}})

@@ -242,6 +242,7 @@ resource "redeliver_rabbitmq_binding" "orders" {
 }
 
 func TestReplacedQueueWhoseExchangeIsGoneIsAWarning(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + shovePair(""))
 	c.apply()

@@ -208,7 +208,7 @@ func (i *interrupted) finished(n int) {
 }
 
 func TestInterruptedMigrationIsFinished(t *testing.T) {
-	for _, kind := range interruptibles() {
+	for _, kind := range testtier.Sample(t, 1, interruptibles()) {
 		ways := map[string]func(i *interrupted){
 			"by the same configuration": func(i *interrupted) {
 				expect(i.t, i.c.apply(), fmt.Sprintf("Warning: Queue %q was migrated", i.queue), "went on with what an earlier apply had begun")
@@ -375,7 +375,7 @@ func TestMovedTopicIsRefusedWhileItHoldsMessages(t *testing.T) {
 		"to another name":  func(*bundle, string) string { return `name = "purchases"` },
 		"to another vhost": func(_ *bundle, other string) string { return fmt.Sprintf("name = \"orders\"\n vhost = %q", other) },
 	} {
-		for _, on := range []string{rmqprovider.OnChangeReplace, rmqprovider.OnChangeMigrate} {
+		for _, on := range testtier.Sample(t, 1, []string{rmqprovider.OnChangeReplace, rmqprovider.OnChangeMigrate}) {
 			t.Run(name+", "+on, func(t *testing.T) {
 				b := setup(t)
 				config := func(identity string) string {
@@ -433,6 +433,7 @@ func TestDriftIsRepairedByMigration(t *testing.T) {
 
 // TestDeadLetterQueueIsMigrated migrates it under the topic that points at it, by its exchange.
 func TestDeadLetterQueueIsMigrated(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(more string) string {
 		return b.provider + `
@@ -525,6 +526,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 // TestBindingOfAnInterruptedMigration: the binding of a resource of its own is at the switch, and belongs to that resource
 // there too.
 func TestBindingOfAnInterruptedMigration(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	config := func(limit int, bindings ...string) string {
@@ -606,6 +608,7 @@ func TestPlanOfAMigration(t *testing.T) {
 }
 
 func TestPlansOfMigrationsShareTheirReads(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	var requests counting

@@ -79,6 +79,7 @@ resource "redeliver_rabbitmq_binding" "orders" {
 
 // TestPlanOfAReplacementSaysNothingOfWhatItReplaces: the old queue is there, and goes first.
 func TestPlanOfAReplacementSaysNothingOfWhatItReplaces(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	const more = `
 resource "redeliver_rabbitmq_binding" "more" {
@@ -360,6 +361,7 @@ func TestPlansTakeAFewRequestsWhateverTheirSize(t *testing.T) {
 // TestAppliesReadNothingPerTopic: the plans inside an apply ask nothing once it writes, and what it creates it looks for in lists,
 // so that it reads as much whatever the number of topics.
 func TestAppliesReadNothingPerTopic(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	var requests counting

@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // shop is the smallest resource there is.
@@ -270,6 +271,7 @@ output "names" { value = provider::redeliver::build_names("orders", "redeliver",
 }
 
 func TestEndpointThatAnotherResourceMakes(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(version string) string {
 		return fmt.Sprintf(`
@@ -308,6 +310,7 @@ resource "redeliver_rabbitmq_binding" "orders" {
 }
 
 func TestAQueueWhoseNameIsNotKnownYetIsReplaced(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(name string) string {
 		return b.provider + fmt.Sprintf(`

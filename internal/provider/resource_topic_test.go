@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/tfjsonpath"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
@@ -105,6 +106,7 @@ resource "redeliver_rabbitmq_binding" "orders" {
 }
 
 func TestDeadLetterQueueIsReplacedWhenItsNameChanges(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(name string) string {
 		return b.provider + losing(fmt.Sprintf(`

@@ -18,6 +18,7 @@ import (
 )
 
 func TestSequencedTopicHasASingleActiveConsumer(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(more string) string { return b.provider + losing(orders(more)) }
 	c := b.commandLine(config("sequenced = true"))
@@ -204,6 +205,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 }
 
 func TestShardsArePlannedWhileABindingIsNotKnownYet(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pending("key", `"order.*"`) + shards(2, `bindings = [{ exchange = "amq.topic", routing_key = terraform_data.key.output }]`))
 	out := c.plan()

@@ -125,6 +125,7 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 }
 
 func TestDriftOfPoliciesIsRepaired(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + viaPolicy(losing(orders(""))))
 	c.apply()
@@ -275,6 +276,7 @@ func TestSwitchingSettingsViaReplaces(t *testing.T) {
 
 // What waits in a hold queue while its delay changes comes home.
 func TestHoldQueuesWhoseDelayChangesInPlace(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(delay string) string {
 		return b.provider + viaPolicy(fmt.Sprintf(`
@@ -310,6 +312,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 }
 
 func TestShardsWithPolicies(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(more string) string {
 		return b.provider + viaPolicy(fmt.Sprintf(`

@@ -32,7 +32,7 @@ func (c *commandLine) awsAt(url string) {
 		"AWS_ENDPOINT_URL": url, "AWS_EC2_METADATA_SERVICE_ENDPOINT": url, "AWS_CONTAINER_CREDENTIALS_FULL_URI": url, "HTTP_PROXY": url, "HTTPS_PROXY": url, "NO_PROXY": "127.0.0.1,localhost",
 		"AWS_CONFIG_FILE": "/dev/null", "AWS_SHARED_CREDENTIALS_FILE": "/dev/null", "AWS_REGION": "eu-west-1",
 	} {
-		c.env = append(c.env, name+"="+value)
+		c.setenv(name + "=" + value)
 	}
 }
 
@@ -55,7 +55,7 @@ func TestSQSAlone(t *testing.T) {
 	b := setupSQS(t)
 	server := nobody(t)
 	c := b.commandLine(b.config(sqsOrders("")))
-	c.env = append(c.env, "AWS_EC2_METADATA_SERVICE_ENDPOINT="+server.URL)
+	c.setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT=" + server.URL)
 	out := c.apply() + c.plan() + c.apply("-destroy")
 	expectNot(t, out, "RabbitMQ")
 }
@@ -70,7 +70,7 @@ func TestSQSNotConfigured(t *testing.T) {
 		"is no endpoint of AWS":                  strings.Replace(b.provider, "account_id", "#", 1),
 	} {
 		c := b.commandLine(config + strings.ReplaceAll(sqsOrders(""), "TOPIC", b.topic))
-		c.env = append(c.env, "AWS_REGION=", "AWS_DEFAULT_REGION=", "AWS_CONFIG_FILE=/dev/null", "AWS_SHARED_CREDENTIALS_FILE=/dev/null", "AWS_PROFILE=")
+		c.setenv("AWS_REGION=", "AWS_DEFAULT_REGION=", "AWS_CONFIG_FILE=/dev/null", "AWS_SHARED_CREDENTIALS_FILE=/dev/null", "AWS_PROFILE=")
 		out := c.planFails()
 		expect(t, out, want)
 		if n := strings.Count(out, "Error: "); n != 1 {
@@ -101,6 +101,7 @@ func TestSQSUnknownConfiguration(t *testing.T) {
 
 // TestSQSUnknownPolicy: a policy or a tag that another resource makes leaves the manifest known, which has neither.
 func TestSQSUnknownPolicy(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	const policy = `policy = jsonencode({ Version = "2012-10-17", Statement = [{ Sid = "sns", Effect = "Allow", Principal = { Service = "sns.amazonaws.com" }, Action = "sqs:SendMessage", ` +
 		`Resource = "arn:aws:sqs:us-east-1:000000000000:TOPIC", Condition = { ArnEquals = { "aws:SourceArn" = terraform_data.other.output } } }] })`
@@ -144,7 +145,7 @@ func TestSQSSecrets(t *testing.T) {
 	}
 	c.configure(config)
 	log := filepath.Join(c.dir, "log")
-	c.env = append(c.env, "TF_LOG=TRACE", "TF_LOG_PATH="+log)
+	c.setenv("TF_LOG=TRACE", "TF_LOG_PATH="+log)
 	out := c.apply() + c.plan()
 	written := readFile(t, log)
 	expect(t, written, "SQS request")

@@ -10,6 +10,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 func readFile(t *testing.T, path string) string {
@@ -77,6 +79,7 @@ func TestSQSImport(t *testing.T) {
 // TestSQSGeneratedConfiguration: what the command line writes down of queues that somebody made by hand is valid, and says
 // what the queues have.
 func TestSQSGeneratedConfiguration(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	b.make(b.name("-dlq"), map[string]string{"MessageRetentionPeriod": "1209600"})
 	b.make(b.topic, map[string]string{"VisibilityTimeout": "60", "MaximumMessageSize": "262144", "RedrivePolicy": fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":"4"}`, b.service.QueueARN(b.name("-dlq")))})

@@ -82,6 +82,7 @@ resource "redeliver_sqs_topic" "orders" {
 
 // TestSQSDeadLetterQueueRenamed: a dead-letter queue is replaced under its topic once the topic redrives elsewhere.
 func TestSQSDeadLetterQueueRenamed(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	config := func(more string) string {
 		return b.config(sqsDeadLetters(more) + `

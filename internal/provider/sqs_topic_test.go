@@ -187,6 +187,7 @@ func TestSQSOnFaux(t *testing.T) {
 
 // TestSQSDefaultTags: default tags are under a resource's own, and tags that somebody else set are drift.
 func TestSQSDefaultTags(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	b.provider = b.block(`default_tags = { team = "shop", stage = "test" }`)
 	config := func(tags string) string {

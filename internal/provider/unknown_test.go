@@ -14,6 +14,7 @@ func pending(name, value string) string {
 }
 
 func TestRetriesThatAreNotKnownYetReplaceTheQueueWhoseLimitFollows(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(retries, more string) string {
 		return b.provider + pending("retries", retries) + losing(fmt.Sprintf(`
@@ -55,6 +56,7 @@ func TestDriftIsPlannedWhileABindingIsNotKnownYet(t *testing.T) {
 }
 
 func TestDifferenceIsNotPlannedWhileIgnoreArgumentsIsNotKnownYet(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(ignored string) string {
 		return b.provider + pending("ignored", fmt.Sprintf("[%q]", ignored)) + losing(`
@@ -84,6 +86,7 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 // TestQueueIsMigratedAlsoWhileSomethingIsNotKnownYet: what is not known makes no replacement of a migration, with which
 // delete_non_empty would lose the messages.
 func TestQueueIsMigratedAlsoWhileSomethingIsNotKnownYet(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(key, limit, stated, ttl string) string {
 		return b.provider + pending("key", fmt.Sprintf("%q", key)) + pending("limit", limit) + pending("ttl", ttl) + fmt.Sprintf(`
