@@ -12,6 +12,8 @@ cd "$(dirname "$0")/.."
 TF_ACC_TERRAFORM_PATH=$(scripts/terraform.sh)
 export TF_ACC=1 TF_ACC_TERRAFORM_PATH CHECKPOINT_DISABLE=1
 unset TF_CLI_CONFIG_FILE
+# Every terraform ends before collecting garbage pays: that is a fifth of its CPU time.
+export GOGC=${GOGC:-400}
 
 # One seed for the random choices of all packages: REDELIVER_TEST_SEED=N make test repeats them.
 export REDELIVER_TEST_SEED=${REDELIVER_TEST_SEED:-$SRANDOM}

@@ -11,9 +11,11 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 func TestDedicatedNode(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	var log brokertest.SyncWriter
 	b := brokertest.Dedicated(t, brokertest.Options{

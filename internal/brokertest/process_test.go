@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 func TestProcessDiesWithItsParent(t *testing.T) {
@@ -34,6 +36,7 @@ func TestProcessDiesWithItsParent(t *testing.T) {
 }
 
 func TestNodeDiesWithItsParent(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	needBroker(t)
 	helper, line := startHelper(t, "broker")

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -33,6 +34,7 @@ func shortTimeout(s *rmqtopology.Spec) {
 // away; a handler that is too slow loses its message, and the log says why.
 // Before 4.3 either spends a retry.
 func TestConsumerTimeout(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	b := brokertest.Dedicated(t, brokertest.Options{Config: []string{
 		fmt.Sprintf("consumer_timeout = %d", consumerTimeout.Milliseconds()),

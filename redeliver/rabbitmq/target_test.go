@@ -63,6 +63,7 @@ func hurried() brokertest.Options {
 // TestDeadLetterQueueDeleted: under republish a message that cannot be set aside is rejected once, visibly, and not
 // looped: the broker keeps it until the queue is there again.
 func TestDeadLetterQueueDeleted(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	b := brokertest.Dedicated(t, hurried())
 	w := newWorldOn(t, b, strategies[topology.Republish])

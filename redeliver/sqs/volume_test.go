@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -17,7 +18,7 @@ import (
 
 var errBoom = errors.New("boom")
 
-// TestNothingIsLostOrStuck: 10,000 messages, every outcome at random, the
+// TestNothingIsLostOrStuck: many messages, every outcome at random, the
 // consumer stopped and started three times in between. Every message ends in one
 // place, by its body, and none is with two handlers at a time.
 func TestNothingIsLostOrStuck(t *testing.T) {
@@ -29,7 +30,7 @@ func TestNothingIsLostOrStuck(t *testing.T) {
 	for name, change := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			const n = 10_000
+			n := testtier.Size(1_000, 10_000)
 			w := onFaux(t, change...)
 			v := &volume{with: make(map[string]int), ended: make(map[string]redeliver.EventKind)}
 			all := ids(n)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 func TestUsage(t *testing.T) {
@@ -49,6 +50,7 @@ func TestRunCommandPassesSignalsToTheWholeGroup(t *testing.T) {
 }
 
 func TestWithBroker(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	if os.Getenv(brokertest.EnvAMQPURL) == "" {
 		t.Skip("no broker: run make test")

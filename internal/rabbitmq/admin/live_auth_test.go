@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
@@ -71,6 +72,7 @@ func TestLiveToken(t *testing.T) {
 
 // TestLiveTokenIsRenewed has a token expire and another one take its place, in requests and on a connection that is open.
 func TestLiveTokenIsRenewed(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	issuer := brokertest.NewIssuer(t)
 	b := brokertest.Dedicated(t, issuer.Options())
@@ -127,6 +129,7 @@ func secured(t *testing.T, prefix string, more ...string) (*brokertest.Broker, *
 }
 
 func TestLiveExternal(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	b, ca := secured(t, "ssl_options", "listeners.ssl.1 = {secure_ip}:{secure_port}")
 	vhost := brokertest.VHost(t, b)
@@ -164,6 +167,7 @@ func TestLiveExternal(t *testing.T) {
 // TestLiveManagementKnowsNoCertificates is what the documentation says of auth_mechanism: the management API checks a
 // client's certificate and takes nobody's name from it, on every version.
 func TestLiveManagementKnowsNoCertificates(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	b, ca := secured(t, "management.ssl", "management.ssl.ip = {secure_ip}", "management.ssl.port = {secure_port}")
 	user := map[string]string{"password": "p", "tags": "administrator"}

@@ -124,6 +124,7 @@ func TestStuckQueue(t *testing.T) {
 
 // TestStuckQueueThatWasBusy: it holds up no other one either, whatever its channels have carried.
 func TestStuckQueueThatWasBusy(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	b := brokertest.Dedicated(t, brokertest.Options{})
 	t.Run("however little credit its channel has left", func(t *testing.T) {

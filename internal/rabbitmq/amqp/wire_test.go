@@ -22,6 +22,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // TestOutgrownHeaders: what a broker adds makes a message's headers larger than
@@ -78,6 +79,7 @@ func refusedBare(t *testing.T, b *brokertest.Broker, vhost, queue string, why *a
 
 // TestFrameSizeOfTheBroker: messages are sent in frames that the broker takes, however many it has said it takes.
 func TestFrameSizeOfTheBroker(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	for _, frameMax := range []int{0, 512 << 10} {
 		b := brokertest.Dedicated(t, brokertest.Options{Config: []string{fmt.Sprintf("frame_max = %d", frameMax)}})
