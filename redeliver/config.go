@@ -32,14 +32,15 @@ type Config struct {
 
 	// MaxHeld bounds how many messages wait in this process to be retried or
 	// deferred. Each keeps a prefetch slot and some memory, and no worker. Past
-	// the bound a message that is to wait keeps its worker while it waits, so
-	// that a consumer whose every message fails slows down instead of taking in
-	// ever more. Messages whose copies were not taken by the broker are held beyond
+	// the bound a message that is to wait keeps its worker while it waits. Messages whose copies were not taken by the broker are held beyond
 	// it, up to Prefetch. Under hybrid, the rest of a long delay counts too that is
 	// waited here after the hold queues. Under broker_delayed it is Workers,
 	// whatever is said here.
 	//
-	// Defaults to 64, or to Prefetch - Workers where Prefetch is set.
+	// Defaults to Prefetch - Workers if Prefetch is set. If neither is set, up to
+	// 10,000 messages (64 MiB of bodies) wait on RabbitMQ, and Prefetch grows with
+	// them, so that messages which fail do not keep others from being delivered.
+	// For a sequenced topic and a dead-letter queue it is 64.
 	MaxHeld int
 
 	// Prefetch is how many unsettled messages the broker hands to this process:
@@ -54,7 +55,10 @@ type Config struct {
 	// On Amazon SQS messages wait for their retries in the queue, and Prefetch only
 	// bounds what this process has received.
 	//
-	// Defaults to Workers + MaxHeld; on a standard queue of Amazon SQS, where
+	// After a start, redelivered messages come one at a time, for ten seconds at
+	// most: one that ends the process then takes no others along.
+	//
+	// Defaults to Workers + MaxHeld, which is 72 at first; on a standard queue of Amazon SQS, where
 	// neither is set, to Workers + 20.
 	Prefetch int
 

@@ -39,8 +39,8 @@
 //
 // The manifest's strategy says it, and the handler need not know.
 //
-//   - in_place, the default: in this process, unacknowledged on the broker. It occupies a prefetch slot and no worker;
-//     [Config].MaxHeld bounds how many do. Nothing is published, so the consumer's user needs read permission on one queue
+//   - in_place, the default: in this process, unacknowledged on the broker. It occupies no worker, and by default the
+//     consumer asks for more messages while up to 10,000 wait ([Config].MaxHeld). Nothing is published, so the consumer's user needs read permission on one queue
 //     and nothing else. On a quorum queue the broker counts the retries, and other consumers of the queue see the same
 //     count. A classic queue counts nothing: there the retry is handed to a handler of this same process, and the count is
 //     lost with the process.
@@ -52,6 +52,14 @@
 //
 // On Amazon SQS, in_place means the queue itself: the message is invisible for the
 // delay, and the service counts every delivery, a deferred one too.
+//
+// # When everything fails
+//
+// If 64 messages in a row return Retry with an error, and none succeeds, the
+// handler is taken to lack something, such as a database. From then on one
+// message at a time is tried, after pauses of up to five seconds, until one
+// succeeds. So an outage does not spend the retries of the whole backlog.
+// [Health] and the log say so.
 //
 // # Order
 //

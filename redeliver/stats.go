@@ -49,6 +49,9 @@ type Stats struct {
 	// that was to be set aside is rejected once. SetAsideFailures are the same by queue, nil without any.
 	SetAsideFailed   uint64
 	SetAsideFailures map[string]uint64
+	// HeldFull counts the messages that were to wait when as many waited as may (see Config.MaxHeld): others are taken in only
+	// as those end.
+	HeldFull uint64
 	// HandedBack counts the messages that were given back to the broker before their wait was over, because the consumer
 	// timeout or a shutdown was near, or before they were started.
 	HandedBack uint64
@@ -107,6 +110,7 @@ func (s Stats) Add(o Stats) Stats {
 		}
 		s.SetAsideFailures = sum
 	}
+	s.HeldFull += o.HeldFull
 	s.HandedBack += o.HandedBack
 	s.Dropped += o.Dropped
 	s.SessionsLost += o.SessionsLost

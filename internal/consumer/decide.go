@@ -345,14 +345,3 @@ func (p *Policy) reject(cause Cause, err error) Action {
 		return Action{Fate: FateDeadLettered, Verb: VerbDeadLetter, Reason: err, Cause: cause}
 	}
 }
-
-// shutdownVerb is how a delivery with this action is given back when the
-// consumer shuts down before the wait is over. A retry that the broker counts
-// stays a counted one, so that max_retries means the same across restarts;
-// anything else goes back as cheaply as the broker can.
-func (a Action) shutdownVerb() Verb {
-	if a.Verb == VerbRequeue {
-		return VerbRequeue
-	}
-	return VerbHandBack
-}

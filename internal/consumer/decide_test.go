@@ -251,17 +251,6 @@ func TestDecideUnpublished(t *testing.T) {
 	}
 }
 
-func TestShutdownVerb(t *testing.T) {
-	t.Parallel()
-	for verb, want := range map[Verb]Verb{
-		verbNone: VerbHandBack, VerbRequeue: VerbRequeue, VerbAgain: VerbHandBack, VerbPublish: VerbHandBack, VerbHandBack: VerbHandBack,
-	} {
-		if got := (Action{Verb: verb}).shutdownVerb(); got != want {
-			t.Errorf("%s: given back with %s, want %s", verb, got, want)
-		}
-	}
-}
-
 func TestRetryCountIsClamped(t *testing.T) {
 	t.Parallel()
 	p := testPolicy()

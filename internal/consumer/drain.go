@@ -114,10 +114,10 @@ func (c *Consumer) drain(stopHolds chan<- struct{}, holdsStopped <-chan struct{}
 // giveBackAll gives back what is ready and what is held.
 func (c *Consumer) giveBackAll(s *session) {
 	for _, t := range c.ready.take(s) {
-		c.giveBack(t, Action{}, redeliver.ErrDraining)
+		c.giveBack(t, redeliver.ErrDraining)
 	}
 	for _, x := range c.holds.take(s) {
-		c.giveBack(x.task, x.next, redeliver.ErrDraining)
+		c.giveBack(x.task, redeliver.ErrDraining)
 	}
 }
 

@@ -52,7 +52,7 @@ func TestDrain(t *testing.T) {
 		if took := time.Since(start); took != 6*time.Second {
 			t.Errorf("drained in %s, want the 6s of the slowest handler", took)
 		}
-		want := map[string]Verb{"retried": VerbRequeue, "deferred": VerbHandBack, "not started": VerbHandBack, "acks": VerbAck, "retries": VerbRequeue}
+		want := map[string]Verb{"retried": VerbHandBack, "deferred": VerbHandBack, "not started": VerbHandBack, "acks": VerbAck, "retries": VerbHandBack}
 		for id, verb := range want {
 			if got := b.verbs(id); !slices.Equal(got, []Verb{verb}) {
 				t.Errorf("%s settled with %v, want %v", id, got, verb)

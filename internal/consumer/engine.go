@@ -58,6 +58,8 @@ type Consumer struct {
 	health   *vitals
 	ready    *readyQueue
 	holds    *holds
+	window   window
+	outage   outage
 	lanes    *lanes // nil where the topic is not sequenced
 
 	// workers are the goroutines that call the handler. Each has a slot.
@@ -144,6 +146,12 @@ func New(o Options) (*Consumer, error) {
 	var err error
 	if c.transport, c.publisher, err = o.Connect(manifest, c.queue, policy.Targets()); err != nil {
 		return nil, err
+	}
+	if _, ok := c.transport.(Widener); ok && !policy.Sequenced && !o.Dead && policy.Strategy != topology.BrokerDelayed {
+		c.window.proving.Store(true)
+		if o.Config.Prefetch == 0 && o.Config.MaxHeld == 0 {
+			c.window.grows, c.holds.limit = true, maxWaiting
+		}
 	}
 	return c, nil
 }
@@ -232,7 +240,7 @@ func (c *Consumer) subscribe(ctx context.Context) (Session, error) {
 			return nil, err
 		}
 	}
-	return c.transport.Subscribe(ctx, c.cfg.Prefetch)
+	return c.transport.Subscribe(ctx, c.window.first(c.cfg.Prefetch))
 }
 
 var (

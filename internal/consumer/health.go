@@ -177,10 +177,22 @@ func (c *Consumer) Health() redeliver.Health {
 			degraded("messages could not be set aside in queue %q (%d so far): %v", target, t.count, t.err)
 		}
 	}
-	if full, inHand := c.holds.full(); full && inHand > 0 {
+	if c.ready.isPaused() {
+		degraded("it is paused: no message is handled until Resume is called")
+	}
+	if since, last := c.outage.state(); last != nil {
+		degraded("every message has failed since %s, so one at a time is tried: look at what the handler needs (%v)", since.Format(time.RFC3339), last)
+	}
+	full, inHand := c.holds.full()
+	switch {
+	case c.full():
+		waiting, _ := c.holds.size()
+		degraded("%d messages wait for a retry, which is as many as may (%d deferred): others are delivered only as these end; "+
+			"look at why they fail, shorten their delays, or use the strategy hybrid", waiting, inHand)
+	case full && inHand > 0:
 		degraded("as many messages wait as may (max_held %d), %d of them deferred: what they wait for may be behind them in the queue; "+
 			"raise MaxHeld, or Reject what waits too long", c.cfg.MaxHeld, inHand)
-	} else if full {
+	case full:
 		degraded("as many messages wait as may (max_held %d): workers wait with theirs, and take in no more", c.cfg.MaxHeld)
 	}
 	if c.lanes != nil {
@@ -207,8 +219,9 @@ func (c *Consumer) Health() redeliver.Health {
 	return h
 }
 
-// tellFull logs, now and then, that no more messages can be held.
+// tellFull counts, and logs now and then, that no more messages can be held.
 func (c *Consumer) tellFull() {
+	c.counters.heldFull.Add(1)
 	now := c.clock.Now()
 	c.health.mu.Lock()
 	tell := now.Sub(c.health.toldFull) >= time.Minute
@@ -218,7 +231,7 @@ func (c *Consumer) tellFull() {
 	c.health.mu.Unlock()
 	if tell {
 		_, deferred := c.holds.full()
-		c.log.Warn("as many messages wait as may: workers wait with theirs until one of them is due; what deferred messages wait for may be behind them in the queue",
-			"max_held", c.cfg.MaxHeld, "deferred", deferred)
+		c.log.Warn("as many messages wait as may: others are taken in only as these end; what deferred messages wait for may be behind them in the queue; "+
+			"look at why they fail, or shorten their delays", "max_held", c.holds.limit, "deferred", deferred)
 	}
 }

@@ -17,8 +17,8 @@ type holds struct {
 
 	mu    sync.Mutex
 	tasks heldHeap
-	// deferred is how many of tasks were deferred.
-	deferred int
+	// deferred is how many of tasks were deferred, and bytes the size of all bodies.
+	deferred, bytes int
 	// closed: a shutdown has begun and nothing is held any more.
 	closed bool
 }
@@ -173,11 +173,18 @@ func (h *holds) len() int {
 	return len(h.tasks)
 }
 
-// count keeps the number of deferred tasks. h.mu is held.
+// count keeps the sums. h.mu is held.
 func (h *holds) count(x *held, by int) {
+	h.bytes += by * len(x.Message.Body)
 	if x.next.Fate == FateDeferred {
 		h.deferred += by
 	}
+}
+
+func (h *holds) size() (tasks, bytes int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.tasks), h.bytes
 }
 
 // full says whether as many tasks are held as may be, and how many of them were deferred.

@@ -21,8 +21,10 @@ type readyQueue struct {
 	// wakes the next one if there is more to do, so that a burst of short tasks does not wake every worker.
 	idle   int
 	waking bool
-	// stopped: no worker gets another task.
-	stopped bool
+	// stopped: no worker gets another task. paused: none does for now.
+	stopped, paused bool
+	// probing: one task is handed out at a time, and the next one after probed. probe says that one is.
+	probing, trying bool
 }
 
 func newReadyQueue() *readyQueue {
@@ -50,7 +52,7 @@ func (q *readyQueue) push(t *task) {
 
 // wakes says whether a worker is to be woken, by the caller. q.mu is held.
 func (q *readyQueue) wakes() bool {
-	if q.waking || q.idle == 0 || q.head == len(q.tasks) {
+	if q.waking || q.idle == 0 || !q.available() {
 		return false
 	}
 	q.waking = true
@@ -58,10 +60,42 @@ func (q *readyQueue) wakes() bool {
 	return true
 }
 
+// available says whether a worker may have a task. q.mu is held.
+func (q *readyQueue) available() bool {
+	return q.head < len(q.tasks) && !q.paused && (!q.probing || !q.trying)
+}
+
+// change changes what is available.
+func (q *readyQueue) change(how func()) {
+	q.mu.Lock()
+	how()
+	wake := q.wakes()
+	q.mu.Unlock()
+	if wake {
+		q.filled.Signal()
+	}
+}
+
+func (q *readyQueue) pause(on bool)  { q.change(func() { q.paused = on }) }
+func (q *readyQueue) probe(on bool)  { q.change(func() { q.probing, q.trying = on, false }) }
+func (q *readyQueue) probed()        { q.change(func() { q.trying = false }) }
+func (q *readyQueue) isPaused() bool { q.mu.Lock(); defer q.mu.Unlock(); return q.paused }
+
+// fewestRetries puts the task first that has been tried least. q.mu is held.
+func (q *readyQueue) fewestRetries() {
+	least := q.head
+	for i := q.head + 1; i < len(q.tasks); i++ {
+		if q.tasks[i].retries() < q.tasks[least].retries() {
+			least = i
+		}
+	}
+	q.tasks[q.head], q.tasks[least] = q.tasks[least], q.tasks[q.head]
+}
+
 // pop waits for a task. It returns false once the queue was stopped.
 func (q *readyQueue) pop() (*task, bool) {
 	q.mu.Lock()
-	for q.head == len(q.tasks) && !q.stopped {
+	for !q.available() && !q.stopped {
 		q.idle++
 		q.activity.add(-1)
 		q.filled.Wait()
@@ -72,7 +106,12 @@ func (q *readyQueue) pop() (*task, bool) {
 		q.mu.Unlock()
 		return nil, false
 	}
+	if q.probing {
+		q.fewestRetries()
+		q.trying = true
+	}
 	t := q.tasks[q.head]
+	t.probe = q.probing
 	q.tasks[q.head] = nil
 	if q.head++; q.head == len(q.tasks) {
 		q.tasks, q.head = q.tasks[:0], 0

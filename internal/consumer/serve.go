@@ -175,7 +175,7 @@ func (c *Consumer) giveBackLate(s *session) {
 	c.log.Warn("messages handed back that waited for a worker until the broker's consumer timeout was near; handle them faster, or lower Prefetch",
 		"messages", len(late), "workers", c.cfg.Workers, "prefetch", c.cfg.Prefetch)
 	for _, t := range late {
-		c.giveBack(t, Action{}, errNotStarted)
+		c.giveBack(t, errNotStarted)
 	}
 }
 

@@ -71,6 +71,20 @@ func (s *Shards) Health() redeliver.Health {
 	return redeliver.JoinHealth(s.topic, parts...)
 }
 
+// Pause hands no more messages to the handler until Resume.
+func (s *Shards) Pause() {
+	for _, engine := range s.engines {
+		engine.Pause()
+	}
+}
+
+// Resume ends a pause.
+func (s *Shards) Resume() {
+	for _, engine := range s.engines {
+		engine.Resume()
+	}
+}
+
 // ResetSequence lets the messages of a key be handled again after one of them
 // failed for good under redeliver.FailAll. It returns false when none had.
 func (s *Shards) ResetSequence(key string) bool {

@@ -17,7 +17,7 @@ type counters struct {
 	exhausted, tooOld, delayTooLong                           atomic.Uint64
 	undecodable, oversized, panicked, timedOut                atomic.Uint64
 	republished, hopped, holdQueueMissing, setAsideFailed     atomic.Uint64
-	handedBack, dropped, sessionsLost, reconnects             atomic.Uint64
+	heldFull, handedBack, dropped, sessionsLost, reconnects   atomic.Uint64
 }
 
 // Stats reads the counters.
@@ -30,7 +30,7 @@ func (c *Consumer) Stats() redeliver.Stats {
 		Exhausted: n.exhausted.Load(), TooOld: n.tooOld.Load(), DelayTooLong: n.delayTooLong.Load(),
 		Undecodable: n.undecodable.Load(), Oversized: n.oversized.Load(), Panicked: n.panicked.Load(), TimedOut: n.timedOut.Load(),
 		Republished: n.republished.Load(), Hopped: n.hopped.Load(), HoldQueueMissing: n.holdQueueMissing.Load(),
-		SetAsideFailed: n.setAsideFailed.Load(), SetAsideFailures: c.health.setAsideFailures(), HandedBack: n.handedBack.Load(), Dropped: n.dropped.Load(),
+		SetAsideFailed: n.setAsideFailed.Load(), SetAsideFailures: c.health.setAsideFailures(), HeldFull: n.heldFull.Load(), HandedBack: n.handedBack.Load(), Dropped: n.dropped.Load(),
 		SessionsLost: n.sessionsLost.Load(), Reconnects: n.reconnects.Load(),
 		Held: c.holds.len(), Waiting: c.waiting(), Running: c.running(),
 		InFlight: m.InFlight, LeasesLost: m.LeasesLost, Throttled: m.Throttled, RequestsFailed: m.RequestsFailed,

@@ -17,6 +17,8 @@ type task struct {
 	// retryCount is the count with which the handler is called next. It is atomic because a shutdown names tasks that it
 	// does not own.
 	retryCount atomic.Int32
+	// probe: it is the one that is tried in an outage.
+	probe bool
 	// lane is where the task stands in line with the others of its key; nil where the topic is not sequenced.
 	lane *lane
 	// ctx is what telemetry made of the handler's context; nil without telemetry.

@@ -38,6 +38,13 @@ type Session interface {
 	Close(ctx context.Context) error
 }
 
+// Widener is a transport that can let the broker send more in spite of what is held.
+type Widener interface {
+	// Widen sees to it that a session can have at least so many deliveries beside those that are held (see Holder). If it
+	// cannot, it is to have up to prefetch more. That takes place in the background.
+	Widen(s Session, least, prefetch int)
+}
+
 // Holder is a session whose acknowledgements wait for those of earlier deliveries.
 type Holder interface {
 	// Hold says that a delivery will stay unsettled for a while, so that the acknowledgement of no other waits for it.
@@ -146,7 +153,7 @@ type Verb uint8
 // The verbs. They are ways of leaving the consumer's hands; Again,
 // Publish and Renew are carried out by the engine.
 const (
-	verbNone Verb = iota
+	_ Verb = iota
 	// VerbAck: the message is done.
 	VerbAck
 	// VerbRequeue gives the message back so that the broker counts it: a retry. RabbitMQ: basic.reject(requeue=true),

@@ -32,32 +32,40 @@ func (c *Consumer) work(w *slot) {
 			returned = true
 			return
 		}
-		c.process(t, w)
+		probe := t.probe
+		if pause := c.process(t, w); probe {
+			c.probed(pause)
+		}
 	}
 }
 
-// process has a task handled, and settles it.
-func (c *Consumer) process(t *task, w *slot) {
+// process has a task handled, and settles it. It returns the pause that is to follow in an outage.
+func (c *Consumer) process(t *task, w *slot) (pause time.Duration) {
 	if t.session.dead.Load() {
 		c.nextInLane(t, Action{}) // the broker has it again, and nobody here has seen it
-		return
+		return 0
 	}
 	if t.lost() {
 		c.drop(t, redeliver.ErrLeaseLost) // it waited here too long
-		return
+		return 0
 	}
 	w.set(t, c.clock.Now())
 	outcome := redeliver.Reject(redeliver.ErrSequenceFailed)
 	if c.lanes == nil || !c.lanes.failed(t) {
+		if c.window.proving.Load() {
+			c.suspect(t)
+		}
 		w.current = t
 		outcome = c.handle(t, w)
 		w.current = nil // from here on the task may be settled
 	}
+	pause = c.judge(t, outcome)
 	spent := c.settle(t, outcome)
 	w.clear()
 	if spent {
 		c.free.put(t)
 	}
+	return pause
 }
 
 // exited goes on, in another goroutine, where a handler ended its own with
@@ -68,7 +76,13 @@ func (c *Consumer) exited(w *slot) {
 		err := &redeliver.PanicError{}
 		c.counters.panicked.Add(1)
 		c.log.Error("the handler ended its goroutine; the message will be retried", messageAttrs(t, "error", err)...)
-		c.settle(t, redeliver.Retry(err))
+		probe, outcome := t.probe, redeliver.Retry(err)
+		pause := c.judge(t, outcome)
+		c.settle(t, outcome)
+		w.clear()
+		if probe {
+			c.probed(pause)
+		}
 	}
 	w.clear()
 }
@@ -220,8 +234,9 @@ func (c *Consumer) hold(t *task, a Action, beyond bool) {
 	}
 	switch c.holds.add(t, a, c.clock.Now().Add(a.Hold), beyond) {
 	case holdTaken:
+		c.waits(t.session)
 	case holdClosed:
-		c.giveBack(t, a, redeliver.ErrDraining)
+		c.giveBack(t, redeliver.ErrDraining)
 	case holdEnded:
 		c.drop(t, errSessionEnded)
 	case holdFull:
@@ -237,7 +252,7 @@ func (c *Consumer) hold(t *task, a Action, beyond bool) {
 		case <-t.session.ended:
 			c.drop(t, errSessionEnded)
 		case <-c.draining:
-			c.giveBack(t, a, redeliver.ErrDraining)
+			c.giveBack(t, redeliver.ErrDraining)
 		}
 	}
 }
@@ -299,15 +314,15 @@ func (c *Consumer) settleNow(t *task, verb Verb, after time.Duration) error {
 	return err
 }
 
-// giveBack returns a task to the broker before its time: it waits for a to be
-// carried out, or nobody has started it and a is nothing.
-func (c *Consumer) giveBack(t *task, a Action, why error) {
+// giveBack returns a task to the broker before its time: it waits, or nobody has started it. It goes back uncounted if the
+// broker can do that, so that restarts do not spend the retries of a message that waits.
+func (c *Consumer) giveBack(t *task, why error) {
 	if c.policy.Sequenced {
 		// One by one, messages would come back among those that were not delivered yet. Closing the session gives all of them
 		// back at once and in order.
 		return
 	}
-	if err := c.settleNow(t, a.shutdownVerb(), 0); err != nil {
+	if err := c.settleNow(t, VerbHandBack, 0); err != nil {
 		c.drop(t, err)
 		return
 	}

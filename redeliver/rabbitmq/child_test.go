@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -28,6 +29,8 @@ type childConfig struct {
 	Manifest  json.RawMessage
 	Sequenced bool
 	Seed      uint64
+	// Deadly is the id of a message that ends the process. Others are acknowledged, and nothing is said of them.
+	Deadly string
 }
 
 func TestMain(m *testing.M) {
@@ -67,6 +70,9 @@ func runChild(text string) error {
 	if err != nil {
 		return err
 	}
+	if cfg.Deadly != "" {
+		return handleDeadly(cfg, manifest)
+	}
 	book := newLedger(rand.New(rand.NewPCG(cfg.Seed, 0)), cfg.Sequenced)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -99,6 +105,31 @@ func runChild(text string) error {
 				panic("boom")
 			}
 			return o
+		}),
+	})
+	if err != nil {
+		return err
+	}
+	return c.Run(ctx)
+}
+
+// deadlyExit is the exit status of a process that a message ended.
+const deadlyExit = 3
+
+// handleDeadly consumes until a message ends the process, or until no more come for a while.
+func handleDeadly(cfg childConfig, manifest redeliver.Manifest) error {
+	const idle = 3 * time.Second
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	quiet := time.AfterFunc(idle, cancel)
+	c, err := rabbitmq.Open(ctx, rabbitmq.Config{
+		URL: cfg.URL, Manifest: manifest, Consumer: redeliver.Config{Logger: slog.New(slog.DiscardHandler)},
+		Handler: redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+			quiet.Reset(idle)
+			if m.ID == cfg.Deadly {
+				os.Exit(deadlyExit)
+			}
+			return redeliver.Ack()
 		}),
 	})
 	if err != nil {

@@ -185,6 +185,13 @@ func (c *Consumer) Stats() redeliver.Stats { return c.shards.Stats() }
 // redeliver.Health.
 func (c *Consumer) Health() redeliver.Health { return c.shards.Health() }
 
+// Pause hands no more messages to the handler until [Consumer.Resume]. Handlers that run go on. Up to Prefetch messages have
+// been received and wait in this process; for a pause of more than some minutes, close the consumer instead.
+func (c *Consumer) Pause() { c.shards.Pause() }
+
+// Resume ends a pause.
+func (c *Consumer) Resume() { c.shards.Resume() }
+
 // ResetSequence lets the messages of a key of a sequenced topic be handled again
 // after one of them failed for good under redeliver.FailAll. It returns false
 // when none had, in this process.

@@ -1,6 +1,9 @@
 package rabbitmq_test
 
 import (
+	"encoding/json"
+	"os"
+	"os/exec"
 	"slices"
 	"testing"
 
@@ -40,6 +43,37 @@ func TestSequencedConsumerKilled(t *testing.T) {
 		w.pace *= 5
 		run(w)
 	})
+}
+
+// TestDeadlyMessage: a message that ends every process that handles it is dead-lettered, and none of those that were
+// delivered beside it.
+func TestDeadlyMessage(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, func(s *rmqtopology.Spec) { s.Retry.MaxRetries, s.DeliveryLimit = 3, 6 })
+	all := ids(300)
+	w.publish(all...)
+	deadly := all[100]
+	text, err := json.Marshal(childConfig{URL: w.url(), Manifest: w.doc.Encode(), Deadly: deadly})
+	if err != nil {
+		t.Fatal(err)
+	}
+	deaths := 0
+	for ended := false; !ended && deaths < 20; {
+		cmd := exec.CommandContext(t.Context(), os.Args[0])
+		cmd.Env = append(os.Environ(), envChild+"="+string(text))
+		out, err := cmd.CombinedOutput()
+		switch {
+		case err == nil:
+			ended = true
+		case cmd.ProcessState.ExitCode() == deadlyExit:
+			deaths++
+		default:
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	t.Logf("%d processes died", deaths)
+	w.waitDepth("orders", 0)
+	w.drained("orders-dlq", deadly)
 }
 
 func killConsumers(tr *trial) {

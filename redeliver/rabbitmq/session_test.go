@@ -94,7 +94,7 @@ func TestLostConnectionCosts(t *testing.T) {
 	l := w.consume(redeliver.Config{Workers: 1, MaxHeld: 4}, g.handle)
 	w.publish(ids(20)...)
 	first := g.next(t)
-	w.waitDepth("orders", 15)
+	w.waitDepth("orders", 14) // the first one came alone, and five after it
 	w.closeConnections()
 	l.await(redeliver.EventConnected, 2)
 	first.answer <- redeliver.Ack()
@@ -104,8 +104,8 @@ func TestLostConnectionCosts(t *testing.T) {
 		counted += call.msg.RetryCount
 		call.answer <- redeliver.Ack()
 	}
-	if counted != 5 {
-		t.Errorf("%d counts were spent, want those of the 5 prefetched messages", counted)
+	if counted != 6 {
+		t.Errorf("%d counts were spent, want those of the 6 that were delivered", counted)
 	}
 	l.await(redeliver.EventAcked, 20)
 	l.mustStop()

@@ -48,6 +48,7 @@
 //	redeliver.hopped                   counter        {message}    messages that went from one hold queue into the next
 //	redeliver.retry.hold_queue_missing counter        {message}    waits in the consumer because the hold queue was not there
 //	redeliver.set_aside_failed         counter        {message}    copies that redeliver.target did not take
+//	redeliver.held_full                counter        {message}    that were to wait when as many waited as may
 //	redeliver.handed_back              counter        {message}    given back to the broker before their time
 //	redeliver.dropped                  counter        {message}    outcomes that were lost with their connection
 //	redeliver.sessions_lost            counter        {session}    subscriptions that ended without being asked to

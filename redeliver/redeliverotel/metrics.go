@@ -44,6 +44,7 @@ var counters = []counter{
 	{"redeliver.republished", unitMessage, "Copies that a hold queue took.", func(s *redeliver.Stats) uint64 { return s.Republished }},
 	{"redeliver.hopped", unitMessage, "Messages that went from one hold queue into the next.", func(s *redeliver.Stats) uint64 { return s.Hopped }},
 	{"redeliver.retry.hold_queue_missing", unitMessage, "Waits in the consumer because the hold queue was not there.", func(s *redeliver.Stats) uint64 { return s.HoldQueueMissing }},
+	{"redeliver.held_full", unitMessage, "Messages that were to wait when as many waited as may: others are taken in only as those end.", func(s *redeliver.Stats) uint64 { return s.HeldFull }},
 	{"redeliver.handed_back", unitMessage, "Messages given back to the broker before their time.", func(s *redeliver.Stats) uint64 { return s.HandedBack }},
 	{"redeliver.dropped", unitMessage, "Outcomes that were lost with their connection.", func(s *redeliver.Stats) uint64 { return s.Dropped }},
 	{"redeliver.sessions_lost", unitSession, "Subscriptions that ended without being asked to.", func(s *redeliver.Stats) uint64 { return s.SessionsLost }},

@@ -82,6 +82,12 @@ func (c *Consumer) Health() redeliver.Health {
 	return c.run.Health()
 }
 
+// Pause hands no more messages to the handler until Resume.
+func (c *Consumer) Pause() { c.run.Pause() }
+
+// Resume ends a pause.
+func (c *Consumer) Resume() { c.run.Resume() }
+
 // ResetSequence lets the messages of a key be handled again; see
 // redeliver.FailAll. It returns false when none of them had failed.
 func (c *Consumer) ResetSequence(key string) bool {

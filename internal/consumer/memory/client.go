@@ -6,6 +6,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -40,7 +41,10 @@ func (c *Client) Attach(o consumer.Options) consumer.Options {
 func (c *Client) Leave() { c.share.leave() }
 
 func (c *Client) connect(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget) (consumer.Transport, consumer.Publisher, error) {
-	t := &transport{client: c, topic: m.Topic, vhost: m.VHost, queue: queue.Name}
+	var t consumer.Transport = &transport{client: c, topic: m.Topic, vhost: m.VHost, queue: queue.Name}
+	if m.Broker == rmqtopology.Name {
+		t = wideTransport{t}
+	}
 	if len(targets) == 0 {
 		return t, nil, nil
 	}
@@ -68,6 +72,14 @@ func (t *transport) Subscribe(_ context.Context, prefetch int) (consumer.Session
 	q.sessions = append(q.sessions, s)
 	q.dispatch()
 	return s, nil
+}
+
+// wideTransport implements consumer.Widener, as the client of RabbitMQ does.
+type wideTransport struct{ consumer.Transport }
+
+// Widen implements consumer.Widener.
+func (wideTransport) Widen(s consumer.Session, least, prefetch int) {
+	s.(*session).widen(least, prefetch)
 }
 
 // publisher implements consumer.Publisher.

@@ -35,8 +35,7 @@ const (
 type acks struct {
 	ch acknowledger
 	// push has what was written to ch leave at once: until it does, the broker sends nothing more.
-	push     func()
-	prefetch int
+	push func()
 	// flushed is when something was written last, in nanoseconds since 1970.
 	flushed *atomic.Int64
 
@@ -45,9 +44,12 @@ type acks struct {
 	sending sync.Mutex
 
 	mu sync.Mutex
-	// head and tail are the unsettled deliveries, in order, and held is how many of them are held.
+	// head and tail are the unsettled deliveries, in order.
 	head, tail *consumer.Delivery
-	held       int
+	// before is the last delivery of earlier consumers, prefetch that of the present one, and held how many of its
+	// deliveries are held.
+	before         uint64
+	prefetch, held int
 	// fresh are the tags to be acknowledged, and aged those that a flush has passed by.
 	fresh, aged []uint64
 	// timer flushes after flushAfter; armed says that it runs for what waits now.
@@ -98,7 +100,9 @@ func (a *acks) hold(d *consumer.Delivery) {
 	a.mu.Lock()
 	if !d.Held {
 		d.Held = true
-		a.held++
+		if d.Tag > a.before {
+			a.held++
+		}
 	}
 	a.mu.Unlock()
 }
@@ -118,7 +122,9 @@ func (a *acks) forget(d *consumer.Delivery) {
 	d.Prev, d.Next = nil, nil
 	if d.Held {
 		d.Held = false
-		a.held--
+		if d.Tag > a.before {
+			a.held--
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,10 +19,11 @@ import (
 var (
 	_ consumer.Transport = (*Broker)(nil)
 	_ consumer.Session   = (*session)(nil)
+	_ consumer.Widener   = (*Broker)(nil)
 )
 
 const (
-	// consumerTag names the one consumer of a session's connection. It is short because every delivery carries it.
+	// consumerTag names the first consumer of a session's connection. It is short because every delivery carries it.
 	consumerTag = "redeliver"
 	// subscribeTimeout bounds a subscription. A queue that has no leader lets a consumer wait for ever, with a connection
 	// that is in good health.
@@ -36,9 +38,18 @@ type session struct {
 	closes  <-chan *amqp091.Error
 	cancels <-chan string
 
+	// deliveries are those of the present consumer, with this tag. consuming is held to change it: see Widen.
 	deliveries *amqp.Subscription
-	// acks coalesces acknowledgements; nil where each is sent by itself.
+	tag        string
+	consuming  sync.Mutex
+	// successors counts the consumers that followed on another, and received those that Receive knows. next has the others.
+	successors atomic.Int64
+	received   int64
+	next       chan successor
+	widening   atomic.Bool
+	// acks knows what is not settled. It coalesces acknowledgements, unless each is to be sent by itself.
 	acks *acks
+	each bool
 	// over: the broker has taken back what it delivered, whether or not the channel still takes settlements.
 	over atomic.Bool
 	// stopped: the consumer was cancelled by us.
@@ -93,7 +104,7 @@ func (b *Broker) subscribe(conn *amqp.Conn, prefetch int) (*session, error) {
 	version, _ := conn.Properties["version"].(string)
 	since43 := rmqtopology.AtLeast(version, "4.3")
 	s := &session{
-		conn: conn, ch: ch, queue: b.cfg.Queue,
+		conn: conn, ch: ch, queue: b.cfg.Queue, tag: consumerTag, next: make(chan successor, 1), each: b.cfg.AckEach,
 		closes: ch.NotifyClose(make(chan *amqp091.Error, 1)), cancels: ch.NotifyCancel(make(chan string, 1)),
 		// Since 4.3 a quorum queue cancels a consumer that exceeds the consumer timeout, instead of closing its channel.
 		timesOut: b.cfg.Quorum && since43,
@@ -101,10 +112,8 @@ func (b *Broker) subscribe(conn *amqp.Conn, prefetch int) (*session, error) {
 	if b.cfg.Quorum {
 		s.grace.Store(int64(amqp.SettleGrace))
 	}
-	if !b.cfg.AckEach {
-		s.acks = newAcks(ch, conn.Flush, prefetch, &s.lastSettled)
-	}
-	if s.deliveries, err = conn.Consume(ch, b.cfg.Queue, consumerTag); err != nil {
+	s.acks = newAcks(ch, conn.Flush, prefetch, &s.lastSettled)
+	if s.deliveries, err = conn.Consume(ch, b.cfg.Queue, s.tag); err != nil {
 		return nil, err
 	}
 	if b.cfg.Quorum && !since43 && !b.cfg.SingleActive {
@@ -118,6 +127,16 @@ func (b *Broker) subscribe(conn *amqp.Conn, prefetch int) (*session, error) {
 // tells of the cancel before it ends the deliveries.
 func (s *session) Receive(d *consumer.Delivery) error {
 	delivery := s.deliveries.Next()
+	for delivery == nil && s.received < s.successors.Load() {
+		s.received++
+		next := <-s.next
+		if next.deliveries == nil {
+			break
+		}
+		s.acks.follow(s.delivered.Load(), next.prefetch)
+		s.deliveries = next.deliveries
+		delivery = s.deliveries.Next()
+	}
 	switch {
 	case s.detached.Load():
 		s.end()
@@ -129,18 +148,12 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	}
 	fillDelivery(d, delivery, time.Now())
 	s.delivered.Store(d.Tag)
-	if s.acks != nil {
-		s.acks.deliver(d)
-	}
+	s.acks.deliver(d)
 	return nil
 }
 
 // Hold implements consumer.Session.
-func (s *session) Hold(d *consumer.Delivery) {
-	if s.acks != nil {
-		s.acks.hold(d)
-	}
-}
+func (s *session) Hold(d *consumer.Delivery) { s.acks.hold(d) }
 
 // ended says why nothing more is received. cancelled says that the broker
 // cancelled the consumer.
@@ -166,9 +179,7 @@ func (s *session) ended(cancelled bool) error {
 // that were not sent would reach nothing.
 func (s *session) end() {
 	s.over.Store(true)
-	if s.acks != nil {
-		s.acks.close(false)
-	}
+	s.acks.close(false)
 }
 
 // Diagnose implements consumer.Session.
@@ -204,13 +215,10 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Durati
 		return errOver
 	}
 	s.settled.Add(1)
-	if verb == consumer.VerbAck && s.acks != nil {
+	if verb == consumer.VerbAck && !s.each {
 		return s.acks.ack(d)
 	}
 	s.lastSettled.Store(time.Now().UnixNano())
-	if s.acks == nil {
-		return s.send(d.Tag, verb)
-	}
 	return s.acks.settle(d, func() error { return s.send(d.Tag, verb) })
 }
 
@@ -238,7 +246,11 @@ func (s *session) Stop(ctx context.Context) error {
 	s.stopped.Store(true)
 	begun := time.Now()
 	answer := make(chan error, 1)
-	go func() { answer <- s.ch.Cancel(consumerTag, false) }()
+	go func() {
+		s.consuming.Lock()
+		defer s.consuming.Unlock()
+		answer <- s.ch.Cancel(s.tag, false)
+	}()
 	select {
 	case err := <-answer:
 		if grace := s.grace.Load(); grace > 0 { // a quorum queue commits the cancel: that long its settlements may take too
@@ -255,9 +267,7 @@ func (s *session) Close(ctx context.Context) error {
 	// A write that the network does not take must not outlast ctx.
 	defer context.AfterFunc(ctx, s.conn.Abandon)()
 	alive := !s.over.Swap(true)
-	if s.acks != nil {
-		s.unsent.Store(int64(s.acks.close(alive)))
-	}
+	s.unsent.Store(int64(s.acks.close(alive)))
 	if alive {
 		s.linger(ctx)
 	}

@@ -1,0 +1,99 @@
+package conformance
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// production are what happens on an ordinary bad day, with the default configuration.
+func production() []scene {
+	return []scene{
+		{name: "failing messages keep nobody back", skip: waitsElsewhere, act: healthyAmongFailing},
+		{name: "an outage spends few retries", topic: slower, act: outage},
+	}
+}
+
+// waitsElsewhere: no more messages wait in the consumer than it has workers, or its window cannot grow because that would
+// change their order.
+func waitsElsewhere(v variant) bool {
+	spec := v.spec()
+	return spec.Sequenced || v.fifo || spec.Retry.Strategy == topology.BrokerDelayed
+}
+
+// healthyAmongFailing: more messages wait for a retry than were delivered at first, and the others are handled meanwhile.
+func healthyAmongFailing(w *world) {
+	const failing, healthy = 150, 30
+	c := w.Consume(redeliver.Config{OnEvent: w.note}, redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		if strings.Contains(string(m.Body), "bad") {
+			return redeliver.RetryAfter(10*time.Minute, errBoom)
+		}
+		return redeliver.Ack()
+	}))
+	begun := w.Now()
+	for i := range failing {
+		w.publish(story{id: fmt.Sprintf("bad %d", i)})
+		if i%(failing/healthy) == 0 {
+			w.publish(story{id: fmt.Sprintf("good %d", i)})
+		}
+	}
+	w.Until(func() (bool, string) {
+		s := c.Stats()
+		return s.Acked == healthy && s.Retried == failing, fmt.Sprintf("%d are acked and %d wait", s.Acked, s.Retried)
+	})
+	if took := w.Now().Sub(begun); took > 5*time.Minute {
+		w.t.Errorf("healthy messages were handled after %s", took)
+	}
+	if err := c.Close(); err != nil {
+		w.t.Error(err)
+	}
+}
+
+// slower makes delays so long that a retry does not come back while others are handled for the first time.
+func slower(s *rmqtopology.Spec) {
+	const times = 20
+	delays := make([]time.Duration, len(s.Retry.Delays))
+	for i, delay := range s.Retry.Delays {
+		delays[i] = times * delay
+	}
+	if s.Retry.Delays = delays; len(s.HoldDelays) > 0 {
+		s.HoldDelays = delays
+	}
+	s.Retry.HoldFrom, s.Retry.DelayMin, s.Retry.DelayMax = times*s.Retry.HoldFrom, times*s.Retry.DelayMin, times*s.Retry.DelayMax
+}
+
+// outage: what the handler needs is away for a while. Most messages are not tried meanwhile, and all are handled after it.
+func outage(w *world) {
+	const messages, tried = 200, 100
+	for i := range messages {
+		w.publish(story{id: strconv.Itoa(i)})
+	}
+	var up atomic.Bool
+	c := w.Consume(redeliver.Config{OnEvent: w.note}, redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
+		if up.Load() {
+			return redeliver.Ack()
+		}
+		return redeliver.Retry(errBoom)
+	}))
+	begun := w.Now()
+	w.Until(func() (bool, string) { return w.Now().Sub(begun) > 3*time.Second, "the outage lasts" })
+	if n := c.Stats().Handled; n > tried {
+		w.t.Errorf("handlers were called %d times in the outage, want %d at most", n, tried)
+	}
+	up.Store(true)
+	w.Until(func() (bool, string) {
+		s := c.Stats()
+		return s.Acked+s.DeadLettered+s.Discarded == messages, fmt.Sprintf("%d are acked", s.Acked)
+	})
+	if s := c.Stats(); s.Acked != messages {
+		w.t.Errorf("%d messages are acked, want all %d: %+v", s.Acked, messages, s)
+	}
+	w.closed(c)
+}

@@ -1,0 +1,78 @@
+package consumer
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// maxWaiting bounds the messages that wait here unless the configuration does, and maxWaitingBytes their bodies.
+	maxWaiting      = 10_000
+	maxWaitingBytes = 64 << 20
+	// widenBy is how many deliveries there may be beyond Config.Prefetch while messages wait, so that the window is not
+	// widened for each of them.
+	widenBy = 128
+	// provingMost bounds the time in which suspects come one at a time, so that slow handlers do not hold up all others.
+	provingMost = 10 * time.Second
+)
+
+// window is how many deliveries the broker may have sent that are not settled. Messages that wait for a retry keep their
+// places in it. So it grows while they do, or they would keep others from being delivered.
+type window struct {
+	// grows: the configuration leaves it open how many messages wait.
+	grows bool
+	// proving: an earlier process may have died of what is delivered again. So one delivery comes at a time, until there is a
+	// new one. Otherwise the neighbours of a message that ends the process would spend a delivery with every restart.
+	proving  atomic.Bool
+	suspects atomic.Int64
+}
+
+// first is the prefetch of a session.
+func (w *window) first(prefetch int) int {
+	if w.proving.Load() {
+		return 1
+	}
+	return prefetch
+}
+
+// suspect looks at a message before its handler is called, if it may be what an earlier process died of.
+func (c *Consumer) suspect(t *task) {
+	switch n := c.window.suspects.Add(1); {
+	case !t.Message.Redelivered, n > int64(c.cfg.Prefetch): // an earlier process had no more than that
+		c.prove(t.session)
+	case n == 1:
+		s := t.session
+		time.AfterFunc(provingMost, func() { c.prove(s) })
+	}
+}
+
+// prove ends the time in which one delivery comes at a time.
+func (c *Consumer) prove(s *session) {
+	if c.window.proving.CompareAndSwap(true, false) {
+		c.transport.(Widener).Widen(s.Session, c.cfg.Prefetch, c.cfg.Prefetch)
+	}
+}
+
+// waits makes up for the place of a message that waits.
+func (c *Consumer) waits(s *session) {
+	if c.window.proving.Load() {
+		c.prove(s) // the next delivery would come after the wait
+	}
+	switch {
+	case !c.window.grows:
+		return
+	case c.full():
+		c.tellFull()
+		return
+	}
+	c.transport.(Widener).Widen(s.Session, c.cfg.Prefetch, c.cfg.Prefetch+widenBy)
+}
+
+// full says that as many messages wait as may, where the configuration does not bound them.
+func (c *Consumer) full() bool {
+	if !c.window.grows {
+		return false
+	}
+	n, size := c.holds.size()
+	return n >= maxWaiting || size >= maxWaitingBytes
+}
