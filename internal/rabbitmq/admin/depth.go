@@ -131,6 +131,8 @@ type depth struct {
 	// disputed: the list says 0 and the statistics do not. Either they are older, or the queue has a new leader, whose
 	// node says 0 until it has counted. Total is then what the statistics say.
 	disputed bool
+	// readyBytes are those of the messages that are ready, if the count is new.
+	readyBytes int64
 	// live is the queue itself, if it was read.
 	live LiveQueue
 }

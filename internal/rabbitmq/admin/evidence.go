@@ -55,10 +55,15 @@ func (c *Client) countedSince(ctx context.Context, vhost string, names []string)
 			work[i] = value(q.Reductions)
 			out[i] = depth{
 				Depth: Depth{Queue: name, Total: value(q.Messages), Ready: value(q.Ready), Unacknowledged: value(q.Unacknowledged), Exists: true},
-				kind:  q.Type, consumers: q.Consumers,
+				kind:  q.Type, consumers: q.Consumers, readyBytes: value(q.ReadyBytes),
 			}
 			out[i].Known = changes[i] >= newCounts && q.Messages != nil && running(q.State)
 			waiting = waiting || !out[i].Known
+			if q.Type == rmqtopology.Classic && !out[i].Known { // it reports when it has something to do, such as to say how much it has
+				if _, err := c.counts.notBefore(ctx, vhost, time.Now()); err != nil {
+					return nil, err
+				}
+			}
 		}
 		if !waiting || broker.StatisticsDisabled || time.Since(begun) > c.countWait {
 			return out, nil
@@ -67,6 +72,19 @@ func (c *Client) countedSince(ctx context.Context, vhost string, names []string)
 			return nil, err
 		}
 	}
+}
+
+// ReadyBytes counts the bytes of the messages that are ready in a queue, after it was called: that takes 5 to 10 s, and a
+// broker that keeps statistics.
+func (c *Client) ReadyBytes(ctx context.Context, vhost, queue string) (int64, error) {
+	counted, err := c.countedSince(ctx, vhost, []string{queue})
+	if err == nil && !counted[0].Known {
+		err = fmt.Errorf("nothing says how many bytes of messages queue %q holds. %s", queue, c.missingEvidence(ctx))
+	}
+	if err != nil {
+		return 0, err
+	}
+	return counted[0].readyBytes, nil
 }
 
 // missingEvidence says why nothing shows that a queue is empty, and what would.

@@ -50,6 +50,7 @@ type wireQueue struct {
 	Messages       *int64             `json:"messages"`
 	Ready          *int64             `json:"messages_ready"`
 	Unacknowledged *int64             `json:"messages_unacknowledged"`
+	ReadyBytes     *int64             `json:"message_bytes_ready"`
 	// Reductions are what the queue's process has done so far. They come with the counts, from the statistics.
 	Reductions *int64 `json:"reductions"`
 }
@@ -81,7 +82,7 @@ var (
 
 const (
 	columnsList   = "name,vhost,type,durable,auto_delete,exclusive,arguments,policy,state"
-	columnsSingle = columnsList + ",owner_pid_details,consumers,consumer_details,messages,messages_ready,messages_unacknowledged,reductions"
+	columnsSingle = columnsList + ",owner_pid_details,consumers,consumer_details,messages,messages_ready,messages_unacknowledged,message_bytes_ready,reductions"
 )
 
 func (w wireQueue) live() LiveQueue {

@@ -104,12 +104,12 @@ func (d *deletion) check(ctx context.Context) (map[string]depth, error) {
 	if _, err := d.exactDepths(ctx); err != nil {
 		return nil, err
 	}
-	depths, err := d.c.depths(ctx, d.req.VHost, d.involved(), time.Now(), 0)
+	list, err := d.c.counts.notBefore(ctx, d.req.VHost, time.Now())
 	if err != nil {
 		return nil, err
 	}
 	// What the counts say may be history. Only what stays is a refusal, and what is unknown is looked at later.
-	if slices.ContainsFunc(depths, func(depth depth) bool { return depth.Known && depth.Total > 0 }) {
+	if slices.ContainsFunc(d.involved(), func(name string) bool { return list[name].total > 0 }) {
 		return d.prove(ctx)
 	}
 	return nil, nil

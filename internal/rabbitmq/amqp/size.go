@@ -50,6 +50,15 @@ func headerSize(exchange, key string, msg *amqp091.Publishing) (int, error) {
 	return size, nil
 }
 
+// Size is about how many bytes a message takes in a queue: its body, properties and headers.
+func Size(msg amqp091.Publishing) int64 {
+	header, err := headerSize("", "", &msg)
+	if err != nil {
+		return int64(len(msg.Body)) // it will not be published
+	}
+	return int64(header + len(msg.Body))
+}
+
 func tableSize(table amqp091.Table) (int, error) {
 	size := 4
 	for key, value := range table {

@@ -87,8 +87,10 @@
 // such publisher: it keeps what finds no target and tries again, after three minutes. No broker tells which applications
 // publish by name; [transfer.Replay] is one of them, and loses what arrives between the last look and the deletion.
 //
-// Room is counted in messages. A queue that drops its oldest ones at a limit in bytes takes [Options.AllowOverflow].
-// Any bounded queue may overflow, as it is configured to, under its publishers while the last messages return.
+// A queue that is to drop its oldest messages at a limit in bytes takes [Options.AllowOverflow]: to count its bytes takes
+// seconds each time, and statistics. One that was like that before, and gets its messages back, is counted all the same.
+// Messages return into half of the room that is there before it is counted again. What publishers add beyond the limit pushes
+// the oldest messages out, as the queue is configured to.
 //
 // A binding that somebody makes in the moment of the deletion is made again after it, at the switch.
 package migration

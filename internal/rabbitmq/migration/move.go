@@ -181,7 +181,13 @@ func (m *run) emptyOnce(ctx context.Context, queue string, stop func() error) er
 // move moves as many messages as are ready in a queue: out of the queue at once, and back as there is room.
 func (m *run) move(ctx context.Context, queue string, meanwhile func(context.Context) error) (transfer.Report, error) {
 	r, filled, err := m.moveSome(ctx, queue, meanwhile)
+	moved := time.Now()
 	for left := r.Found - r.Moved; err == nil && filled && left > 0; left -= r.Moved {
+		if r.Moved > 0 {
+			moved = time.Now()
+		} else if err := m.waitForRoom(ctx, int64(left), moved); err != nil { // the next message is too large
+			return r, err
+		}
 		r, filled, err = m.moveSome(ctx, queue, meanwhile)
 	}
 	return r, err
@@ -195,13 +201,22 @@ func (m *run) moveSome(ctx context.Context, queue string, meanwhile func(context
 		if err != nil {
 			return transfer.Report{}, false, err
 		}
+		bytes, err := m.roomInBytes(ctx, queue)
+		if err != nil {
+			return transfer.Report{}, false, err
+		}
+		target := ""
+		if room > 0 {
+			target = m.Queue.Name
+		}
 		if err := m.straight(ctx, queue); err != nil {
 			return transfer.Report{}, false, err
 		}
 		moving, stop := context.WithCancelCause(ctx)
 		var astray *AstrayError
 		r, err := rabbitmqtransfer.Move(moving, rabbitmqtransfer.Options{
-			Dial: m.broker.Dial, Source: queue, Exchange: m.names.Branch, Limit: room,
+			Dial: m.broker.Dial, Source: queue, Exchange: m.names.Branch,
+			Target: target, Capacity: m.capacity.Messages, Bytes: bytes,
 			Route: func(d *amqp091.Delivery) string { return d.RoutingKey },
 			Edit:  keep,
 			Progress: func(r transfer.Report) {
@@ -213,6 +228,9 @@ func (m *run) moveSome(ctx context.Context, queue string, meanwhile func(context
 			},
 		})
 		stop(nil)
+		if filled = errors.Is(err, rabbitmqtransfer.ErrFull); filled {
+			err = nil
+		}
 		*m.counter() += r.Moved
 		m.report.Doubtful += r.Doubtful
 		if err == nil && len(r.Failures) > 0 {
@@ -222,7 +240,7 @@ func (m *run) moveSome(ctx context.Context, queue string, meanwhile func(context
 		case astray != nil: // seen after the last message, it is no less of a reason
 			return r, false, fmt.Errorf("moving messages of queue %q: %w", queue, astray)
 		case err == nil:
-			return r, room > 0 && r.Moved == room, nil
+			return r, filled, nil
 		case ctx.Err() != nil, errors.Is(err, amqp.ErrForbidden), errors.Is(err, amqp.ErrNoExchange):
 			return r, false, fmt.Errorf("moving messages of queue %q: %w", queue, err)
 		case r.Moved > 0:

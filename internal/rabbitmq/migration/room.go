@@ -49,8 +49,8 @@ func (m *run) checkFull(ctx context.Context) error {
 	return err
 }
 
-// checkBytes refuses a queue that may drop messages as they return: no broker tells in time how many bytes it holds, so
-// that they cannot wait for room.
+// checkBytes refuses a queue that may drop messages at a limit in bytes: to count those takes seconds, in which publishers
+// may fill it.
 func (m *run) checkBytes(ctx context.Context) error {
 	policies, err := m.Client.View().Policies(ctx, m.VHost)
 	if c := m.Queue.PlannedCapacity(policies); err == nil && c.Bytes != rmqtopology.Unlimited && !c.Refuses && !m.AllowOverflow {
@@ -97,12 +97,51 @@ func (m *run) room(ctx context.Context, from string) (int, error) {
 		if err != nil || left == 0 {
 			return 1, err
 		}
-		full := &FullError{Queue: m.Queue.Name, Migrating: m.names.Queue.Name, Capacity: m.capacity, Left: left}
-		m.progress(Progress{Left: int(left), Waiting: full.Error()})
-		if err := sleep.For(ctx, movePause); err != nil || time.Since(begun) > roomWithin {
-			return 0, errors.Join(full, err)
+		if err := m.waitForRoom(ctx, left, begun); err != nil {
+			return 0, err
 		}
 	}
+}
+
+// roomInBytes waits until there is room for the bytes of messages that return, and says for how many: half of it, since
+// others publish too and the next count takes some seconds; 0 is for all. A queue that refuses what is too much needs none.
+func (m *run) roomInBytes(ctx context.Context, from string) (int64, error) {
+	c := m.capacity
+	if from == m.Queue.Name || c.Bytes == rmqtopology.Unlimited || c.Refuses || m.AllowOverflow {
+		return 0, nil
+	}
+	for begun := time.Now(); ; {
+		ready, err := m.ready(ctx, m.Queue.Name)
+		if err != nil {
+			return 0, err
+		}
+		var used int64
+		if ready > 0 {
+			if used, err = m.Client.ReadyBytes(ctx, m.VHost, m.Queue.Name); err != nil {
+				return 0, err
+			}
+		}
+		if used < c.Bytes {
+			return (c.Bytes - used + 1) / 2, nil
+		}
+		left, err := m.ready(ctx, m.names.Queue.Name)
+		if err != nil || left == 0 {
+			return 1, err
+		}
+		if err := m.waitForRoom(ctx, left, begun); err != nil {
+			return 0, err
+		}
+	}
+}
+
+// waitForRoom tells that messages wait, for a moment or until they have waited long enough.
+func (m *run) waitForRoom(ctx context.Context, left int64, begun time.Time) error {
+	full := &FullError{Queue: m.Queue.Name, Migrating: m.names.Queue.Name, Capacity: m.capacity, Left: left}
+	m.progress(Progress{Left: int(left), Waiting: full.Error()})
+	if err := sleep.For(ctx, movePause); err != nil || time.Since(begun) > roomWithin {
+		return errors.Join(full, err)
+	}
+	return nil
 }
 
 // FullError says that Left messages wait in the migrating queue, because the queue has no room for them.
@@ -113,8 +152,15 @@ type FullError struct {
 }
 
 func (e *FullError) Error() string {
-	return fmt.Sprintf("queue %q is full (%s = %d), and %d messages wait in queue %q for consumers to make room",
-		e.Queue, rmqtopology.ArgMaxLength, e.Capacity.Messages, e.Left, e.Migrating)
+	var limits []string
+	if e.Capacity.Messages != rmqtopology.Unlimited {
+		limits = append(limits, fmt.Sprintf("%s = %d", rmqtopology.ArgMaxLength, e.Capacity.Messages))
+	}
+	if e.Capacity.Bytes != rmqtopology.Unlimited {
+		limits = append(limits, fmt.Sprintf("%s = %d", rmqtopology.ArgMaxLengthBytes, e.Capacity.Bytes))
+	}
+	return fmt.Sprintf("queue %q is full (%s), and %d messages wait in queue %q for consumers to make room",
+		e.Queue, strings.Join(limits, ", "), e.Left, e.Migrating)
 }
 
 // depths says what the queue and the migrating queue hold.

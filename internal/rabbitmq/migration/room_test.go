@@ -78,3 +78,41 @@ func TestCheckRefusesAFullQueue(t *testing.T) {
 	}
 	y.refused(o, err.Error(), "it is full", `x-max-length = 3 comes from policy "short"`)
 }
+
+// TestUndoneMigrationOverflowsNothing: the queue that stays drops its oldest messages at a limit in bytes, which is not asked of
+// the one that was wanted.
+func TestUndoneMigrationOverflowsNothing(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum} {
+		t.Run(string(kind), func(t *testing.T) {
+			t.Parallel()
+			const messages, size, most = 10, 10_000, 2
+			y := newYard(t, brokertest.Shared(t), kind)
+			l := y.left(y.before())
+			l.diverted(0)
+			l.deleted()
+			o := y.options()
+			o.Queue, o.Keep = y.queue(topology.Arguments{rmqtopology.ArgMaxLengthBytes: int64(most*size + size/2)}), true
+			must(t, l.admin.CreateQueue(t.Context(), y.vhost, o.Queue))
+			temp := o.Queue.Migrating().Queue.Name
+			for range messages {
+				brokertest.Publish(t, y.b, y.vhost, "", temp, amqp091.Publishing{Body: make([]byte, size)})
+			}
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			o.Progress = func(p Progress) {
+				if p.Waiting != "" {
+					cancel()
+				}
+			}
+			var full *FullError
+			if r, err := Run(ctx, o); !errors.As(err, &full) {
+				t.Fatalf("%+v, %v", r, err)
+			}
+			y.givenBack()
+			if back, waits := brokertest.Depth(t, y.b, y.vhost, "orders"), brokertest.Depth(t, y.b, y.vhost, temp); back != most || waits != messages-most {
+				t.Errorf("%d messages are back and %d wait, of %d", back, waits, messages)
+			}
+		})
+	}
+}

@@ -44,6 +44,7 @@ func (m *mover) checkGuard() error {
 		coming = min(coming, m.o.Limit)
 	}
 	target, err := m.source.find(m.o.RoutingKey)
+	m.o.Target, m.o.Capacity = m.o.RoutingKey, g.target.Messages
 	if err != nil {
 		return fmt.Errorf("moving to queue %q %w: it has a length limit, and does not say how much room: %w", m.o.RoutingKey, rmqtopology.ErrMayLose, err)
 	}

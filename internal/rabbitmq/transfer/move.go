@@ -39,6 +39,7 @@ type mover struct {
 	chosen   int      // messages that the filter wanted
 	inARow   int      // failures since the last success
 	deferred []uint64 // copied, to be acknowledged when the broker sends nothing for it
+	room     room
 	pace     *rate.Limiter
 	next     time.Time // when the next message may be published
 	told     time.Time
@@ -168,13 +169,20 @@ func (m *mover) look(ctx context.Context) error {
 	defer timer.Stop()
 	var silent time.Time // since when nothing was delivered that should be
 	for m.source.total() < m.most && (m.o.Limit == 0 || m.chosen < m.o.Limit) {
+		hasRoom, err := m.hasRoom()
+		if err != nil {
+			return err
+		}
+		if !hasRoom && m.flying == 0 {
+			return m.fullError()
+		}
 		if m.source.deliveries == nil {
 			if err := m.source.consume(m.allotment()); err != nil {
 				return err
 			}
 		}
 		deliveries, wait := m.source.deliveries, quiet
-		if pause := time.Until(m.next); m.flying >= m.o.Prefetch {
+		if pause := time.Until(m.next); m.flying >= m.o.Prefetch || !hasRoom {
 			deliveries = nil
 		} else if pause > 0 {
 			deliveries, wait = nil, pause
@@ -290,15 +298,19 @@ func (m *mover) delivered(d *amqp091.Delivery, ok bool) error {
 }
 
 func (m *mover) publish(d *amqp091.Delivery) {
-	if m.o.Rate > 0 {
-		m.next = time.Now().Add(m.pace.Reserve().Delay())
-	}
 	msg, key := amqp.Copy(d, nil, nil), m.o.RoutingKey
 	if m.o.Route != nil {
 		key = m.o.Route(d)
 	}
 	if m.o.Edit != nil {
 		m.o.Edit(d, &msg)
+	}
+	if !m.room.take(msg, m.o.Bytes) {
+		m.source.hold(d.DeliveryTag)
+		return
+	}
+	if m.o.Rate > 0 {
+		m.next = time.Now().Add(m.pace.Reserve().Delay())
 	}
 	m.flying++
 	tag, id := d.DeliveryTag, d.MessageId

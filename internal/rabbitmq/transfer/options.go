@@ -71,6 +71,17 @@ type Options struct {
 	// as that can be told, they are Failed, and the run's error says why. Without a target it only looks.
 	DryRun bool
 
+	// Target, where it is set, is the queue that the copies get to, and Capacity how many messages it may hold. It is counted a
+	// few times in a second, and the run ends with [ErrFull] when it holds so many.
+	Target   string
+	Capacity int64
+
+	// Bytes is how many bytes of messages are published at most, or twice as many if it is one message. With the next one the
+	// run ends with [ErrFull].
+	//
+	// Defaults to 0: no limit.
+	Bytes int64
+
 	// Rate is how many messages are published in a second at most.
 	//
 	// Defaults to 0: no limit.

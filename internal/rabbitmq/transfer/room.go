@@ -1,0 +1,69 @@
+package transfer
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+// ErrFull ends a run whose target has no room for another message. The others stay.
+var ErrFull = errors.New("the target has no room for more")
+
+// countEvery is how long a count of the target is believed: others publish to it too.
+const countEvery = 200 * time.Millisecond
+
+// room is what a run may still publish to a queue that drops messages when it is full, and confirms what pushes them out.
+type room struct {
+	messages int64
+	counted  time.Time
+	bytes    int64 // published so far
+	full     bool
+}
+
+// hasRoom reports whether another copy may be published. Half of the room that is there is used at most before the target
+// is counted again: the rest is for what others publish meanwhile.
+func (m *mover) hasRoom() (bool, error) {
+	r := &m.room
+	switch {
+	case r.full:
+		return false, nil
+	case m.o.Target == "", r.messages > 0 && time.Since(r.counted) < countEvery:
+		return true, nil
+	case r.messages <= 0 && m.flying > 0: // the target is counted when they are there
+		return false, nil
+	}
+	target, err := m.source.find(m.o.Target)
+	if err != nil {
+		return false, fmt.Errorf("asking for queue %q: %w", m.o.Target, err)
+	}
+	free := m.o.Capacity - int64(target.Messages)
+	r.full, r.messages, r.counted = free <= 0, max(0, free-int64(m.flying)+1)/2, time.Now()
+	return r.messages > 0, nil
+}
+
+// take takes the room for a copy, if there is enough: the first one of a run may take twice as much, so that a message which is
+// larger than the others gets there too.
+func (r *room) take(msg amqp091.Publishing, most int64) bool {
+	size := amqp.Size(msg)
+	if most > 0 && (r.bytes > 0 && r.bytes+size > most || size > 2*most) {
+		r.full = true
+		return false
+	}
+	r.bytes += size
+	r.messages--
+	return true
+}
+
+// fullError says why a run ends before its time.
+func (m *mover) fullError() error {
+	if m.o.guard == nil {
+		return ErrFull
+	}
+	return fmt.Errorf("moving on to queue %q %w: others have filled it meanwhile, and with %s = %d the broker would drop the oldest messages. Go on when there is room, or have the queue refuse what is too much",
+		m.o.Target, rmqtopology.ErrMayLose, rmqtopology.ArgMaxLength, m.o.Capacity)
+}

@@ -1,0 +1,52 @@
+package transfer
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+// TestNothingOverflowsUnderLivePublishers: there is room for all when a run begins, and others publish to the target too.
+func TestNothingOverflowsUnderLivePublishers(t *testing.T) {
+	t.Parallel()
+	for kind, args := range queueKinds {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			const most, waiting = 40, 30
+			y := newYard(t, brokertest.Shared(t))
+			y.declare("from", args)
+			limited := amqp091.Table{"x-max-length": most}
+			for key, value := range args {
+				limited[key] = value
+			}
+			y.declare("to", limited)
+			y.fill("from", waiting)
+			o := y.options("from", "to")
+			others := 0
+			o.Each = func(*amqp091.Delivery) { // one for each that is moved
+				brokertest.Publish(t, y.b, y.vhost, "", "to", amqp091.Publishing{MessageId: fmt.Sprint("other", others)})
+				others++
+			}
+			o = Guarded(topology.Manifest{}, topology.ManifestQueue{Name: "from"}, o, func(q topology.ManifestQueue) rmqtopology.Deliveries {
+				out := rmqtopology.Deliveries{Queue: rmqtopology.Queue{Name: q.Name, Type: rmqtopology.Classic}}
+				if q.Name == "to" {
+					out.Queue.Arguments = topology.Arguments{rmqtopology.ArgMaxLength: int64(most)}
+				}
+				return out
+			})
+			r, err := Move(t.Context(), o)
+			if !errors.Is(err, rmqtopology.ErrMayLose) || r.Moved == 0 {
+				t.Errorf("%+v, %v", r, err)
+			}
+			if left, there := brokertest.Depth(t, y.b, y.vhost, "from"), brokertest.Depth(t, y.b, y.vhost, "to"); left+there != waiting+others || left != waiting-r.Moved {
+				t.Errorf("%d messages are left and %d there, of %d and %d others; %d were moved", left, there, waiting, others, r.Moved)
+			}
+		})
+	}
+}
