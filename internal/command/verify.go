@@ -123,7 +123,7 @@ func tally(counts map[verify.Status]int) string {
 func details(o verify.Object) string {
 	var b strings.Builder
 	for _, d := range o.Differences {
-		if d.Meaning == topology.EqualInEffect {
+		if !topology.Breaking([]topology.Difference{d}) {
 			continue
 		}
 		fmt.Fprintf(&b, "      %s\n", shown(d.String()))

@@ -15,6 +15,8 @@ const (
 	ChangesBehaviour Meaning = "changes_behaviour"
 	// EqualInEffect: written otherwise on the broker, but no message fares otherwise. Nothing to repair.
 	EqualInEffect Meaning = "equal_in_effect"
+	// NotStated: the manifest does not say it, because another resource than the topic does. Nothing to repair.
+	NotStated Meaning = "not_stated"
 	// UnknownArgument: the broker has an argument that the contract does not compute and this package does not know, so
 	// that nobody can say what it does to messages.
 	UnknownArgument Meaning = "unknown_argument"
@@ -50,6 +52,6 @@ func OrAbsent(text string) string {
 // one that changes behaviour or is not known, unless its key is ignored.
 func Breaking(diffs []Difference, ignored ...string) bool {
 	return slices.ContainsFunc(diffs, func(d Difference) bool {
-		return d.Meaning != EqualInEffect && !slices.Contains(ignored, d.Key)
+		return d.Meaning != EqualInEffect && d.Meaning != NotStated && !slices.Contains(ignored, d.Key)
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,7 +17,7 @@ import (
 // Manifest holds a manifest against the broker behind view. What the user may not see is unknown, and no error; an error
 // is that nobody answered.
 func Manifest(ctx context.Context, view *rabbitmqadmin.View, m topology.Manifest) (verify.Report, error) {
-	v := verification{ctx: ctx, view: view, vhost: m.VHost, report: verify.Report{VHost: m.VHost, Topic: m.Topic}}
+	v := verification{ctx: ctx, view: view, vhost: m.VHost, convention: m.Convention, report: verify.Report{VHost: m.VHost, Topic: m.Topic}}
 	objects := rmqtopology.ObjectsOf(m)
 	for _, e := range objects.Exchanges {
 		if err := v.exchange(e); err != nil {
@@ -39,10 +38,12 @@ func Manifest(ctx context.Context, view *rabbitmqadmin.View, m topology.Manifest
 
 // verification is one comparison on its way.
 type verification struct {
-	ctx    context.Context //nolint:containedctx // it lives as long as one call of Manifest
-	view   *rabbitmqadmin.View
-	vhost  string
-	report verify.Report
+	ctx   context.Context //nolint:containedctx // it lives as long as one call of Manifest
+	view  *rabbitmqadmin.View
+	vhost string
+	// convention is the manifest's.
+	convention topology.Convention
+	report     verify.Report
 }
 
 // refused notes what the broker does not show, once for each kind of thing, with the first reason; any other error is handed
@@ -144,45 +145,19 @@ func (v *verification) queue(o *verify.Object, want rmqtopology.Queue, policies 
 	if n := len(consumers); !unseen {
 		o.Consumers = &n
 	}
-	o.Differences = queueDifferences(want, live, policies)
+	o.Differences, o.OverriddenBy = want.Drift(v.convention, rmqtopology.LiveQueue{
+		Name: live.Name, Type: live.Type, Durable: live.Durable, AutoDelete: live.AutoDelete, Exclusive: live.Exclusive, Arguments: live.Arguments,
+	}, policies, live.Policy)
 	if o.Role == topology.RoleHold && len(consumers) > 0 {
 		o.Differences = append(o.Differences, topology.Difference{
 			Key: verify.KeyConsumers, Want: "0", Live: strconv.Itoa(len(consumers)), Meaning: topology.ChangesBehaviour,
 			Explanation: "what is taken out of a hold queue does not wait its delay, and what is acknowledged never comes home to the topic",
 		})
 	}
-	o.OverriddenBy = overrides(want, live, policies)
 	if topology.Breaking(o.Differences) || len(o.OverriddenBy) > 0 {
 		o.Status = verify.Drifted
 	}
 	return nil
-}
-
-// queueDifferences are those of arguments and properties. Where the queue lacks an argument that the manifest has, what a
-// policy sets counts as the queue's own: it applies.
-func queueDifferences(want rmqtopology.Queue, live rabbitmqadmin.LiveQueue, policies []rmqtopology.Policy) []topology.Difference {
-	set := map[string]string{}
-	for _, e := range (rmqtopology.Queue{Name: live.Name, Type: live.Type, Arguments: live.Arguments}).Effects(policies, live.Policy) {
-		if _, wanted := want.Arguments[e.Key]; wanted && e.Argument == "" {
-			set[e.Key] = e.Effective
-		}
-	}
-	arguments := live.Arguments
-	if byPolicy, err := topology.ParseCanonical(set); err == nil && len(set) > 0 {
-		arguments = maps.Clone(live.Arguments)
-		maps.Copy(arguments, byPolicy)
-	}
-	return rmqtopology.DiffQueue(want, rmqtopology.LiveQueue{
-		Name: live.Name, Type: live.Type, Durable: live.Durable, AutoDelete: live.AutoDelete, Exclusive: live.Exclusive, Arguments: arguments,
-	})
-}
-
-// overrides are the effects of policies that contradict the manifest. What a queue's own policy sets beyond it was merged into
-// it by whoever made it.
-func overrides(want rmqtopology.Queue, live rabbitmqadmin.LiveQueue, policies []rmqtopology.Policy) []rmqtopology.Effect {
-	return slices.DeleteFunc(want.Contradictions(want.Effects(policies, live.Policy)), func(e rmqtopology.Effect) bool {
-		return e.Policy.Name == rmqtopology.OwnPolicyName(want.Name) && e.Argument == ""
-	})
 }
 
 func (v *verification) binding(want rmqtopology.Binding, queues []rmqtopology.Queue) error {

@@ -165,6 +165,30 @@ func TestVHostThatNobodySees(t *testing.T) {
 	}
 }
 
+// TestExtraArgumentsOfOtherQueues: a dead-letter queue may have a TTL of its own, which its resource says and the manifest does
+// not.
+func TestExtraArgumentsOfOtherQueues(t *testing.T) {
+	b := setup(t)
+	s := spec(topology.Redeliver, b.vhost)
+	m, err := s.Manifest()
+	b.must(err)
+	s.Extra = map[topology.Role]topology.Arguments{
+		topology.RoleDeadLetter: {rmqtopology.ArgMessageTTL: (14 * 24 * time.Hour).Milliseconds()}, topology.RoleHold: {rmqtopology.ArgMaxLength: int64(1000)},
+	}
+	objects, err := s.Build()
+	b.must(err)
+	b.make(objects)
+	if r := b.report(m); !r.InOrder() {
+		t.Errorf("not in order: %q", statusesOf(r))
+	}
+	s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmqtopology.ArgMaxLength: int64(1000)}}
+	m, err = s.Manifest()
+	b.must(err)
+	if got := strings.Join(statusesOf(b.report(m)), "; "); got != "queue orders drifted x-max-length" {
+		t.Errorf("of the work queue the manifest says everything: %s", got)
+	}
+}
+
 func TestWhatDiffers(t *testing.T) {
 	b := setup(t)
 	s := spec(topology.Redeliver, b.vhost)
