@@ -34,7 +34,7 @@ resource "redeliver_rabbitmq_binding" "orders" {
 `)
 	out := c.applyFails()
 	// Equal: the import command, and what may have caused it.
-	expect(t, out, "Could not create the topic", `Queue "orders" in vhost`, "exists already, so it was not created and nothing was changed", "Its arguments are those of the configuration",
+	expect(t, out, "Could not create the topic", `Queue "orders" in vhost`, "exists already, so it was not created", "Its arguments are those of the configuration",
 		"made by hand, by an application, or by an earlier apply that was killed; or create_before_destroy, which a resource also inherits", "import { to = redeliver_rabbitmq_topic.NAME",
 		fmt.Sprintf(`id = "%s/orders?convention=shove"`, b.vhost), "or set adopt_existing = true")
 	// Different: what differs as well, and no tier is made.
@@ -57,11 +57,11 @@ resource "redeliver_rabbitmq_dead_letter_queue" "one" { topic = "orders" }
 resource "redeliver_rabbitmq_dead_letter_queue" "two" { topic = "orders" }
 `)
 	out := c.applyFails()
-	expect(t, out, "Could not create the dead-letter queue", "This very apply made it for another resource: two resources have one name")
+	expect(t, out, `Error: Two resources have "orders-dlq"`, "give one of them another name")
 	if n := strings.Count(out, "Error:"); n != 1 {
 		t.Errorf("%d errors, want one:\n%s", n, out)
 	}
-	b.mustHave("queue orders-dlq", "exchange orders-retry", "binding orders-retry -> orders-dlq (orders-dlq)")
+	b.mustHave()
 }
 
 func TestReplaceUnderAnInheritedCreateBeforeDestroy(t *testing.T) {
@@ -71,7 +71,7 @@ func TestReplaceUnderAnInheritedCreateBeforeDestroy(t *testing.T) {
 	c.apply()
 	// The dead-letter queue inherits it from the topic that depends on it.
 	out := c.applyFails("-replace=redeliver_rabbitmq_dead_letter_queue.orders")
-	expect(t, out, "+/- create replacement and then destroy", `Queue "orders-dlq"`, "exists already, so it was not created and nothing was changed",
+	expect(t, out, "+/- create replacement and then destroy", `Queue "orders-dlq"`, "exists already, so it was not created",
 		"create_before_destroy, which a resource also inherits from one that depends on it")
 	b.mustHave("queue orders", "queue orders-dlq")
 	expect(t, c.plan(), "No changes")
@@ -205,8 +205,7 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 	}
 	p.answerNoMore()
 	// It is replaced as soon as nothing is lost, and not before.
-	expect(t, c.applyFails(), "is tainted, so", "must be replaced", "Could not delete the hold ladder", `"orders-hold-600s" holds 1 message`)
-	b.mustHave("queue orders-hold-300s", "queue orders-hold-600s")
+	c.refuses(nil, `Error: Queue "orders-hold-600s" holds messages`, "this plan replaces it")
 	brokertest.Drain(t, b.broker, b.vhost, "orders-hold-600s")
 	expect(t, c.apply(), "1 added, 0 changed, 1 destroyed")
 	b.mustHave("queue orders-hold-300s", "queue orders-hold-600s", "queue orders-hold-900s")
@@ -322,7 +321,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
   retry             = { delays = ["5s"] }
 }
 `))
-	expect(t, c.applyFails(), `Queue "all-failures" in vhost`, `not bound to exchange "orders-retry"`, "would be stranded; nothing was changed", "redeliver_rabbitmq_binding")
+	expect(t, c.applyFails(), `Queue "all-failures" in vhost`, `not bound to exchange "orders-retry"`, "would be stranded", "redeliver_rabbitmq_binding")
 	b.mustBeGone("queues/%s/orders", "exchanges/%s/orders-retry")
 	// Bound to this topic's route as well, it is reached.
 	b.request("PUT", "exchanges/%s/orders-retry", map[string]any{"type": "direct", "durable": true})

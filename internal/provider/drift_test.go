@@ -87,7 +87,7 @@ func TestDeadLetterQueueThatIsPointedAtIsReplacedOnlyWhenToldTo(t *testing.T) {
 	c.apply()
 	b.remake("orders-dlq", map[string]any{"x-queue-type": "quorum"})
 	b.request("POST", "bindings/%s/e/orders-retry/q/orders-dlq", map[string]any{"routing_key": "orders-dlq"})
-	expect(t, c.plan(), `Warning: Queue "orders-dlq" is to be replaced and is still pointed at`, `dead-letter to "orders-dlq": ["orders"]`)
+	expect(t, c.plan(), `Warning: Queue "orders-dlq" is still pointed at`, `to which these queues dead-letter: "orders"`)
 	out := c.applyFails()
 	expect(t, out, "Could not delete the dead-letter queue", `Refusing to delete queue "orders-dlq"`, `"orders" dead-letters to it`)
 	b.mustExist("queues/%s/orders-dlq")

@@ -149,14 +149,18 @@ func TestImportOfAQueueThatDiffersShowsWhatDiffers(t *testing.T) {
 	b := setup(t)
 	b.request("PUT", "queues/%s/orders", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "classic", "x-message-ttl": 1000}})
 	b.request("PUT", "queues/%s/orders-dlq", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "quorum", "x-delivery-limit": 5}})
-	c := b.commandLine(b.provider + `
-resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }
+	config := func(more string) string {
+		return b.provider + fmt.Sprintf(`
+resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
+  topic = "orders"
+  %[2]s
+}
 resource "redeliver_rabbitmq_topic" "orders" {
   name              = "orders"
-  dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.orders.name
+  dead_letter_queue = "orders-dlq"
   retry             = { delays = ["5s"] }
+  %[2]s
 }
-` + fmt.Sprintf(`
 import {
   to = redeliver_rabbitmq_topic.orders
   id = "%[1]s/orders"
@@ -165,21 +169,20 @@ import {
   to = redeliver_rabbitmq_dead_letter_queue.orders
   id = "%[1]s/orders"
 }
-`, b.vhost))
-	out := c.plan()
-	expect(t, out, `- "x-message-ttl" = "1000" -> null # forces replacement`, `~ "x-queue-type" = "\"classic\"" -> "\"quorum\"" # forces replacement`)
-	expect(t, out, `~ "x-delivery-limit" = "5" -> "1000000" # forces replacement`)
-	expect(t, out, "Plan: 2 to import, 2 to add, 0 to change, 2 to destroy")
+`, b.vhost, more)
+	}
+	c := b.commandLine(config(""))
+	out := c.planFails()
+	expect(t, out, "x-message-ttl: want absent, live 1000")
+	expect(t, out, "x-delivery-limit: want 1000000, live 5")
 	// What a run imports it does not delete, empty or not.
-	expect(t, out, `Queue "orders" is imported and would be replaced`)
-	expect(t, out, `Queue "orders-dlq" is imported and would be replaced`)
-	out = c.mustNot("apply", "-auto-approve", "-no-color")
-	expect(t, out, `is imported and was not replaced`, "?convention=shove")
+	c.refuses(nil, `Error: Queue "orders" is imported and would be replaced`, "?convention=shove")
+	c.refuses(nil, `Error: Queue "orders-dlq" is imported and would be replaced`, "?convention=shove")
 	if q := b.request("GET", "queues/%s/orders", nil); !strings.Contains(string(q), `"x-message-ttl":1000`) {
 		t.Errorf("the queue was replaced: %s", q)
 	}
-	// The next run is like any other: the import is done.
-	c.apply()
+	c.configure(strings.Replace(config("adopt_existing = true"), `"orders-dlq"`, "redeliver_rabbitmq_dead_letter_queue.orders.name", 1))
+	expect(t, c.apply(), "2 imported, 2 added, 0 changed, 2 destroyed")
 	expect(t, c.plan(), "No changes")
 }
 

@@ -37,23 +37,16 @@ func TestQueueWithMessagesIsNotDestroyed(t *testing.T) {
 			config := provider(b) + orders(`bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]`)
 			c := b.commandLine(config)
 			c.apply()
-			before := b.objects()
 			b.publish("orders", 3)
 			b.publish("orders-hold-120s", 1)
 			b.waitCounted("orders", 3)
 			b.waitCounted("orders-hold-120s", 1)
-			out := c.plan("-destroy")
-			expect(t, out, `Warning: Queue "orders" holds messages`, `queue "orders" holds 3 messages (3 ready, 0 unacknowledged)`,
-				`queue "orders-hold-120s" holds 1 message`, "This is to be destroyed. Apply will refuse while they are there")
-			expect(t, out, `Warning: Queue "orders-hold-120s" holds messages`)
-			out = c.applyFails("-destroy")
-			expect(t, out, "Could not delete the topic", "Refusing to delete", `queue "orders" holds 3 messages (3 ready, 0 unacknowledged)`, "delete_non_empty = true")
-			b.mustHave(before...)
+			c.refuses([]string{"-destroy"}, `Error: Queue "orders" holds messages`, `queue "orders" holds 3 messages (3 ready, 0 unacknowledged)`,
+				`queue "orders-hold-120s" holds 1 message`, "this plan destroys them. Drain them first", "delete_non_empty = true")
 
 			// The hold queue's message would come home to nothing.
 			brokertest.Drain(t, b.broker, b.vhost, "orders")
-			expect(t, c.applyFails("-destroy", "-target=redeliver_rabbitmq_topic.orders"), "Refusing to delete", `queue "orders-hold-120s" holds 1 message`)
-			b.mustHave(before...)
+			c.refuses([]string{"-destroy", "-target=redeliver_rabbitmq_topic.orders"}, `queue "orders-hold-120s" holds 1 message`)
 
 			brokertest.Drain(t, b.broker, b.vhost, "orders-hold-120s")
 			c.apply("-destroy")
@@ -67,13 +60,10 @@ func TestQueueWithUnacknowledgedMessagesIsNotDestroyed(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(`bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]`))
 	c.apply()
-	before := b.objects()
 	b.publish("orders", 2)
 	channel := b.hold("orders", 2)
 	b.waitCounted("orders", 2)
-	expect(t, c.plan("-destroy"), `queue "orders" holds 2 messages (0 ready, 2 unacknowledged)`)
-	expect(t, c.applyFails("-destroy"), "Could not delete the topic", `queue "orders" holds 2 messages`)
-	b.mustHave(before...)
+	c.refuses([]string{"-destroy"}, `queue "orders" holds 2 messages (0 ready, 2 unacknowledged)`)
 	if err := channel.Ack(2, true); err != nil {
 		t.Fatal(err)
 	}
@@ -100,13 +90,9 @@ func TestQueueWhoseMessagesWaitToBeDeadLetteredIsNotDestroyed(t *testing.T) {
 	// What is neither ready nor unacknowledged shows in the statistics alone: see the race that rabbitmqadmin documents.
 	b.waitCounted("orders", 1)
 	const waiting = `queue "orders" holds 1 message (0 ready, 0 unacknowledged, 1 waiting to be dead-lettered`
-	expect(t, c.plan("-destroy"), `Warning: Queue "orders" holds messages`, waiting, "This is to be destroyed")
+	c.refuses([]string{"-destroy"}, `Error: Queue "orders" holds messages`, waiting, "this plan destroys it")
 	c.configure(b.provider + pair("delivery_limit = 60"))
-	expect(t, c.plan("-refresh=false"), `Warning: Queue "orders" holds messages`, waiting, "This is to be replaced")
-	c.configure(b.provider + pair(""))
-	out := c.applyFails("-destroy", "-refresh=false")
-	expect(t, out, "Could not delete the topic", waiting)
-	b.mustExist("queues/%s/orders")
+	c.refuses([]string{"-refresh=false"}, `Error: Queue "orders" holds messages`, waiting, "this plan replaces it")
 }
 
 // TestPlanSaysWhatItCouldNotCount: counts that a broker does not have, and a list of them that fails.
@@ -131,7 +117,7 @@ func TestPlanSaysWhatItCouldNotCount(t *testing.T) {
 	counts(http.StatusOK, none)
 	out := c.plan("-destroy")
 	for _, queue := range []string{"orders", "orders-dlq"} {
-		expect(t, out, fmt.Sprintf(`Warning: Queue %q may hold messages`, queue), fmt.Sprintf(`queue %q may hold messages (no count): the broker has no counts`, queue), "This is to be destroyed")
+		expect(t, out, fmt.Sprintf(`Warning: Queue %q may hold messages`, queue), fmt.Sprintf(`queue %q may hold messages (no count): the broker has no counts`, queue), "This plan destroys it")
 	}
 	expectNot(t, out, "was not checked")
 	counts(http.StatusInternalServerError, `{"error":"Internal Server Error","reason":"out of sorts"}`)
@@ -149,13 +135,8 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 }
 `)
 	c.apply()
-	before := b.objects()
 	b.publish("orders-hold-3600s", 2)
-	out := c.applyFails("-destroy")
-	_, refusal, _ := strings.Cut(out, "Error: Could not delete the hold ladder")
-	expect(t, refusal, `queue "orders-hold-3600s" holds 2 messages`)
-	expectNot(t, refusal, "orders-hold-5s")
-	b.mustHave(before...)
+	c.refuses([]string{"-destroy"}, `Error: Queue "orders-hold-3600s" holds messages`, `queue "orders-hold-3600s" holds 2 messages`)
 }
 
 func TestDeadLetterQueueIsNotDestroyedWhileAQueuePointsAtIt(t *testing.T) {
@@ -169,10 +150,8 @@ resource "redeliver_rabbitmq_topic" "orders" {
 `
 	c := b.commandLine(b.provider + `resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }` + topic)
 	c.apply()
-	before := b.objects()
 	c.configure(b.provider + topic)
-	expect(t, c.applyFails(), "Could not delete the dead-letter queue", `Refusing to delete queue "orders-dlq"`, `queue "orders" dead-letters to it`, "delete or change that queue first")
-	b.mustHave(before...)
+	c.refuses(nil, `Error: Topic "orders" needs queue "orders-dlq"`, "Keep its resource")
 }
 
 func TestQueueWithMessagesIsReplacedOnlyWhenToldTo(t *testing.T) {
@@ -184,11 +163,7 @@ func TestQueueWithMessagesIsReplacedOnlyWhenToldTo(t *testing.T) {
 	b.publish("orders", 4)
 	b.waitCounted("orders", 4)
 	c.configure(b.provider + pair("delivery_limit = 60"))
-	out := c.plan()
-	expect(t, out, `~ "x-delivery-limit" = "50" -> "60" # forces replacement`)
-	expect(t, out, `Warning: Queue "orders" holds messages`, "holds 4 messages", "This is to be replaced. Apply will refuse")
-	expect(t, c.applyFails(), "Could not delete the topic", "holds 4 messages")
-	b.mustHave(before...)
+	c.refuses(nil, `Error: Queue "orders" holds messages`, "holds 4 messages", "this plan replaces it", `on_argument_change = "migrate"`, "delete_non_empty = true")
 	if n := brokertest.Depth(t, b.broker, b.vhost, "orders"); n != 4 {
 		t.Errorf("%d messages are left, want 4", n)
 	}
@@ -213,7 +188,7 @@ func TestDeleteNonEmptyNeedsAnApplyBeforeADestroy(t *testing.T) {
 	losingConfig := b.provider + losing(shovePair(""))
 	c.configure(losingConfig)
 	// The state does not know of it yet.
-	expect(t, c.applyFails("-destroy"), `queue "orders" holds 1 message`, "delete_non_empty = true lets it through", "where it is destroyed, after an apply of its own")
+	c.refuses([]string{"-destroy"}, `queue "orders" holds 1 message`, "set delete_non_empty = true in an apply before the destroy")
 	c.apply()
 	expect(t, c.apply("-destroy"), "delete_non_empty is true: they will be lost", "2 destroyed")
 	b.mustHave()
@@ -279,8 +254,7 @@ func TestTierThatExistsAlreadyIsNotAdded(t *testing.T) {
 	c.apply()
 	b.request("PUT", "queues/%s/orders-hold-30s", map[string]any{"durable": true})
 	c.configure(config(`["30s", "1m"]`))
-	expect(t, c.applyFails(), "Could not update the hold ladder", `Queue "orders-hold-30s"`, "exists already")
-	b.mustHave("queue orders-hold-5s", "queue orders-hold-30s")
+	c.refuses(nil, `Error: Queue "orders-hold-30s" exists already`)
 	b.request("DELETE", "queues/%s/orders-hold-30s", nil)
 	c.apply()
 	b.mustHave("queue orders-hold-30s", "queue orders-hold-60s")
@@ -353,8 +327,7 @@ func TestTierThatDiffersAndHoldsMessagesIsRepairedOnlyWhenToldTo(t *testing.T) {
 	b.remake("orders-hold-3600s", map[string]any{})
 	b.publish("orders-hold-3600s", 3)
 	b.waitCounted("orders-hold-3600s", 3)
-	expect(t, c.plan(), `Queue "orders-hold-3600s" holds messages`, "holds 3 messages", "This is to be deleted and made again. Apply will refuse")
-	expect(t, c.applyFails(), "Could not update the hold ladder", `queue "orders-hold-3600s" holds 3 messages`)
+	c.refuses(nil, `Error: Queue "orders-hold-3600s" holds messages`, "holds 3 messages", "this plan deletes and recreates it")
 	if n := brokertest.Depth(t, b.broker, b.vhost, "orders-hold-3600s"); n != 3 {
 		t.Errorf("%d messages are left, want 3", n)
 	}
@@ -375,7 +348,7 @@ func TestExchangeInUseIsNotDeleted(t *testing.T) {
 	c.apply()
 	// A dead-letter argument counts, which RabbitMQ itself does not look at.
 	b.request("PUT", "queues/%s/other", map[string]any{"durable": true, "arguments": map[string]any{"x-dead-letter-exchange": "shop"}})
-	expect(t, c.applyFails("-destroy"), "Could not delete the exchange", "is still used, so it was not deleted", `queue "other", whose x-dead-letter-exchange it is`, "delete_in_use = true")
+	c.refuses([]string{"-destroy"}, `Error: Exchange "shop" is still used`, `queue "other", whose x-dead-letter-exchange it is`, "delete_in_use = true")
 	b.request("POST", "bindings/%s/e/shop/q/other", map[string]any{"routing_key": "a"})
 	expect(t, c.applyFails("-replace=redeliver_rabbitmq_exchange.shop"), "is still used", `routing key "a"`)
 	b.mustExist("exchanges/%s/shop", "bindings/%s/e/shop/q/other")

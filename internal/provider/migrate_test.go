@@ -391,16 +391,9 @@ resource "redeliver_rabbitmq_topic" "orders" {
 				}
 				c := b.commandLine(config(`name = "orders"`))
 				c.apply()
-				before := b.objects()
 				b.send(0, 1)
-				b.waitCounted("orders", 1)
 				c.configure(config(change(b, brokertest.VHost(t, b.broker))))
-				out := c.plan()
-				expect(t, out, "forces replacement", "1 to add, 0 to change, 1 to destroy")
-				expect(t, out, `Warning: Queue "orders" holds messages`, "holds 1 message", "This is to be replaced. Apply will refuse", "drain or move them first")
-				expectNot(t, out, "is to be migrated")
-				expect(t, c.applyFails(), "Could not delete the topic", fmt.Sprintf(`Refusing to delete from vhost %q: queue "orders" holds 1 message`, b.vhost), "Let consumers drain it, move or purge the messages")
-				b.mustHave(before...)
+				c.refuses(nil, `Error: Queue "orders" holds messages`, "holds 1 message", "this plan replaces it. Drain it first, or set delete_non_empty = true")
 				b.send(1, 2) // its bindings are as they were
 				b.holdsEach("orders", 2)
 				expect(t, c.apply(), "1 added, 0 changed, 1 destroyed")

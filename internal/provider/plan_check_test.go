@@ -60,7 +60,7 @@ resource "redeliver_rabbitmq_binding" "orders" {
 	}
 	c := b.commandLine(config("false"))
 	out := c.plan()
-	expect(t, out, `Warning: Queue "orders-dlq" exists already`, "Apply will refuse to create it in vhost", `The arguments of queue "orders-dlq" are those of the configuration`,
+	expect(t, out, `Warning: Queue "orders-dlq" exists already`, "This plan creates it in vhost", `The arguments of queue "orders-dlq" are those of the configuration`,
 		"made by hand, by an application, or by an earlier apply that was killed; or create_before_destroy", "import { to = redeliver_rabbitmq_dead_letter_queue.NAME",
 		fmt.Sprintf(`id = "%s/orders?convention=shove"`, b.vhost), "or set adopt_existing = true")
 	expect(t, out, `Warning: Queue "orders-hold-5s" exists already`, `The arguments of queue "orders-hold-5s" are those of the configuration`,
@@ -95,7 +95,7 @@ resource "redeliver_rabbitmq_binding" "more" {
 	// What is added to it is another matter.
 	b.request("PUT", "queues/%s/orders-hold-60s", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "classic"}})
 	c.configure(b.provider + losing(strings.Replace(orders(""), `"2m"`, `"1m", "2m"`, 1)))
-	expect(t, c.plan(), `Warning: Queue "orders-hold-60s" exists already`, `The arguments of queue "orders-hold-60s" differ from the configuration`)
+	expect(t, c.planFails(), `Error: Queue "orders-hold-60s" exists already`, `The arguments of queue "orders-hold-60s" differ from the configuration`)
 	c.configure(b.provider + losing(orders("")) + more)
 	c.must("taint", "redeliver_rabbitmq_topic.orders")
 	out := c.apply()

@@ -178,11 +178,8 @@ func TestShardsThatHoldMessagesAreNotReplaced(t *testing.T) {
 	c := b.commandLine(b.provider + shards(2, ""))
 	c.apply()
 	b.publish("orders-seq-1", 1)
-	b.waitCounted("orders-seq-1", 1)
 	c.configure(b.provider + shards(3, ""))
-	expect(t, c.plan(), `Warning: Queue "orders-seq-1" holds messages`)
-	expect(t, c.applyFails(), "Could not delete the topic", `"orders-seq-1"`)
-	b.mustExist("queues/%s/orders-seq-0", "queues/%s/orders-seq-1", "bindings/%s/e/orders-seq-hash/q/orders-seq-0", "bindings/%s/e/orders-seq-hash/q/orders-seq-1")
+	c.refuses(nil, `Error: Queue "orders-seq-1" holds messages`)
 	brokertest.WaitDepth(t, b.broker, b.vhost, "orders-seq-1", 1)
 }
 

@@ -253,8 +253,7 @@ func TestSwitchingSettingsViaReplaces(t *testing.T) {
 	b.publish("orders", 3)
 	b.waitCounted("orders", 3)
 	c.configure(policy)
-	expect(t, c.plan(), "redeliver_rabbitmq_topic.orders must be replaced", `~ settings_via = "arguments" -> "policy" # forces replacement`, `Warning: Queue "orders" holds messages`)
-	expect(t, c.applyFails(), "Could not delete the topic", `queue "orders"`)
+	c.refuses(nil, `Error: Queue "orders" holds messages`, `on_argument_change = "migrate"`)
 	if n := brokertest.Depth(t, b.broker, b.vhost, "orders"); n != 3 || len(b.argumentsOf("orders")) < 2 {
 		t.Errorf("%d messages, %v", n, b.argumentsOf("orders"))
 	}
@@ -353,11 +352,10 @@ func TestLowerLimitInAPolicyDropsNothingUnasked(t *testing.T) {
 	b.publish("orders", 5)
 	b.waitCounted("orders", 5)
 	c.configure(config(two))
-	expect(t, c.applyFails(), `Warning: Queue "orders" has no room for its messages`, "Apply will refuse",
-		"Error:", "was not written", "holds 5 messages", "would drop the oldest")
+	c.refuses(nil, `Error: Queue "orders" has no room for its messages`, "holds 5 messages", "would drop the oldest", "set a higher limit")
 	refusing := config(`extra_arguments = { "x-max-length" = 2, "x-overflow" = "reject-publish" }`)
 	c.configure(refusing)
-	expect(t, c.applyFails(), "was not written") // the limit would apply first
+	c.refuses(nil, "has no room for its messages") // the limit would apply first
 	c.configure(config(`extra_arguments = { "x-overflow" = "reject-publish" }`))
 	c.apply()
 	c.configure(refusing)

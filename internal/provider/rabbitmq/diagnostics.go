@@ -39,7 +39,7 @@ func whichAttribute(err error) string {
 }
 
 // addRefusal adds the error of a Delete, and what a refusal of it takes.
-func addRefusal(diags *diag.Diagnostics, summary string, err error) {
+func (rt *Runtime) addRefusal(diags *diag.Diagnostics, summary string, err error) {
 	var notEmpty *rabbitmqadmin.NotEmptyError
 	var pointedAt *rabbitmqadmin.PointedAtError
 	if errors.As(err, &pointedAt) {
@@ -50,5 +50,5 @@ func addRefusal(diags *diag.Diagnostics, summary string, err error) {
 		err = fmt.Errorf("%w.\ndelete_non_empty = true lets it through, with the loss: in the same apply where the resource is replaced; "+
 			"where it is destroyed, after an apply of its own (terraform apply -target=ADDRESS, then destroy again)", err)
 	}
-	AddBrokerError(diags, summary, err)
+	rt.addFailure(diags, summary, err)
 }

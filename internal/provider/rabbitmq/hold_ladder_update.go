@@ -89,7 +89,7 @@ func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequ
 	defer cancel()
 
 	if err := r.apply(ctx, admin, request, old, change, plan.DeleteNonEmpty.ValueBool()); err != nil {
-		AddBrokerError(&resp.Diagnostics, "Could not update the hold ladder", err)
+		r.rt.addFailure(&resp.Diagnostics, "Could not update the hold ladder", err)
 		// What is owned by now is kept in state, so that the next apply goes on from here.
 		afterwards, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 		defer cancel()

@@ -161,7 +161,7 @@ func (rt *Runtime) planMigration(ctx context.Context, p migrationPlan, resp *res
 		"What is published to its exchanges meanwhile waits with them, and consumers get it when it is back; they are cancelled once, and have to subscribe again. "+
 		"Messages keep all but how often they were delivered: retries in place begin again. "+
 		"Applications that publish by the queue's name, through the default exchange, lose what they publish in the second in which it is away, and no broker tells who does.", differences, p.queue.Name, p.vhost(), p.queue.Migrating().Queue.Name)
-	for _, d := range rt.holding(ctx, p.vhost(), []string{p.queue.Name}) {
+	for _, d := range rt.count(ctx, (*rabbitmqadmin.View).Depths, p.vhost(), []string{p.queue.Name}, &diag.Diagnostics{}) {
 		text += fmt.Sprintf(" Now %s.", d)
 	}
 	resp.Diagnostics.AddAttributeWarning(path.Root("arguments"), fmt.Sprintf("Queue %q is to be migrated", p.queue.Name), text)

@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,16 +59,17 @@ func (rt *Runtime) create(ctx context.Context, req createRequest) (left []string
 			err = errors.Join(err, rollbackErr)
 		}
 	}
+	if err != nil {
+		return left, err
+	}
 	for _, q := range req.objects.Queues {
-		if err == nil && !slices.Contains(queueNames(c.missing), q.Name) {
-			rt.NoteAdopted(tfutil.ObjectKey("queue", req.vhost, q.Name))
+		o := object{"queue", req.vhost, q.Name}
+		rt.gone.restored(o)
+		if !slices.Contains(queueNames(c.missing), q.Name) {
+			rt.NoteAdopted(o.key())
 		}
 	}
-	if err != nil && len(c.carried) > 0 {
-		err = fmt.Errorf("%w\nThe queue that was to be replaced is deleted, and bindings that led to it and belong to no topic went with it; "+
-			"create these again once the queue is back:\n%s", err, listBindings(c.carried))
-	}
-	return left, err
+	return nil, nil
 }
 
 // creation is one create on its way.
@@ -288,7 +290,7 @@ func (rt *Runtime) remove(ctx context.Context, request rabbitmqadmin.SafeDelete,
 	// The resource's own bindings are made anew, as far as the configuration still has them.
 	foreign := without(result.Bindings, request.OwnBindings)
 	for _, q := range result.Deleted {
-		rt.carry(tfutil.ObjectKey("queue", request.VHost, q), bindingsTo(foreign, q))
+		rt.carry(object{"queue", request.VHost, q}, bindingsTo(foreign, q))
 		if slices.Contains(policies, q) {
 			if failed := admin.DeletePolicy(ctx, request.VHost, rmqtopology.OwnPolicyName(q)); failed != nil {
 				err = errors.Join(err, fmt.Errorf("queue %q is deleted and its policy is left, which is to be deleted by hand: %w", q, failed))
@@ -321,7 +323,7 @@ func (c *creation) existsError(want rmqtopology.Queue, live rabbitmqadmin.LiveQu
 	if c.rt.WasCreated(tfutil.ObjectKey("queue", c.vhost, want.Name)) {
 		cause = "This very apply made it for another resource: two resources have one name. Give one of them another name, or remove it."
 	}
-	return fmt.Errorf("queue %q in vhost %q exists already, so it was not created and nothing was changed.\n%s\n%s\n"+
+	return fmt.Errorf("queue %q in vhost %q exists already, so it was not created.\n%s\n%s\n"+
 		"To manage it from here on, import it:\n%s\nor set adopt_existing = true", want.Name, c.vhost, compared("Its arguments", want, live, c.ignore), cause, tfutil.ImportBlock(c.resourceType, c.importID))
 }
 
@@ -365,7 +367,7 @@ func bindingsTo(bindings []rmqtopology.Binding, queues ...string) []rmqtopology.
 func listBindings(bindings []rmqtopology.Binding) string {
 	lines := make([]string, len(bindings))
 	for i, b := range bindings {
-		lines[i] = fmt.Sprintf("  exchange %q to queue %q with key %q", b.Source, b.Destination, b.RoutingKey)
+		lines[i] = fmt.Sprintf("  exchange %q to %s %q with key %q", b.Source, cmp.Or(b.DestinationType, rmqtopology.BindingToQueue), b.Destination, b.RoutingKey)
 		if len(b.Arguments) > 0 {
 			lines[i] += " and arguments " + topology.CanonicalJSON(b.Arguments)
 		}

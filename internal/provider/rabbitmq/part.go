@@ -66,7 +66,7 @@ func partAttributes(object, importForm string, own map[string]schema.Attribute) 
 		},
 		"delete_non_empty": schema.BoolAttribute{
 			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-			MarkdownDescription: "Delete or replace " + object + " although messages are in it, or although something still needs it: those messages are lost. The same goes for messages that a length limit has no room for, when a policy lowers it or they return from a migration. Defaults to `false`. " +
+			MarkdownDescription: "Delete or replace " + object + " although messages are in it, or although something still needs it: those messages are lost. Without it the plan fails. The same goes for messages that a length limit has no room for, when a policy lowers it or they return from a migration. Defaults to `false`. " +
 				"Before a plain destroy it takes an apply of its own.",
 		},
 		"adopt_existing": schema.BoolAttribute{

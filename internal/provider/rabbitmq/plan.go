@@ -81,16 +81,6 @@ func lacking(broker rabbitmqadmin.Broker, spec rmqtopology.Spec) (at path.Path, 
 	return path.Root("sequence_shards"), spec.CheckExchangeTypes(broker.ExchangeTypes)
 }
 
-// warnOfMessages says how many messages a destroy or a replacement meets, what could not be counted, and what will happen.
-// Apply checks again.
-func (rt *Runtime) warnOfMessages(ctx context.Context, diags *diag.Diagnostics, vhost string, queues []string, deleteNonEmpty bool, fate string) {
-	consequence := "Apply will refuse while they are there: drain or move them first, or set delete_non_empty = true (and apply it, before a destroy) to lose them."
-	if deleteNonEmpty {
-		consequence = "delete_non_empty is true: they will be lost."
-	}
-	rt.warnOf(diags, vhost, rt.count(ctx, vhost, queues, diags), "This is to be "+fate+". "+consequence)
-}
-
 // warnOf says which queues hold messages or may hold some. A queue is in the summary because the command line shows only the
 // first of several warnings of one summary.
 func (*Runtime) warnOf(diags *diag.Diagnostics, vhost string, depths []rabbitmqadmin.Depth, consequence string) {
@@ -119,41 +109,21 @@ func listDepths(depths []rabbitmqadmin.Depth) string {
 	return strings.Join(texts, ", ")
 }
 
-// holding are the queues that hold messages or may hold some, as far as the broker can be asked.
-func (rt *Runtime) holding(ctx context.Context, vhost string, queues []string) []rabbitmqadmin.Depth {
-	return rt.count(ctx, vhost, queues, &diag.Diagnostics{})
-}
+// depthReader is [rabbitmqadmin.View.Depths], which is quick, or [rabbitmqadmin.View.Held], on whose word a plan may refuse.
+type depthReader func(view *rabbitmqadmin.View, ctx context.Context, vhost string, queues []string) ([]rabbitmqadmin.Depth, error)
 
-// count is holding that says why the broker could not be asked.
-func (rt *Runtime) count(ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics) []rabbitmqadmin.Depth {
+// count returns the queues that hold messages or may hold some, and says why the broker could not be asked.
+func (rt *Runtime) count(ctx context.Context, read depthReader, vhost string, queues []string, diags *diag.Diagnostics) []rabbitmqadmin.Depth {
 	if len(queues) == 0 || rt.Applying.Load() {
 		return nil
 	}
 	view, err := rt.view()
 	var depths []rabbitmqadmin.Depth
 	if err == nil {
-		depths, err = view.Depths(ctx, vhost, queues)
+		depths, err = read(view, ctx, vhost, queues)
 	}
 	if err != nil {
 		rt.sayUnchecked(diags, err)
-		return nil
 	}
 	return slices.DeleteFunc(depths, func(d rabbitmqadmin.Depth) bool { return !d.Exists || d.Known && d.Total == 0 })
-}
-
-// warnOfPointing says which queues still dead-letter to one that is to be replaced. They may be replaced in the same
-// run, which a plan of one resource cannot know.
-func (rt *Runtime) warnOfPointing(ctx context.Context, diags *diag.Diagnostics, vhost, queue string, deleteNonEmpty bool) {
-	view, err := rt.view()
-	if err != nil || deleteNonEmpty || rt.Applying.Load() {
-		return
-	}
-	by, err := view.PointingAt(ctx, vhost, queue)
-	if err != nil || len(by) == 0 {
-		return
-	}
-	diags.AddWarning(fmt.Sprintf("Queue %q is to be replaced and is still pointed at", queue),
-		fmt.Sprintf("In vhost %q these queues dead-letter to %q: %q. Apply will refuse to delete it, because what they dead-letter meanwhile would be lost, "+
-			"unless they are destroyed or replaced in the same run (terraform apply -replace=ADDRESS names further resources). "+
-			"To replace it under them, stop their consumers and set delete_non_empty = true.", vhost, queue, by))
 }

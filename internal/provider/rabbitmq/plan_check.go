@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -26,6 +27,9 @@ const (
 	warningCycle = "dead_letter_cycle"
 )
 
+// movedAdvice is for what exists because the state has it under another address.
+const movedAdvice = "If another address of this configuration had it until now, add a moved block."
+
 // planned is what a plan says that one part of a topic will be, to be held against the live broker.
 type planned struct {
 	vhost      string
@@ -36,7 +40,10 @@ type planned struct {
 	// exists: the state has the resource. replacing: this is the create of a replacement.
 	exists, replacing bool
 	// adopt, ignore and acknowledged are as configured.
-	adopt                bool
+	adopt bool
+	// extra are the arguments beyond the contract, and have what the state shows of the queues, by name.
+	extra                topology.Arguments
+	have                 map[string]map[string]string
 	ignore, acknowledged []string
 	// merge: the queues' own policies copy others that match them.
 	merge bool
@@ -57,6 +64,9 @@ func (rt *Runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnos
 	}
 	rt.planOf(p.vhost).Add(p.objects)
 	rt.routingOf(p.vhost).planObjects(p.objects)
+	for _, e := range p.objects.Exchanges {
+		rt.claims.add(tfutil.ObjectKey("exchange", p.vhost, e.Name), ensures)
+	}
 	if !rt.AsksLive(p.exists) {
 		return true
 	}
@@ -68,7 +78,7 @@ func (rt *Runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnos
 	}
 	view := client.View()
 	for _, check := range []func(context.Context, *Runtime, *rabbitmqadmin.View, *diag.Diagnostics) error{
-		p.checkReplicas, p.checkExisting, p.checkOthers, p.checkPolicies, p.checkConsumers, p.checkCycle, p.checkDefaultType,
+		p.checkReplicas, p.tryQueue, p.checkExisting, p.checkExchanges, p.checkOthers, p.checkPolicies, p.checkConsumers, p.checkCycle, p.checkDefaultType,
 	} {
 		if err := check(ctx, rt, view, diags); err != nil {
 			rt.sayUnchecked(diags, err)
@@ -126,6 +136,30 @@ func (p planned) checkReplicas(ctx context.Context, _ *Runtime, view *rabbitmqad
 	return nil
 }
 
+// tryQueue refuses arguments that RabbitMQ does. It asks with a trial declaration: what a broker takes depends on its version, and
+// a replacement would find out after the old queue is deleted. Queues of one resource, and resources of one kind, are tried once.
+func (p planned) tryQueue(ctx context.Context, rt *Runtime, _ *rabbitmqadmin.View, diags *diag.Diagnostics) error {
+	at := slices.IndexFunc(p.objects.Queues, func(q rmqtopology.Queue) bool {
+		return p.have[q.Name] == nil || len(queueDifferences(q, p.have[q.Name], p.ignore)) > 0
+	})
+	if at < 0 || len(p.extra) == 0 {
+		return nil
+	}
+	client, err := rt.client()
+	if err != nil {
+		return err
+	}
+	q := p.objects.Queues[at]
+	q.Arguments = maps.Clone(q.Arguments)
+	maps.Copy(q.Arguments, p.extra) // also those that go into a policy, where RabbitMQ checks them alike
+	refusal, err := rt.trials.once(tfutil.ObjectKey(string(q.Type), p.vhost, topology.CanonicalJSON(p.extra)), func() (string, error) { return client.TryQueue(ctx, p.vhost, q) })
+	if refusal != "" {
+		diags.AddAttributeError(path.Root("extra_arguments"), "RabbitMQ refuses an argument",
+			fmt.Sprintf("Queue %q in vhost %q cannot be created with these extra_arguments: %s. Correct the argument, or leave it out.", q.Name, p.vhost, refusal))
+	}
+	return err
+}
+
 // checkExisting says what is there already of queues that are to be created.
 func (p planned) checkExisting(ctx context.Context, rt *Runtime, view *rabbitmqadmin.View, diags *diag.Diagnostics) error {
 	if p.replacing {
@@ -134,7 +168,7 @@ func (p planned) checkExisting(ctx context.Context, rt *Runtime, view *rabbitmqa
 	var names, texts []string
 	differ := false
 	for _, q := range p.objects.Queues {
-		if rt.WasSeen(tfutil.ObjectKey("queue", p.vhost, q.Name)) {
+		if p.have[q.Name] != nil || rt.WasSeen(tfutil.ObjectKey("queue", p.vhost, q.Name)) {
 			continue // the resource's own, or that of another address, which may be destroyed first
 		}
 		live, found, err := view.FindQueue(ctx, p.vhost, q.Name)
@@ -153,16 +187,45 @@ func (p planned) checkExisting(ctx context.Context, rt *Runtime, view *rabbitmqa
 	block := tfutil.ImportBlock(p.resourceType, p.importID)
 	switch {
 	case !p.adopt:
-		diags.AddWarning(fmt.Sprintf("Queue %q exists already", names[0]),
-			fmt.Sprintf("Apply will refuse to create it in vhost %q, and change nothing.\n%s\n%s\nTo manage what exists from here on, import it:\n%s\nor set adopt_existing = true.",
-				p.vhost, strings.Join(texts, "\n"), tfutil.ExistsCause, block))
+		rt.refuseExisting(diags, p.exists, fmt.Sprintf("Queue %q exists already", names[0]),
+			fmt.Sprintf("This plan creates it in vhost %q.\n%s\n%s\n%s\nTo manage what exists from here on, import it:\n%s\nor set adopt_existing = true.",
+				p.vhost, strings.Join(texts, "\n"), tfutil.ExistsCause, movedAdvice, block))
 	case differ:
-		diags.AddWarning(fmt.Sprintf("Queue %q exists and cannot be adopted", names[0]),
-			fmt.Sprintf("Apply will refuse it in vhost %q, because RabbitMQ cannot change a queue's arguments.\n%s\nAccept a difference with ignore_arguments, or import the queue to have it replaced:\n%s",
+		rt.refuseExisting(diags, p.exists, fmt.Sprintf("Queue %q exists and cannot be adopted", names[0]),
+			fmt.Sprintf("The queue in vhost %q is another one, and RabbitMQ cannot change a queue's arguments.\n%s\nAccept a difference with ignore_arguments, or import the queue to have it replaced:\n%s",
 				p.vhost, strings.Join(texts, "\n"), block))
 	default:
 		diags.AddWarning(fmt.Sprintf("Queue %q exists and is adopted", names[0]),
 			fmt.Sprintf("adopt_existing is true: apply takes over %s in vhost %q, with the messages, bindings and consumers that are there, and makes what is missing.", quoted(names), p.vhost))
+	}
+	return nil
+}
+
+// refuseExisting refuses to create what is there. An apply plans its creates again, and with create_before_destroy the old object is there
+// by then: an error would keep Terraform from putting it back into the state. What tells a plan is that it has read a resource; before
+// that, as with a configuration of which nothing was applied yet, it is a warning, and the create refuses.
+func (rt *Runtime) refuseExisting(diags *diag.Diagnostics, planning bool, summary, detail string) {
+	if planning || rt.Refreshed.Load() {
+		diags.AddError(summary, detail)
+	} else {
+		diags.AddWarning(summary, detail+"\nApply refuses to create it.")
+	}
+}
+
+// checkExchanges refuses new queues whose exchanges are there as something else. Those of queues that exist are drift.
+func (p planned) checkExchanges(ctx context.Context, rt *Runtime, view *rabbitmqadmin.View, diags *diag.Diagnostics) error {
+	if p.replacing || !slices.ContainsFunc(p.objects.Queues, func(q rmqtopology.Queue) bool { return p.have[q.Name] == nil }) {
+		return nil
+	}
+	for _, e := range p.objects.Exchanges {
+		live, err := view.Exchange(ctx, p.vhost, e.Name)
+		switch {
+		case errors.Is(err, rabbitmqadmin.ErrNotFound) || rt.claims.has(tfutil.ObjectKey("exchange", p.vhost, e.Name), leaves|destroys):
+		case err != nil:
+			return err
+		default:
+			AddBrokerError(diags, "An exchange is of another type", refuseOtherExchange(p.vhost, e, live))
+		}
 	}
 	return nil
 }

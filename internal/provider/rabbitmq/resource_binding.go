@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -105,20 +106,35 @@ func (m *bindingResourceModel) binding() (b rmqtopology.Binding, known bool, err
 }
 
 func (m *bindingResourceModel) importID(args topology.Arguments) string {
-	params := map[string]string{"routing_key": m.RoutingKey.ValueString()}
-	if len(args) > 0 {
-		params["arguments"] = topology.CanonicalJSON(args)
+	return bindingID(m.VHost.ValueString(), rmqtopology.Binding{
+		Source: m.Source.ValueString(), Destination: m.Destination.ValueString(), DestinationType: m.DestinationType.ValueString(), RoutingKey: m.RoutingKey.ValueString(), Arguments: args,
+	})
+}
+
+// bindingID is what a binding is imported by.
+func bindingID(vhost string, b rmqtopology.Binding) string {
+	params := map[string]string{"routing_key": b.RoutingKey}
+	if len(b.Arguments) > 0 {
+		params["arguments"] = topology.CanonicalJSON(b.Arguments)
 	}
-	return tfutil.ImportID{
-		Segments: []string{m.VHost.ValueString(), m.Source.ValueString(), m.DestinationType.ValueString(), m.Destination.ValueString()}, Params: params,
-	}.String()
+	return tfutil.ImportID{Segments: []string{vhost, b.Source, b.DestinationType, b.Destination}, Params: params}.String()
+}
+
+func (m *bindingResourceModel) objects() []object {
+	return []object{{"binding", m.VHost.ValueString(), m.ID.ValueString()}}
 }
 
 func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	config, plan, state := tfutil.PlanModels[bindingResourceModel](ctx, req, &resp.Diagnostics)
-	if plan == nil || resp.Diagnostics.HasError() {
+	if resp.Diagnostics.HasError() {
 		return
 	}
+	if plan == nil {
+		r.rt.claim(state.objects(), nil, false, &resp.Diagnostics)
+		return
+	}
+	replacing := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
+	tfutil.PassToDelete(ctx, resp.Private, types.BoolNull(), &resp.Diagnostics)
 	b, known, err := plan.binding()
 	if err != nil {
 		resp.Diagnostics.AddAttributeError(path.Root("arguments"), "Invalid arguments", tfutil.Sentence(err))
@@ -140,21 +156,65 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 	if known && tfutil.AllKnown([]attr.Value{plan.VHost, plan.Source, plan.Destination, plan.DestinationType, plan.RoutingKey}) {
 		plan.ID = types.StringValue(plan.importID(b.Arguments))
 		r.rt.routingOf(plan.VHost.ValueString()).plan(routes.VHost{Bindings: []rmqtopology.Binding{b}})
-		if state == nil {
-			r.warnOfExisting(ctx, plan, b, &resp.Diagnostics)
+		if !replacing {
+			r.check(ctx, plan, state, b, &resp.Diagnostics)
 		}
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 }
 
-// warnOfExisting says that a binding that is to be created is there.
-func (r *bindingResource) warnOfExisting(ctx context.Context, plan *bindingResourceModel, b rmqtopology.Binding, diags *diag.Diagnostics) {
+// check refuses what an apply would refuse.
+func (r *bindingResource) check(ctx context.Context, plan, state *bindingResourceModel, b rmqtopology.Binding, diags *diag.Diagnostics) {
+	var before []object
+	if state != nil {
+		before = state.objects()
+	}
+	if !r.rt.claim(before, plan.objects(), plan.AdoptExisting.ValueBool(), diags) || slices.Equal(before, plan.objects()) {
+		return
+	}
+	r.checkExisting(ctx, plan, b, diags)
+	if state != nil {
+		r.checkEnds(ctx, plan.VHost.ValueString(), b, diags)
+	}
+}
+
+// checkEnds refuses to replace a binding by one that has nothing to start at or to lead to: the old one would be gone by then.
+func (r *bindingResource) checkEnds(ctx context.Context, vhost string, b rmqtopology.Binding, diags *diag.Diagnostics) {
+	r.rt.refuseMissing(ctx, path.Root("source"), object{rmqtopology.BindingToExchange, vhost, b.Source}, diags)
+	r.rt.refuseMissing(ctx, path.Root("destination"), object{b.DestinationType, vhost, b.Destination}, diags)
+}
+
+// refuseMissing refuses a replacement that needs something which neither the broker has nor the plan creates.
+func (rt *Runtime) refuseMissing(ctx context.Context, at path.Path, needs object, diags *diag.Diagnostics) {
+	view, err := rt.view()
+	if err != nil || rt.Applying.Load() || rt.claims.has(needs.key(), creates|keeps|ensures) {
+		return
+	}
+	var found bool
+	if needs.kind == rmqtopology.BindingToExchange {
+		_, err = view.Exchange(ctx, needs.vhost, needs.name)
+		found = err == nil
+	} else {
+		_, found, err = view.FindQueue(ctx, needs.vhost, needs.name)
+	}
+	switch {
+	case err != nil && !errors.Is(err, rabbitmqadmin.ErrNotFound):
+		rt.sayUnchecked(diags, err)
+	case !found:
+		diags.AddAttributeError(at, fmt.Sprintf("There is no %q", needs.name),
+			fmt.Sprintf("This plan replaces a binding, and the new one needs %s %q, which vhost %q does not have. Correct the name, or take it from the resource that creates the %s.", needs.kind, needs.name, needs.vhost, needs.kind))
+	}
+}
+
+// checkExisting refuses to create a binding that is there.
+func (r *bindingResource) checkExisting(ctx context.Context, plan *bindingResourceModel, b rmqtopology.Binding, diags *diag.Diagnostics) {
 	view, err := r.rt.view()
 	if err != nil {
 		r.rt.sayUnchecked(diags, err)
 		return
 	}
-	if !r.rt.AsksLive(false) || r.rt.WasSeen(tfutil.ObjectKey("binding", plan.VHost.ValueString(), plan.ID.ValueString())) {
+	key := plan.objects()[0].key()
+	if !r.rt.AsksLive(false) || r.rt.WasSeen(key) || r.rt.claims.has(key, leaves|destroys) {
 		return
 	}
 	found, err := findBinding(ctx, view, plan.VHost.ValueString(), b)
@@ -165,15 +225,13 @@ func (r *bindingResource) warnOfExisting(ctx context.Context, plan *bindingResou
 	if !found {
 		return
 	}
-	fate := "Apply will refuse to create it, and change nothing; it may belong to a topic's bindings, or to another resource.\nTo manage it from here on, import it:\n" +
-		tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString()) + "\nor set adopt_existing = true."
-	summary := fmt.Sprintf("Binding from exchange %q to %q exists already", b.Source, b.Destination)
+	text := fmt.Sprintf("In vhost %q there is a binding with routing key %q and arguments %s. ", plan.VHost.ValueString(), b.RoutingKey, topology.CanonicalJSON(b.Arguments))
 	if plan.AdoptExisting.ValueBool() {
-		fate = "adopt_existing is true: apply takes it over."
-		summary = fmt.Sprintf("Binding from exchange %q to %q exists and is adopted", b.Source, b.Destination)
+		diags.AddWarning(fmt.Sprintf("Binding from exchange %q to %q exists and is adopted", b.Source, b.Destination), text+"adopt_existing is true: apply takes it over.")
+		return
 	}
-	diags.AddWarning(summary, fmt.Sprintf("In vhost %q there is a binding with routing key %q and arguments %s. %s",
-		plan.VHost.ValueString(), b.RoutingKey, topology.CanonicalJSON(b.Arguments), fate))
+	r.rt.refuseExisting(diags, false, fmt.Sprintf("Binding from exchange %q to %q exists already", b.Source, b.Destination),
+		text+"It may belong to a topic's bindings, or to another resource. "+movedAdvice+"\nTo manage it from here on, import it:\n"+tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString())+"\nor set adopt_existing = true.")
 }
 
 func (r *bindingResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
@@ -183,7 +241,7 @@ func (r *bindingResource) Create(ctx context.Context, req resource.CreateRequest
 		return
 	}
 	if err := r.create(ctx, &plan); err != nil {
-		AddBrokerError(&resp.Diagnostics, "Could not create the binding", err)
+		r.rt.addFailure(&resp.Diagnostics, "Could not create the binding", err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
@@ -208,7 +266,7 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 		return err
 	}
 	if found && !plan.AdoptExisting.ValueBool() {
-		return fmt.Errorf("the binding from exchange %q to %s %q with key %q in vhost %q exists already, so it was not created and nothing was changed; "+
+		return fmt.Errorf("the binding from exchange %q to %s %q with key %q in vhost %q exists already, so it was not created; "+
 			"it may belong to a topic's bindings, or to another resource.\nTo manage it from here on, import it:\n%s\nor set adopt_existing = true",
 			b.Source, b.DestinationType, b.Destination, b.RoutingKey, plan.VHost.ValueString(),
 			tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString()))
@@ -217,7 +275,11 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 		r.rt.NoteAdopted(tfutil.ObjectKey("binding", plan.VHost.ValueString(), plan.ID.ValueString()))
 		return nil
 	}
-	return admin.Bind(ctx, plan.VHost.ValueString(), b)
+	if err := admin.Bind(ctx, plan.VHost.ValueString(), b); err != nil {
+		return err
+	}
+	r.rt.gone.restored(plan.objects()[0])
+	return nil
 }
 
 // atSwitch is where a binding of a queue is as long as the queue is migrated, and after a migration that was interrupted: it
@@ -294,7 +356,10 @@ func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest
 			err = admin.Unbind(ctx, state.VHost.ValueString(), atSwitch(b))
 		}
 	}
-	AddBrokerError(&resp.Diagnostics, "Could not delete the binding", err)
+	if err == nil {
+		r.rt.gone.add(state.objects()[0], nil)
+	}
+	r.rt.addFailure(&resp.Diagnostics, "Could not delete the binding", err)
 }
 
 func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {

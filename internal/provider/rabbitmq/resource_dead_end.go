@@ -148,7 +148,11 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		return
 	}
 	if plan == nil {
-		r.rt.warnOfMessages(ctx, &resp.Diagnostics, state.VHost.ValueString(), []string{state.Name.ValueString()}, state.DeleteNonEmpty.ValueBool(), "destroyed")
+		r.rt.checkQueues(ctx, state.queuePlan(state, nil), &resp.Diagnostics)
+		if vhost, name := state.VHost.ValueString(), state.Name.ValueString(); !state.DeleteNonEmpty.ValueBool() {
+			r.rt.pointedAt(vhost, name, &resp.Diagnostics)
+			r.rt.refusePointing(ctx, state.queuePlan(state, nil).before[0], destroysThem, state.Topic.ValueString(), &resp.Diagnostics)
+		}
 		return
 	}
 	plan.VHost, plan.Convention, plan.ConsumerGroup, plan.Name = config.VHost, config.Convention, config.ConsumerGroup, config.Name
@@ -186,10 +190,14 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
 		objects, unmerged := r.rt.withPolicies(ctx, &plan.partModel, acknowledged, objects, &resp.Diagnostics)
 		r.warn(ctx, plan, objects.Queues[0].Settings(), &resp.Diagnostics)
+		shown := map[string]map[string]string{}
+		if state != nil {
+			shown[state.Name.ValueString()] = tfutil.MapOf(ctx, state.Arguments)
+		}
 		if !r.rt.checkPlan(ctx, planned{
 			vhost: plan.VHost.ValueString(), convention: topology.Convention(plan.Convention.ValueString()), objects: objects, exists: state != nil, replacing: replacing,
 			adopt: plan.AdoptExisting.ValueBool(), ignore: tfutil.StringsOf(ctx, plan.IgnoreArguments), acknowledged: acknowledged, merge: plan.MergePolicy.ValueBool(),
-			resourceType: r.typeName(), importID: plan.ID.ValueString(),
+			extra: extra, have: shown, resourceType: r.typeName(), importID: plan.ID.ValueString(),
 		}, &resp.Diagnostics) {
 			return
 		}
@@ -208,10 +216,14 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		}
 		r.rt.planMigration(ctx, plan.migration(ctx, state, objects), resp)
 	}
-	if state != nil && len(resp.RequiresReplace) > 0 {
+	queues := plan.queuePlan(state, plan)
+	queues.replaced, queues.second, queues.migratable = len(resp.RequiresReplace) > 0, replacing, !replacesAnyway(resp)
+	r.rt.checkQueues(ctx, queues, &resp.Diagnostics)
+	if state != nil && queues.replaced {
 		vhost, name := state.VHost.ValueString(), state.Name.ValueString()
-		r.rt.warnOfMessages(ctx, &resp.Diagnostics, vhost, []string{name}, plan.DeleteNonEmpty.ValueBool(), "replaced")
-		r.rt.warnOfPointing(ctx, &resp.Diagnostics, vhost, name, plan.DeleteNonEmpty.ValueBool())
+		if !plan.DeleteNonEmpty.ValueBool() {
+			r.rt.refusePointing(ctx, queues.before[0], replacesThem, state.Topic.ValueString(), &resp.Diagnostics)
+		}
 		guardImport(ctx, vhost, name, plan.AdoptExisting, req, resp)
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
@@ -219,6 +231,18 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		plan.Policy = plan.policyUnknown(types.StringType)
 		resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 	}
+}
+
+// queuePlan is what a plan does to the queue. m has what is configured; before and after are nil where there is no queue.
+func (m *deadEndModel) queuePlan(before, after *deadEndModel) queuePlan {
+	p := queuePlan{destroyed: after == nil, deleteNonEmpty: m.DeleteNonEmpty.ValueBool(), adopts: m.AdoptExisting.ValueBool()}
+	if before != nil {
+		p.before = queueObjects(before.VHost.ValueString(), []string{before.Name.ValueString()})
+	}
+	if after != nil && tfutil.AllKnown([]attr.Value{after.VHost, after.Name}) {
+		p.after = queueObjects(after.VHost.ValueString(), []string{after.Name.ValueString()})
+	}
+	return p
 }
 
 // warn adds the queue's standing warning unless it is acknowledged. Among its settings are those of a merged policy.
@@ -282,7 +306,7 @@ func (r *deadEndResource) Create(ctx context.Context, req resource.CreateRequest
 		vhost: plan.VHost.ValueString(), objects: objects, adopt: plan.AdoptExisting.ValueBool(), merge: plan.MergePolicy.ValueBool(), ignore: tfutil.StringsOf(ctx, plan.IgnoreArguments),
 		resourceType: r.typeName(), importID: plan.ID.ValueString(), diags: &resp.Diagnostics,
 	})
-	AddBrokerError(&resp.Diagnostics, "Could not create the "+r.noun(), err)
+	r.rt.addFailure(&resp.Diagnostics, "Could not create the "+r.noun(), err)
 	if err == nil || len(left) > 0 {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
@@ -380,7 +404,7 @@ func (r *deadEndResource) Update(ctx context.Context, req resource.UpdateRequest
 		err = r.rt.repairPolicies(ctx, plan.VHost.ValueString(), plan.MergePolicy.ValueBool(), plan.DeleteNonEmpty.ValueBool(), objects.Queues)
 	}
 	if err != nil {
-		AddBrokerError(&resp.Diagnostics, "Could not update the "+r.noun(), err)
+		r.rt.addFailure(&resp.Diagnostics, "Could not update the "+r.noun(), err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
@@ -389,9 +413,6 @@ func (r *deadEndResource) Update(ctx context.Context, req resource.UpdateRequest
 func (r *deadEndResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	var state deadEndModel
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
-		return
-	}
-	if refuseImported(ctx, req, resp, state.VHost.ValueString(), state.Name.ValueString()) {
 		return
 	}
 	objects, err := r.objects(&state, nil)
@@ -403,7 +424,7 @@ func (r *deadEndResource) Delete(ctx context.Context, req resource.DeleteRequest
 		OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 	}, objects.Exchanges)
 	if err != nil {
-		addRefusal(&resp.Diagnostics, "Could not delete the "+r.noun(), err)
+		r.rt.addRefusal(&resp.Diagnostics, "Could not delete the "+r.noun(), err)
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
 }

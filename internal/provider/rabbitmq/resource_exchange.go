@@ -6,9 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
@@ -17,8 +14,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/routes"
 )
 
 const exchangeTypeName = tfutil.TypeName + "_rabbitmq_exchange"
@@ -119,97 +114,6 @@ func (m *exchangeModel) live(args topology.Arguments) rabbitmqadmin.LiveExchange
 	}
 }
 
-func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	config, plan, state := tfutil.PlanModels[exchangeModel](ctx, req, &resp.Diagnostics)
-	if plan == nil || resp.Diagnostics.HasError() {
-		return
-	}
-	args, known, err := tfutil.DynamicArguments(plan.ExtraArguments)
-	if err != nil {
-		resp.Diagnostics.AddAttributeError(path.Root("extra_arguments"), "Invalid extra arguments", tfutil.Sentence(err))
-	}
-	replacing := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
-	tfutil.PassToDelete(ctx, resp.Private, plan.DeleteInUse, &resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	var shown map[string]string
-	if state == nil {
-		plan.VHost = r.rt.plannedVHost(config.VHost, nil, &resp.Diagnostics)
-	} else {
-		plan.VHost = r.rt.plannedVHost(config.VHost, &state.VHost, &resp.Diagnostics)
-		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{
-			"vhost": {state.VHost, plan.VHost}, "name": {state.Name, plan.Name}, "type": {state.Type, plan.Type},
-			"durable": {state.Durable, plan.Durable}, "auto_delete": {state.AutoDelete, plan.AutoDelete}, "internal": {state.Internal, plan.Internal},
-		})
-		tfutil.ReplaceUnknown(resp, map[string]attr.Value{"extra_arguments": plan.ExtraArguments})
-		shown = tfutil.MapOf(ctx, state.Arguments)
-	}
-	plan.ID, plan.Arguments = types.StringUnknown(), types.MapUnknown(types.StringType)
-	if !plan.VHost.IsUnknown() && !plan.Name.IsUnknown() {
-		plan.ID = types.StringValue(plan.importID())
-	}
-	if known && !plan.ID.IsUnknown() && !plan.Type.IsUnknown() {
-		planned := routes.Exchange{Name: plan.Name.ValueString(), Type: plan.Type.ValueString(), Arguments: args}
-		r.rt.routingOf(plan.VHost.ValueString()).plan(routes.VHost{Exchanges: []routes.Exchange{planned}})
-	}
-	if known {
-		differences := exchangeDifferences(args, shown)
-		for _, d := range differences {
-			resp.RequiresReplace = append(resp.RequiresReplace, path.Root("arguments").AtMapKey(d.Key))
-		}
-		plan.Arguments = tfutil.StringMap(plannedArguments(args, shown, differences))
-	}
-	if known && !plan.ID.IsUnknown() && !plan.Type.IsUnknown() && state == nil && !replacing {
-		r.warnOfExisting(ctx, plan, args, &resp.Diagnostics)
-	}
-	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
-}
-
-// warnOfExisting says that an exchange that is to be created is there.
-func (r *exchangeResource) warnOfExisting(ctx context.Context, plan *exchangeModel, args topology.Arguments, diags *diag.Diagnostics) {
-	vhost, name := plan.VHost.ValueString(), plan.Name.ValueString()
-	view, err := r.rt.view()
-	if err != nil {
-		r.rt.sayUnchecked(diags, err)
-		return
-	}
-	if !r.rt.AsksLive(false) || r.rt.WasSeen(tfutil.ObjectKey("exchange", vhost, name)) {
-		return
-	}
-	live, err := view.Exchange(ctx, vhost, name)
-	want := plan.live(args)
-	switch {
-	case errors.Is(err, rabbitmqadmin.ErrNotFound):
-	case err != nil:
-		r.rt.sayUnchecked(diags, err)
-	case !plan.AdoptExisting.ValueBool():
-		diags.AddWarning(fmt.Sprintf("Exchange %q exists already", name),
-			fmt.Sprintf("In vhost %q it is %s, and the configuration says %s. Apply will refuse to create it, and change nothing. It may have been made by hand, by an application, or by another resource of this name.\n"+
-				"To manage it from here on, import it:\n%s\nor set adopt_existing = true.", vhost, describeExchange(live), describeExchange(want),
-				tfutil.ImportBlock(exchangeTypeName, plan.importID())))
-	case describeExchange(live) != describeExchange(want):
-		diags.AddWarning(fmt.Sprintf("Exchange %q exists and cannot be adopted", name),
-			fmt.Sprintf("In vhost %q it is %s, and the configuration says %s: RabbitMQ cannot change an exchange, and apply will refuse it.", vhost, describeExchange(live), describeExchange(want)))
-	default:
-		diags.AddWarning(fmt.Sprintf("Exchange %q exists and is adopted", name),
-			fmt.Sprintf("adopt_existing is true: apply takes over exchange %q in vhost %q with its bindings.", name, vhost))
-	}
-}
-
-// exchangeDifferences are the arguments in which an exchange differs from what the broker shows; none where there is
-// none to compare with.
-func exchangeDifferences(want topology.Arguments, shown map[string]string) []topology.Difference {
-	if shown == nil {
-		return nil
-	}
-	live, err := topology.ParseCanonical(shown)
-	if err != nil {
-		live = nil // not written by this provider: everything is missing, and shows as drift
-	}
-	return rmqtopology.DiffArguments(want, live)
-}
-
 func (r *exchangeResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer exchangeForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan exchangeModel
@@ -217,7 +121,7 @@ func (r *exchangeResource) Create(ctx context.Context, req resource.CreateReques
 		return
 	}
 	if err := r.create(ctx, &plan); err != nil {
-		AddBrokerError(&resp.Diagnostics, "Could not create the exchange", err)
+		r.rt.addFailure(&resp.Diagnostics, "Could not create the exchange", err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
@@ -253,7 +157,7 @@ func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) erro
 	case err != nil:
 		return err
 	case !plan.AdoptExisting.ValueBool():
-		return fmt.Errorf("exchange %q in vhost %q exists already as %s, so it was not created and nothing was changed.\n"+
+		return fmt.Errorf("exchange %q in vhost %q exists already as %s, so it was not created.\n"+
 			"It may have been made by hand, by an application, or by another resource of this name; create_before_destroy, which a resource also inherits, "+
 			"creates the new exchange while the old one is still there.\nTo manage it from here on, import it:\n%s\nor set adopt_existing = true",
 			name, vhost, describeExchange(live), tfutil.ImportBlock(exchangeTypeName, plan.importID()))
@@ -268,6 +172,7 @@ func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) erro
 			return fmt.Errorf("exchange %q was replaced and one of its bindings could not be given back: %w", name, err)
 		}
 	}
+	r.rt.gone.restored(plan.objects()[0])
 	return nil
 }
 
@@ -332,7 +237,7 @@ func (r *exchangeResource) Delete(ctx context.Context, req resource.DeleteReques
 	}
 	err := r.delete(ctx, &state, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteInUse))
 	if err != nil {
-		AddBrokerError(&resp.Diagnostics, "Could not delete the exchange", err)
+		r.rt.addFailure(&resp.Diagnostics, "Could not delete the exchange", err)
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
@@ -356,7 +261,7 @@ func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inU
 		if err := admin.DeleteExchange(ctx, vhost, name); err != nil {
 			return err
 		}
-		r.rt.carry(key, append(source, destination...))
+		r.rt.carry(state.objects()[0], append(source, destination...))
 		return nil
 	}
 	deleted, usedBy, err := admin.DeleteExchangeIfUnused(ctx, vhost, name)
@@ -364,11 +269,11 @@ func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inU
 		return err
 	}
 	if !deleted && len(usedBy) > 0 {
-		return fmt.Errorf("exchange %q in vhost %q is still used, so it was not deleted and nothing was changed:\n  %s\n"+
+		return fmt.Errorf("exchange %q in vhost %q is still used, so it was not deleted:\n  %s\n"+
 			"Remove these first, or set delete_in_use = true, in an apply of its own before a destroy: messages published to the exchange then have nowhere to go",
 			name, vhost, strings.Join(usedBy, "\n  "))
 	}
-	r.rt.carry(key, nil)
+	r.rt.carry(state.objects()[0], nil)
 	return nil
 }
 

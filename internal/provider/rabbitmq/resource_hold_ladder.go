@@ -137,7 +137,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 		return
 	}
 	if plan == nil {
-		r.rt.warnOfMessages(ctx, &resp.Diagnostics, state.VHost.ValueString(), ownedQueues(state), state.DeleteNonEmpty.ValueBool(), "destroyed")
+		r.rt.checkQueues(ctx, state.queuePlan(state, nil), &resp.Diagnostics)
 		return
 	}
 	plan.VHost, plan.Convention, plan.ConsumerGroup = config.VHost, config.Convention, config.ConsumerGroup
@@ -167,10 +167,14 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 		r.fill(plan, objects)
 		acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
 		objects, unmerged := r.rt.withPolicies(ctx, &plan.partModel, acknowledged, objects, &resp.Diagnostics)
+		shown := map[string]map[string]string{}
+		if state != nil {
+			shown = ladderArguments(state)
+		}
 		if !r.rt.checkPlan(ctx, planned{
 			vhost: plan.VHost.ValueString(), convention: topology.Convention(plan.Convention.ValueString()), objects: objects, exists: state != nil, replacing: replacing,
 			adopt: plan.AdoptExisting.ValueBool(), ignore: tfutil.StringsOf(ctx, plan.IgnoreArguments), acknowledged: acknowledged, merge: plan.MergePolicy.ValueBool(),
-			resourceType: ladderTypeName, importID: plan.ID.ValueString(),
+			extra: extra, have: shown, resourceType: ladderTypeName, importID: plan.ID.ValueString(),
 		}, &resp.Diagnostics) {
 			return
 		}
@@ -188,14 +192,26 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 			r.rt.sayUnchecked(&resp.Diagnostics, unmerged)
 		}
 	}
-	if state != nil && len(resp.RequiresReplace) > 0 {
-		r.rt.warnOfMessages(ctx, &resp.Diagnostics, state.VHost.ValueString(), ownedQueues(state), plan.DeleteNonEmpty.ValueBool(), "replaced")
-	}
+	queues := plan.queuePlan(state, plan)
+	queues.replaced, queues.second = len(resp.RequiresReplace) > 0, replacing
+	r.rt.checkQueues(ctx, queues, &resp.Diagnostics)
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 	if plan.mergesLater(ctx, req, resp) {
 		plan.Policies = plan.policyUnknown(queueArgumentsType)
 		resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 	}
+}
+
+// queuePlan is what a plan does to the hold queues. The receiver has what is configured; before and after are nil where there is no ladder.
+func (plan *holdLadderModel) queuePlan(before, after *holdLadderModel) queuePlan {
+	p := queuePlan{destroyed: after == nil, deleteNonEmpty: plan.DeleteNonEmpty.ValueBool(), adopts: plan.AdoptExisting.ValueBool()}
+	if before != nil {
+		p.before = queueObjects(before.VHost.ValueString(), ownedQueues(before))
+	}
+	if after != nil && tfutil.AllKnown([]attr.Value{after.VHost, after.Queues}) {
+		p.after = queueObjects(after.VHost.ValueString(), ownedQueues(after))
+	}
+	return p
 }
 
 // planTiers plans the arguments of every hold queue, and says what happens to those that differ and to those of tiers
@@ -225,11 +241,11 @@ func (r *holdLadderResource) planTiers(ctx context.Context, plan *holdLadderMode
 	if !r.rt.AsksLive(true) {
 		return argumentsMap(planned)
 	}
-	r.rt.warnOfMessages(ctx, diags, vhost, replaced, lose, "deleted and made again")
+	r.rt.refuseLoss(ctx, diags, loss{vhost: vhost, queues: replaced, fate: recreatesThem, accepted: lose})
 	if lose {
-		r.rt.warnOfMessages(ctx, diags, vhost, removed, lose, "deleted")
+		r.rt.refuseLoss(ctx, diags, loss{vhost: vhost, queues: removed, fate: destroysThem, accepted: true})
 	} else {
-		r.rt.warnOf(diags, vhost, r.rt.count(ctx, vhost, removed, diags),
+		r.rt.warnOf(diags, vhost, r.rt.count(ctx, (*rabbitmqadmin.View).Depths, vhost, removed, diags),
 			"Their tiers are removed: apply waits until they are home, which takes up to the tier's delay, and then deletes the queue.")
 	}
 	return argumentsMap(planned)
@@ -289,7 +305,7 @@ func (r *holdLadderResource) Create(ctx context.Context, req resource.CreateRequ
 		return
 	}
 	left, err := r.rt.create(ctx, r.createRequest(ctx, &plan, objects, &resp.Diagnostics))
-	AddBrokerError(&resp.Diagnostics, "Could not create the hold ladder", err)
+	r.rt.addFailure(&resp.Diagnostics, "Could not create the hold ladder", err)
 	if err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	} else if len(left) > 0 {
@@ -409,7 +425,7 @@ func (r *holdLadderResource) Delete(ctx context.Context, req resource.DeleteRequ
 		DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 	}, objects.Exchanges)
 	if err != nil {
-		addRefusal(&resp.Diagnostics, "Could not delete the hold ladder", err)
+		r.rt.addRefusal(&resp.Diagnostics, "Could not delete the hold ladder", err)
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
 }

@@ -163,11 +163,11 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 		return
 	}
 	if err := r.checkDeadEnds(ctx, plan.Manifest.ValueString()); err != nil {
-		AddBrokerError(&resp.Diagnostics, "Could not create the topic", err)
+		r.rt.addFailure(&resp.Diagnostics, "Could not create the topic", err)
 		return
 	}
 	left, err := r.rt.create(ctx, r.createRequest(ctx, &plan, objects, &resp.Diagnostics))
-	AddBrokerError(&resp.Diagnostics, "Could not create the topic", err)
+	r.rt.addFailure(&resp.Diagnostics, "Could not create the topic", err)
 	if err == nil || len(left) > 0 {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
@@ -183,11 +183,37 @@ func (r *topicResource) createRequest(ctx context.Context, plan *topicModel, obj
 // checkDeadEnds refuses a topic whose dead-letter or parked queue cannot be reached by the topic's own route: what is
 // sent there would wait unseen in the work queue. A queue's own resource binds it to the exchange of its topic.
 func (r *topicResource) checkDeadEnds(ctx context.Context, manifest string) error {
-	m, err := brokers.All.Decode([]byte(manifest))
+	admin, err := r.rt.Admin()
 	if err != nil {
 		return err
 	}
-	admin, err := r.rt.Admin()
+	return eachDeadEnd(manifest, func(vhost string, route rmqtopology.Binding) (bool, error) {
+		if r.rt.wasRouted(vhost, route) {
+			return true, nil
+		}
+		return awaitRoute(ctx, admin, vhost, route)
+	})
+}
+
+// planDeadEnds is checkDeadEnds before a replacement, which would find out after the old work queue is deleted. What the plan creates
+// it believes to be bound.
+func (r *topicResource) planDeadEnds(ctx context.Context, manifest string) error {
+	view, err := r.rt.view()
+	if err != nil || r.rt.Applying.Load() {
+		return nil //nolint:nilerr // an apply asks again
+	}
+	return eachDeadEnd(manifest, func(vhost string, route rmqtopology.Binding) (bool, error) {
+		if r.rt.claims.has(tfutil.ObjectKey("queue", vhost, route.Destination), creates|keeps) {
+			return true, nil
+		}
+		found, err := view.QueueBindings(ctx, vhost, route.Destination)
+		return err != nil || len(present([]rmqtopology.Binding{route}, found)) > 0, nil //nolint:nilerr // an apply asks again
+	})
+}
+
+// eachDeadEnd refuses the first dead-letter or parked queue of a topic that is not reached by its route.
+func eachDeadEnd(manifest string, reached func(vhost string, route rmqtopology.Binding) (bool, error)) error {
+	m, err := brokers.All.Decode([]byte(manifest))
 	if err != nil {
 		return err
 	}
@@ -196,15 +222,12 @@ func (r *topicResource) checkDeadEnds(ctx context.Context, manifest string) erro
 			continue
 		}
 		route := rmqtopology.Binding{Source: target.Exchange, Destination: target.Name, DestinationType: rmqtopology.BindingToQueue, RoutingKey: target.RoutingKey}
-		if r.rt.wasRouted(m.VHost, route) {
-			continue
-		}
-		reached, err := awaitRoute(ctx, admin, m.VHost, route)
+		ok, err := reached(m.VHost, route)
 		if err != nil {
 			return err
 		}
-		if !reached {
-			return fmt.Errorf("queue %q in vhost %q does not exist or is not bound to exchange %q with its name as the key, so that what topic %q sends there would be stranded; nothing was changed. "+
+		if !ok {
+			return fmt.Errorf("queue %q in vhost %q does not exist or is not bound to exchange %q with its name as the key, so that what topic %q sends there would be stranded. "+
 				"Take the name from the resource of the queue, whose topic is %q, so that it comes first; or bind another topic's queue with a redeliver_rabbitmq_binding",
 				target.Name, m.VHost, target.Exchange, m.Topic, m.Topic)
 		}
@@ -346,7 +369,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 		err = r.dropExchanges(ctx, &state, objects)
 	}
 	if err != nil {
-		AddBrokerError(&resp.Diagnostics, "Could not update the topic", err)
+		r.rt.addFailure(&resp.Diagnostics, "Could not update the topic", err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
@@ -401,9 +424,6 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
-	if refuseImported(ctx, req, resp, state.VHost.ValueString(), state.Name.ValueString()) {
-		return
-	}
 	objects, err := state.routes(ctx)
 	if AddBrokerError(&resp.Diagnostics, "Invalid topic", err); err != nil {
 		return
@@ -413,7 +433,7 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 		OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 	}, objects.Exchanges)
 	if err != nil {
-		addRefusal(&resp.Diagnostics, "Could not delete the topic", err)
+		r.rt.addRefusal(&resp.Diagnostics, "Could not delete the topic", err)
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
 }

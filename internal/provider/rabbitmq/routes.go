@@ -36,11 +36,16 @@ func (rt *Runtime) ensureExchange(ctx context.Context, admin *rabbitmqadmin.Clie
 	case err != nil:
 		return false, err
 	}
+	return false, refuseOtherExchange(vhost, e, live)
+}
+
+// refuseOtherExchange refuses an exchange that has the name of one of the contract and is of another kind.
+func refuseOtherExchange(vhost string, e rmqtopology.Exchange, live rabbitmqadmin.LiveExchange) error {
 	if shown := mirrorExchange(live, e.Type); shown != e.Name {
-		return false, fmt.Errorf("exchange %q in vhost %q exists as %s and the topology needs a durable %s exchange, which RabbitMQ cannot turn it into; "+
+		return fmt.Errorf("exchange %q in vhost %q exists as %s and the topology needs a durable %s exchange, which RabbitMQ cannot turn it into; "+
 			"delete the exchange if nothing else uses it, or give the topic another name", e.Name, vhost, shown, e.Type)
 	}
-	return false, nil
+	return nil
 }
 
 // ensuredKey is for an exchange of the contract that this run made: the other resources of its topic need not look.

@@ -3,6 +3,7 @@ package rabbitmq
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -41,6 +42,12 @@ type Runtime struct {
 	plans map[string]*rabbitmqadmin.Plan
 	// routing is where messages go, by vhost.
 	routing map[string]*routing
+	// claims are what this run plans to do to objects.
+	claims *claims
+	trials trials
+	gone   gone
+	// refused: a plan fails because queues hold messages.
+	refused atomic.Bool
 	// carried are the bindings that went with what this run deleted, by its name: a replacement gets them back.
 	carried map[string][]rmqtopology.Binding
 }
@@ -49,7 +56,7 @@ type Runtime struct {
 func NewRuntime(defaults *tfutil.Run) *Runtime {
 	return &Runtime{
 		Run: defaults, vhost: types.StringValue(rmqtopology.DefaultVHost),
-		circles: map[string]bool{}, plans: map[string]*rabbitmqadmin.Plan{}, routing: map[string]*routing{}, carried: map[string][]rmqtopology.Binding{},
+		claims: newClaims(), circles: map[string]bool{}, plans: map[string]*rabbitmqadmin.Plan{}, routing: map[string]*routing{}, carried: map[string][]rmqtopology.Binding{},
 	}
 }
 
@@ -120,8 +127,10 @@ func (rt *Runtime) view() (*rabbitmqadmin.View, error) {
 }
 
 // carry keeps the bindings of something deleted for whatever is created under its name later in this run.
-func (rt *Runtime) carry(key string, bindings []rmqtopology.Binding) {
+func (rt *Runtime) carry(o object, bindings []rmqtopology.Binding) {
+	key := o.key()
 	rt.ForgetCreated(key)
+	rt.gone.add(o, bindings)
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	if len(bindings) > 0 {

@@ -46,9 +46,10 @@ func TestKeyedLocksLetOtherNamesThrough(t *testing.T) {
 func TestCarriedBindingsAreGivenBackOnce(t *testing.T) {
 	t.Parallel()
 	rt := NewRuntime(tfutil.NewRun(types.StringNull(), types.StringNull()))
-	key := tfutil.ObjectKey("queue", "/", "orders")
+	queue := object{"queue", "/", "orders"}
+	key := queue.key()
 	rt.NoteCreated(key)
-	rt.carry(key, []rmqtopology.Binding{{Source: "x"}})
+	rt.carry(queue, []rmqtopology.Binding{{Source: "x"}})
 	if rt.WasCreated(key) {
 		t.Error("what was deleted still counts as made by this run")
 	}

@@ -161,7 +161,7 @@ func (rt *Runtime) planPolicies(ctx context.Context, m *partModel, queues []rmqt
 		}
 		if differences := rmqtopology.DiffPolicy(q.Policy, have[q.Name]); len(differences) > 0 {
 			texts = append(texts, fmt.Sprintf("%q:\n%s", q.Name, describe(differences)))
-			rt.warnOfDropped(ctx, m, q, diags)
+			rt.refuseDropped(ctx, m, q, diags)
 			delays = delays || q.Role == topology.RoleHold && rmqtopology.DelayChanges(differences)
 			if differ == "" {
 				differ = rmqtopology.OwnPolicyName(q.Name)
@@ -186,21 +186,32 @@ func (rt *Runtime) planPolicies(ctx context.Context, m *partModel, queues []rmqt
 	return planned
 }
 
-// warnOfDropped says where a change of a queue's own policy would drop messages.
-func (rt *Runtime) warnOfDropped(ctx context.Context, m *partModel, q rmqtopology.Queue, diags *diag.Diagnostics) {
+// refuseDropped refuses a change of a queue's own policy that would drop messages.
+func (rt *Runtime) refuseDropped(ctx context.Context, m *partModel, q rmqtopology.Queue, diags *diag.Diagnostics) {
 	view, err := rt.view()
 	if err != nil || rt.Applying.Load() {
 		return
 	}
-	consequence := "Apply will refuse while they are there. " + makeRoom
-	if m.DeleteNonEmpty.ValueBool() {
-		consequence = "delete_non_empty is true: they will be lost"
+	depth := rabbitmqadmin.Depth{Queue: q.Name, Exists: true, Known: true}
+	count := func(ctx context.Context, vhost string, queues []string) ([]rabbitmqadmin.Depth, error) {
+		held, err := view.Held(ctx, vhost, queues)
+		if len(held) > 0 {
+			depth = held[0]
+		}
+		return []rabbitmqadmin.Depth{depth}, err
 	}
-	switch loss, err := droppedByPolicy(ctx, view, view.Depths, m.VHost.ValueString(), q); {
+	loss, err := droppedByPolicy(ctx, view, count, m.VHost.ValueString(), q)
+	summary, detail := fmt.Sprintf("Queue %q has no room for its messages", q.Name), fmt.Sprintf("In vhost %q %s. ", m.VHost.ValueString(), loss)
+	switch {
 	case err != nil:
 		rt.sayUnchecked(diags, err)
-	case loss != "":
-		diags.AddWarning(fmt.Sprintf("Queue %q has no room for its messages", q.Name), fmt.Sprintf("In vhost %q %s. %s.", m.VHost.ValueString(), loss, consequence))
+	case loss == "":
+	case m.DeleteNonEmpty.ValueBool():
+		diags.AddWarning(summary, detail+"delete_non_empty is true: they will be lost.")
+	case !depth.Known:
+		diags.AddWarning(summary, detail+"Apply refuses if that is so. "+makeRoom+".")
+	default:
+		diags.AddError(summary, detail+makeRoom+".")
 	}
 }
 

@@ -35,7 +35,8 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		return
 	}
 	if plan == nil {
-		r.rt.warnOfMessages(ctx, &resp.Diagnostics, state.VHost.ValueString(), topicQueues(ctx, state), state.DeleteNonEmpty.ValueBool(), "destroyed")
+		r.rt.checkQueues(ctx, state.queuePlan(ctx, state, nil), &resp.Diagnostics)
+		r.rt.unbinds(state.VHost.ValueString(), state.bindings(ctx), destroys)
 		return
 	}
 	// Everything computed is computed anew from the configuration, so that removing an attribute unsets it.
@@ -72,9 +73,14 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		plan.warn(ctx, spec, &resp.Diagnostics)
 		acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
 		objects, unmerged := r.rt.withPolicies(ctx, &plan.partModel, acknowledged, objects, &resp.Diagnostics)
+		have := map[string]map[string]string{}
+		if state != nil {
+			have = state.shown(ctx)
+		}
 		if !r.rt.checkPlan(ctx, planned{
 			vhost: plan.VHost.ValueString(), convention: spec.Convention, objects: objects, spec: &spec, exists: state != nil, replacing: replacing,
 			adopt: plan.AdoptExisting.ValueBool(), ignore: tfutil.StringsOf(ctx, plan.IgnoreArguments), acknowledged: acknowledged, merge: plan.MergePolicy.ValueBool(),
+			extra: spec.Extra[topology.RoleWork], have: have,
 			resourceType: TopicTypeName, importID: plan.ID.ValueString(),
 		}, &resp.Diagnostics) {
 			return
@@ -85,8 +91,21 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		}
 		r.rt.planMigration(ctx, plan.migration(ctx, state, objects), resp)
 	}
-	if state != nil && len(resp.RequiresReplace) > 0 {
-		r.rt.warnOfMessages(ctx, &resp.Diagnostics, state.VHost.ValueString(), topicQueues(ctx, state), plan.DeleteNonEmpty.ValueBool(), "replaced")
+	if state != nil && !plan.Bindings.IsUnknown() {
+		r.rt.unbinds(state.VHost.ValueString(), without(state.bindings(ctx), plan.bindings(ctx)), leaves)
+	}
+	queues := plan.queuePlan(ctx, state, plan)
+	queues.replaced, queues.second = len(resp.RequiresReplace) > 0, replacing
+	queues.migratable = !plan.Sequenced.ValueBool() && !replacesAnyway(resp)
+	r.rt.checkQueues(ctx, queues, &resp.Diagnostics)
+	r.rt.pointsAt(plan.VHost.ValueString(), plan.Name.ValueString(), plan.DeadLetterQueue.ValueString(), &resp.Diagnostics)
+	if state != nil && queues.replaced {
+		if tfutil.AllKnown([]attr.Value{plan.Manifest, plan.VHost}) {
+			for _, b := range plan.bindings(ctx) {
+				r.rt.refuseMissing(ctx, path.Root("bindings"), object{rmqtopology.BindingToExchange, plan.VHost.ValueString(), b.Source}, &resp.Diagnostics)
+			}
+			AddBrokerError(&resp.Diagnostics, "The topic cannot be replaced", r.planDeadEnds(ctx, plan.Manifest.ValueString()))
+		}
 		guardImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)
 	}
 	if state != nil && len(resp.RequiresReplace) == 0 {
@@ -97,6 +116,21 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		plan.policiesUnknown()
 		resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 	}
+}
+
+// queuePlan is what a plan does to the topic's queues. m has what is configured; before and after are nil where there is no topic.
+func (m *topicModel) queuePlan(ctx context.Context, before, after *topicModel) queuePlan {
+	p := queuePlan{destroyed: after == nil, deleteNonEmpty: m.DeleteNonEmpty.ValueBool(), adopts: m.AdoptExisting.ValueBool()}
+	if after != nil && tfutil.AllKnown([]attr.Value{after.VHost, after.Convention, after.Name, after.SequenceShards}) {
+		p.after = queueObjects(after.VHost.ValueString(), after.workQueues())
+	}
+	held := after
+	if before != nil {
+		held = before
+		p.before = queueObjects(before.VHost.ValueString(), before.workQueues())
+	}
+	p.alsoEmpty = topicQueues(ctx, held)[len(held.workQueues()):]
+	return p
 }
 
 // planWorkQueues plans the arguments and the policies of the work queue or of the shards, compared with what the state has

@@ -1,0 +1,140 @@
+package rabbitmq
+
+import (
+	"fmt"
+	"sync"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+// claim is what a resource's plan does to an object of the broker. Several resources may have claims on one.
+type claim uint8
+
+const (
+	creates claim = 1 << iota
+	keeps         // also by a replacement of the same name
+	destroys
+	leaves  // by a replacement of another name
+	ensures // an exchange of the contract, which several resources may need
+)
+
+// claims are what a plan does to objects, by [tfutil.ObjectKey]. Terraform plans resources in an order that says little, and several at
+// a time: each compares itself with those before it, so that the second of two that contradict each other finds out.
+type claims struct {
+	mu   sync.Mutex
+	made map[string]claim
+	// targets are the dead-letter queues that topics name, and those topics.
+	targets map[string]string
+}
+
+func newClaims() *claims { return &claims{made: map[string]claim{}, targets: map[string]string{}} }
+
+// add notes a claim, and returns those that there were.
+func (c *claims) add(key string, what claim) (before claim) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	before = c.made[key]
+	c.made[key] |= what
+	return before
+}
+
+func (c *claims) has(key string, what claim) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.made[key]&what != 0
+}
+
+// object is something on the broker that one resource has.
+type object struct{ kind, vhost, name string }
+
+func (o object) key() string { return tfutil.ObjectKey(o.kind, o.vhost, o.name) }
+
+func queueObjects(vhost string, names []string) []object {
+	out := make([]object, len(names))
+	for i, name := range names {
+		out[i] = object{"queue", vhost, name}
+	}
+	return out
+}
+
+// claim notes what a plan makes of a resource's objects. It refuses two resources with one object: Terraform orders neither before the
+// other, so that one would be refused, or delete what the other has just made. A resource that adopts takes what it finds.
+func (rt *Runtime) claim(before, after []object, adopts bool, diags *diag.Diagnostics) (ok bool) {
+	if rt.Applying.Load() {
+		return true
+	}
+	errorsBefore := diags.ErrorsCount()
+	have := map[object]bool{}
+	for _, o := range before {
+		have[o] = true
+	}
+	for _, o := range after {
+		switch {
+		case have[o]:
+			delete(have, o)
+			o.refuse(rt.claims.add(o.key(), keeps), creates, diags)
+		case !adopts:
+			o.refuse(rt.claims.add(o.key(), creates), creates|keeps|destroys, diags)
+		}
+	}
+	for o := range have {
+		if len(after) > 0 {
+			rt.claims.add(o.key(), leaves)
+		} else {
+			o.refuse(rt.claims.add(o.key(), destroys), creates, diags)
+		}
+	}
+	return diags.ErrorsCount() == errorsBefore
+}
+
+// refuse refuses the second claim on an object, if there was one that contradicts it.
+func (o object) refuse(before, contradicts claim, diags *diag.Diagnostics) {
+	if before&contradicts == 0 {
+		return
+	}
+	diags.AddError(fmt.Sprintf("Two resources have %q", o.name),
+		fmt.Sprintf("This plan creates %s %q in vhost %q for one resource while another one has it. If only the resource's address changed (another for_each key, say), "+
+			"add a moved block from the old address to the new one. Otherwise give one of them another name.", o.kind, o.name, o.vhost))
+}
+
+// unbinds notes the bindings that a topic gives up: a resource of their own may take them over.
+func (rt *Runtime) unbinds(vhost string, bindings []rmqtopology.Binding, what claim) {
+	for _, b := range bindings {
+		rt.claims.add(tfutil.ObjectKey("binding", vhost, bindingID(vhost, b)), what)
+	}
+}
+
+// pointsAt notes which dead-letter queue a topic names, and refuses one that the same plan destroys.
+func (rt *Runtime) pointsAt(vhost, topic, queue string, diags *diag.Diagnostics) {
+	o := object{"queue", vhost, queue}
+	if queue == "" || rt.Applying.Load() {
+		return
+	}
+	rt.claims.mu.Lock()
+	rt.claims.targets[o.key()] = topic
+	made := rt.claims.made[o.key()]
+	rt.claims.mu.Unlock()
+	if made&destroys != 0 && made&creates == 0 {
+		o.refuseTarget(topic, diags)
+	}
+}
+
+// pointedAt refuses to destroy a dead-letter queue that a topic of the same plan names.
+func (rt *Runtime) pointedAt(vhost, queue string, diags *diag.Diagnostics) {
+	o := object{"queue", vhost, queue}
+	rt.claims.mu.Lock()
+	topic, named := rt.claims.targets[o.key()]
+	made := rt.claims.made[o.key()]
+	rt.claims.mu.Unlock()
+	if named && made&creates == 0 {
+		o.refuseTarget(topic, diags)
+	}
+}
+
+func (o object) refuseTarget(topic string, diags *diag.Diagnostics) {
+	diags.AddError(fmt.Sprintf("Topic %q needs queue %q", topic, o.name),
+		fmt.Sprintf("This plan destroys queue %q in vhost %q, and it is the dead-letter queue of topic %q. Keep its resource, or give the topic another dead_letter_queue.", o.name, o.vhost, topic))
+}

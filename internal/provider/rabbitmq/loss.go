@@ -1,0 +1,130 @@
+package rabbitmq
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
+)
+
+// What a plan does to queues, for its errors.
+const (
+	destroysThem  = "destroys"
+	replacesThem  = "replaces"
+	recreatesThem = "deletes and recreates"
+)
+
+// queuePlan is what a plan does to the queues of one resource.
+type queuePlan struct {
+	// before are those that the state has, and after those that the plan has, if it is known.
+	before, after []object
+	// destroyed: the resource goes.
+	destroyed bool
+	// alsoEmpty are other queues that must be empty before these are deleted.
+	alsoEmpty []string
+	// replaced: the plan deletes those before. second: this is the second plan of a replacement, which sees no state.
+	replaced, second bool
+	// deleteNonEmpty and adopts are as configured. migratable: on_argument_change could keep the messages.
+	deleteNonEmpty, adopts, migratable bool
+}
+
+// checkQueues refuses to plan what an apply would refuse once resources that come first are deleted.
+func (rt *Runtime) checkQueues(ctx context.Context, p queuePlan, diags *diag.Diagnostics) {
+	if (p.destroyed || len(p.after) > 0) && !p.second && !rt.claim(p.before, p.after, p.adopts, diags) {
+		return
+	}
+	fate, deleted := destroysThem, p.before
+	switch {
+	case p.destroyed:
+	case len(p.before) > 0 && p.replaced:
+		fate = replacesThem
+	case len(p.before) > 0:
+		return
+	default: // -replace and a tainted resource are planned like a create
+		fate = replacesThem
+		deleted = slices.DeleteFunc(slices.Clone(p.after), func(o object) bool { return !p.second && !rt.WasSeen(o.key()) })
+	}
+	if len(deleted) == 0 {
+		return
+	}
+	names := make([]string, len(deleted))
+	for i, o := range deleted {
+		names[i] = o.name
+	}
+	rt.refuseLoss(ctx, diags, loss{
+		vhost: deleted[0].vhost, queues: slices.Concat(names, p.alsoEmpty), fate: fate, accepted: p.deleteNonEmpty,
+		migrates: p.migratable && p.replaced, stays: p.adopts && slices.Equal(deleted, p.after),
+	})
+}
+
+// loss is what a plan does to queues whose messages would be lost.
+type loss struct {
+	vhost  string
+	queues []string
+	fate   string
+	// accepted: delete_non_empty is true. migrates: on_argument_change = "migrate" would keep the messages.
+	accepted, migrates bool
+	// stays: with create_before_destroy, which only an apply sees, the replacement adopts the queue.
+	stays bool
+}
+
+// refuseLoss refuses to delete queues that hold messages. Counts that the broker does not have are a warning: an apply waits for them.
+func (rt *Runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, l loss) {
+	read := (*rabbitmqadmin.View).Held
+	if l.accepted || l.stays || rt.refused.Load() { // late counts will do: the plan does not fail on their word, or fails anyhow
+		read = (*rabbitmqadmin.View).Depths
+	}
+	held := rt.count(ctx, read, l.vhost, l.queues, diags)
+	does := fmt.Sprintf("This plan %s %s. ", l.fate, plural(len(held), "it", "them"))
+	switch {
+	case l.accepted:
+		rt.warnOf(diags, l.vhost, held, does+"delete_non_empty is true: they will be lost.")
+		return
+	case l.stays:
+		rt.warnOf(diags, l.vhost, held, does+"With create_before_destroy the new resource adopts the queue and its messages. Without it apply refuses: drain the queue first.")
+		return
+	}
+	known := slices.DeleteFunc(slices.Clone(held), func(d rabbitmqadmin.Depth) bool { return !d.Known })
+	rt.warnOf(diags, l.vhost, slices.DeleteFunc(held, func(d rabbitmqadmin.Depth) bool { return d.Known }), does+"Apply refuses unless they are empty by then.")
+	if len(known) == 0 {
+		return
+	}
+	rt.refused.Store(true)
+	it := plural(len(known), "it", "them")
+	advice := "Drain " + it + " first, or set delete_non_empty = true to lose the messages."
+	switch {
+	case l.fate == destroysThem:
+		advice = "Drain " + it + " first. If only the resource's address changed, add a moved block instead. To lose the messages, set delete_non_empty = true in an apply before the destroy."
+	case l.migrates:
+		advice = fmt.Sprintf("Drain it first, or set on_argument_change = %q to keep the messages, or delete_non_empty = true to lose them.", OnChangeMigrate)
+	}
+	diags.AddError(fmt.Sprintf("Queue %q holds messages", known[0].Queue), fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.vhost, listDepths(known), l.fate, it, advice))
+}
+
+// refusePointing says which queues dead-letter to one that is to be deleted. When everything is destroyed Terraform plans what refers
+// to the queue before it, so that whatever is left belongs to others, and stays. Otherwise they may be replaced by the same plan.
+func (rt *Runtime) refusePointing(ctx context.Context, o object, fate, topic string, diags *diag.Diagnostics) {
+	view, err := rt.view()
+	if err != nil || rt.Applying.Load() {
+		return
+	}
+	by, err := view.PointingAt(ctx, o.vhost, o.name)
+	if err != nil {
+		rt.sayUnchecked(diags, err)
+		return
+	}
+	by = slices.DeleteFunc(by, func(name string) bool { return rt.claims.has(tfutil.ObjectKey("queue", o.vhost, name), destroys) })
+	summary, detail := fmt.Sprintf("Queue %q is still pointed at", o.name), fmt.Sprintf("In vhost %q this plan %s queue %q, to which these queues dead-letter: %s. ", o.vhost, fate, o.name, quoted(by))
+	others := slices.DeleteFunc(slices.Clone(by), func(name string) bool { return name == topic })
+	everything := fate == destroysThem && !rt.Refreshed.Load()
+	switch {
+	case everything && len(others) > 0:
+		diags.AddError(summary, detail+"Delete or change these first, or set delete_non_empty = true in an apply before the destroy: what they dead-letter is then lost.")
+	case len(by) > 0 && (everything || fate == replacesThem || len(others) > 0): // the queue's own topic goes with it as a rule
+		diags.AddWarning(summary, detail+"Apply refuses unless this plan deletes or replaces these too (terraform apply -replace=ADDRESS). delete_non_empty = true accepts that what they dead-letter meanwhile is lost.")
+	}
+}

@@ -1,0 +1,62 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+// ExchangeUser is one reason not to delete an exchange. One of its fields is set.
+type ExchangeUser struct {
+	// Binding is one from the exchange or to it.
+	Binding *rmqtopology.Binding
+	// Queue dead-letters to the exchange.
+	Queue string
+	// Exchange has it as its alternate.
+	Exchange string
+}
+
+func (u ExchangeUser) String() string {
+	switch {
+	case u.Binding != nil:
+		return bindingObject(*u.Binding)
+	case u.Queue != "":
+		return fmt.Sprintf("%s, whose %s it is", queueObject(u.Queue), rmqtopology.ArgDeadLetterExchange)
+	default:
+		return fmt.Sprintf("%s, whose %s it is", exchangeObject(u.Exchange), argAlternateExchange)
+	}
+}
+
+// ExchangeUsers are everything for which [Client.DeleteExchangeIfUnused] keeps an exchange, as the view knows it.
+func (v *View) ExchangeUsers(ctx context.Context, vhost, name string) ([]ExchangeUser, error) {
+	var users []ExchangeUser
+	from, to, err := v.ExchangeBindings(ctx, vhost, name)
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range slices.Concat(from, to) {
+		users = append(users, ExchangeUser{Binding: &b})
+	}
+	queues, err := v.Queues(ctx, vhost)
+	if err != nil {
+		return nil, err
+	}
+	routes, err := deadLetterRoutes(ctx, v, vhost, queues)
+	if err != nil {
+		return nil, err
+	}
+	for _, q := range queues {
+		if route, ok := routes[q.Name]; ok && route.exchange == name {
+			users = append(users, ExchangeUser{Queue: q.Name})
+		}
+	}
+	exchanges, err := v.Exchanges(ctx, vhost)
+	for _, e := range exchanges {
+		if e.Arguments[argAlternateExchange] == name {
+			users = append(users, ExchangeUser{Exchange: e.Name})
+		}
+	}
+	return users, err
+}
