@@ -49,6 +49,8 @@ const (
 	window = 256
 	// retryPrefetch and retryWorkers are those of the consumer whose every message is retried.
 	retryPrefetch, retryWorkers = 1000, 8
+	// One of failingEvery messages always fails, and waits. failingWindow is more than what a consumer then has beside those.
+	failingEvery, failingWindow = 20, 300
 	// heldDeliveries is how many deliveries are held at a time, by so many workers and goroutines.
 	heldDeliveries, heldWorkers = 10_000, 8
 	// longHold is a delay that does not pass while the benchmark runs.
@@ -90,8 +92,13 @@ func comparisons() []comparison {
 			rate("ack_coalesced_p1000_w8_telemetry", 0), allocs("allocs_per_message_telemetry", 8), cpu("cpu_per_message_telemetry"),
 		},
 	})
+	list = append(list, comparison{
+		ours:    settling(inPlace, failingWindow, consumerOf(redeliver.Config{}, someFail)),
+		bare:    settling(inPlace, failingWindow, consumer(redeliver.Config{}, redeliver.Ack())),
+		figures: []figure{rate("healthy_among_failing", 0.7)},
+	})
 	retry := settling(republished, retryPrefetch, consumer(
-		redeliver.Config{Workers: retryWorkers, Prefetch: retryPrefetch}, redeliver.Retry(errBusy)))
+		redeliver.Config{Workers: retryWorkers, Prefetch: retryPrefetch}, redeliver.Retry(nil)))
 	return append(list,
 		comparison{ours: retry, bare: publishing(republished), figures: []figure{rate("republish_retry", 0.85)}},
 		comparison{

@@ -47,7 +47,7 @@ func holding(h holder) runner {
 func holdOurs(ctx context.Context, t *topic, held chan<- struct{}) error {
 	n := t.place.held
 	cfg := redeliver.Config{Workers: heldWorkers, MaxHeld: n, Prefetch: n + heldWorkers}
-	fail := func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Retry(errBusy) }
+	fail := func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Retry(nil) }
 	return t.consumeWith(ctx, cfg, fail, func(c *rabbitmq.Consumer) {
 		go func() {
 			look := time.NewTicker(10 * time.Millisecond)

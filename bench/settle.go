@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"sync/atomic"
 	"time"
 
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
@@ -91,10 +92,24 @@ func (t *topic) run(ctx context.Context, l loop, m *meter, tail int) error {
 
 // consumer is the loop of this module, used as an application would use it.
 func consumer(cfg redeliver.Config, outcome redeliver.Outcome) loop {
+	return consumerOf(cfg, func(uint64) redeliver.Outcome { return outcome })
+}
+
+// someFail has every so many messages fail.
+func someFail(n uint64) redeliver.Outcome {
+	if n%failingEvery == 0 {
+		return redeliver.Retry(errBusy)
+	}
+	return redeliver.Ack()
+}
+
+// consumerOf is consumer with an outcome for each delivery, which have numbers from 1.
+func consumerOf(cfg redeliver.Config, outcome func(n uint64) redeliver.Outcome) loop {
+	var n atomic.Uint64
 	return func(ctx context.Context, t *topic, m *meter) error {
 		return t.consumeWith(ctx, cfg, func(context.Context, *redeliver.Message) redeliver.Outcome {
 			m.hit()
-			return outcome
+			return outcome(n.Add(1))
 		}, func(*rabbitmq.Consumer) {})
 	}
 }
