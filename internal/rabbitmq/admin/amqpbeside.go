@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -18,8 +19,10 @@ import (
 )
 
 const (
-	// besideDialTimeout is short: a port that a firewall closes does not answer at all.
+	// besideDialTimeout is short: a port that a firewall closes does not answer at all. besideTimeout is for all that comes
+	// before the first question.
 	besideDialTimeout = 2 * time.Second
+	besideTimeout     = 10 * time.Second
 	// sameBrokerWithin is how long a node of a cluster may take to learn of a queue that another has.
 	sameBrokerWithin = 2 * time.Second
 	sameBrokerPoll   = 50 * time.Millisecond
@@ -33,6 +36,42 @@ type amqpBeside struct {
 	depths *amqpDepths // nil where there is none
 	// why says why there is none.
 	why string
+}
+
+// usable is the source of exact depths, or nil. The caller holds the turn.
+func (b *amqpBeside) usable() *amqpDepths {
+	if b.depths == nil || b.depths.found.failed.Load() {
+		return nil
+	}
+	return b.depths
+}
+
+// foundAMQP is what is special about AMQP endpoints that nobody has configured.
+type foundAMQP struct {
+	timeout time.Duration
+	// verify judges a new connection, which is for a question about this queue.
+	verify func(ctx context.Context, conn *amqp091.Connection, vhost, queue string) error
+	// failed: they are not used any more.
+	failed atomic.Bool
+}
+
+var errFoundFailed = errors.New("it has just failed")
+
+// dial connects within the timeout, and returns a connection that was verified.
+func (f *foundAMQP) dial(ctx context.Context, a *amqpDepths, endpoint *url.URL, vhost, queue string) (*amqp091.Connection, net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, f.timeout)
+	defer cancel()
+	conn, raw, err := a.dial(ctx, endpoint, vhost)
+	if err != nil {
+		return nil, nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
+	defer stop()
+	if err := f.verify(ctx, conn, vhost, queue); err != nil {
+		_ = conn.CloseDeadline(time.Now().Add(closeTimeout))
+		return nil, nil, err
+	}
+	return conn, raw, nil
 }
 
 // exactDepths asks for exact depths over AMQP: at the configured endpoints, or else beside the management API. It returns nil
@@ -65,7 +104,7 @@ func (c *Client) findAMQP(ctx context.Context) (*amqpDepths, error) {
 	}
 	defer release(b.turn, 1)
 	if b.sought {
-		return b.depths, nil
+		return b.usable(), nil
 	}
 	endpoints, why := c.endpointsBeside(ctx)
 	if err := ctx.Err(); err != nil {
@@ -76,7 +115,7 @@ func (c *Client) findAMQP(ctx context.Context) (*amqpDepths, error) {
 		cfg := c.cfg
 		cfg.MaxRetries = 0
 		b.depths = newAMQPDepths(cfg, endpoints)
-		b.depths.dialTimeout, b.depths.verify = besideDialTimeout, c.sameBroker
+		b.depths.dialTimeout, b.depths.found = besideDialTimeout, &foundAMQP{timeout: besideTimeout, verify: c.sameBroker}
 	}
 	return b.depths, nil
 }
@@ -87,9 +126,10 @@ func (c *Client) loseAMQP(ctx context.Context, failed *amqpDepths, cause error) 
 	b := &c.beside
 	b.turn <- struct{}{}
 	defer release(b.turn, 1)
-	if b.depths == failed {
-		b.depths, b.why = nil, cause.Error()
+	if !errors.Is(cause, errFoundFailed) {
+		b.why = cause.Error()
 	}
+	failed.found.failed.Store(true)
 }
 
 // endpointsBeside are the AMQP listeners on the hosts of the management endpoints, or why there are none. The credentials go

@@ -22,8 +22,8 @@ type amqpDepths struct {
 	cfg         Config
 	endpoints   []*url.URL
 	dialTimeout time.Duration
-	// verify judges a new connection, which is for a question about this queue; nil takes every one.
-	verify func(ctx context.Context, conn *amqp091.Connection, vhost, queue string) error
+	// found is set if the endpoints are not configured.
+	found *foundAMQP
 
 	mu     sync.Mutex
 	vhosts map[string]*amqpVHost
@@ -60,6 +60,9 @@ func (a *amqpDepths) depths(ctx context.Context, vhost string, queues []string) 
 		return nil, ctx.Err()
 	}
 	defer release(v.turn, 1)
+	if a.found != nil && a.found.failed.Load() { // while this call waited
+		return nil, errFoundFailed
+	}
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.RequestTimeout)
 	defer cancel()
 	for round := 0; ; round++ {
@@ -72,6 +75,9 @@ func (a *amqpDepths) depths(ctx context.Context, vhost string, queues []string) 
 			v.drop()
 			return nil, fmt.Errorf("%w (%w)", ctx.Err(), err)
 		case round >= a.cfg.MaxRetries && !kept, !passing(err) && (!kept || a.cfg.Token == nil): // a new connection has the token of now
+			if a.found != nil {
+				a.found.failed.Store(true)
+			}
 			return nil, err
 		}
 		v.drop()
@@ -166,14 +172,13 @@ func amqpAdvice(refusal *amqp091.Error) string {
 func (a *amqpDepths) connect(ctx context.Context, v *amqpVHost, vhost, queue string) error {
 	e := &UnreachableError{Op: "connect to", Object: "RabbitMQ over AMQP", VHost: vhost, Tries: 1}
 	for _, endpoint := range a.endpoints {
-		conn, raw, err := a.dial(ctx, endpoint, vhost)
-		if err == nil && a.verify != nil {
-			stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
-			err = a.verify(ctx, conn, vhost, queue)
-			if stop(); err != nil {
-				_ = conn.CloseDeadline(time.Now().Add(closeTimeout))
+		dial := a.dial
+		if a.found != nil {
+			dial = func(ctx context.Context, endpoint *url.URL, vhost string) (*amqp091.Connection, net.Conn, error) {
+				return a.found.dial(ctx, a, endpoint, vhost, queue)
 			}
 		}
+		conn, raw, err := dial(ctx, endpoint, vhost)
 		if err == nil {
 			v.conn, v.raw = conn, raw
 			return nil

@@ -99,7 +99,7 @@ func (c *Client) missingEvidence(ctx context.Context) string {
 		c.beside.turn <- struct{}{}
 		defer release(c.beside.turn, 1)
 	}
-	if c.amqp == nil && c.beside.depths == nil {
+	if c.amqp == nil && c.beside.usable() == nil {
 		fmt.Fprintf(&text, ". An exact count takes AMQP, which was not found beside the management API (%s): set the provider's rabbitmq.amqp_endpoints", c.beside.why)
 	} else {
 		text.WriteString(". Over AMQP only ready messages can be counted: stop the queue's consumers, which may hold others")

@@ -2,10 +2,13 @@ package admin
 
 import (
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 
@@ -103,7 +106,7 @@ func TestLiveAMQPOfAnotherBroker(t *testing.T) {
 	brokertest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
 
 	wrong := newAMQPDepths(c.cfg, []*url.URL{{Scheme: "amqp", Host: other.Address()}})
-	wrong.verify = c.sameBroker
+	wrong.found = &foundAMQP{timeout: time.Minute, verify: c.sameBroker}
 	c.beside.sought, c.beside.depths = true, wrong
 	if exact, err := c.exactDepths(t.Context(), vhost, []string{"q"}); exact != nil || err != nil {
 		t.Errorf("the wrong broker was believed: %+v, %v", exact, err)
@@ -113,6 +116,32 @@ func TestLiveAMQPOfAnotherBroker(t *testing.T) {
 	}
 	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}})
 	_ = wantRefused(t, result, err, "q")
+}
+
+// TestSilentPortIsGivenUpOnce: something takes connections and says nothing, and several deletions ask at the same time.
+func TestSilentPortIsGivenUpOnce(t *testing.T) {
+	t.Parallel()
+	silent, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	must(t, err)
+	defer silent.Close()
+	c, _ := newClient(t, nil, "http://"+silent.Addr().String())
+	const timeout = time.Second
+	depths := newAMQPDepths(c.cfg, []*url.URL{{Scheme: "amqp", Host: silent.Addr().String()}})
+	depths.cfg.MaxRetries, depths.found = 0, &foundAMQP{timeout: timeout}
+	c.beside.sought, c.beside.depths = true, depths
+	begun := time.Now()
+	var wg sync.WaitGroup
+	for range 10 {
+		wg.Go(func() {
+			if exact, err := c.exactDepths(t.Context(), "/", []string{"q"}); exact != nil || err != nil {
+				t.Errorf("%+v, %v", exact, err)
+			}
+		})
+	}
+	wg.Wait()
+	if took := time.Since(begun); took > 5*timeout {
+		t.Errorf("it took %s", took)
+	}
 }
 
 // TestEndpointsBeside: credentials go to no other host, and not in clear text where they do not for the management API.
