@@ -88,7 +88,7 @@ func factories() map[string]func() (tfprotov6.ProviderServer, error) {
 }
 
 func factoriesWith(env map[string]string) map[string]func() (tfprotov6.ProviderServer, error) {
-	served := &redeliverProvider{version: "test", getenv: func(name string) string { return env[name] }, statistics: brokertest.StatisticsInterval}
+	served := &redeliverProvider{version: "test", getenv: func(name string) string { return env[name] }}
 	return map[string]func() (tfprotov6.ProviderServer, error){"redeliver": providerserver.NewProtocol6WithError(served)}
 }
 

@@ -11,15 +11,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/providerserver"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6/tf6server"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 )
 
 // attach serves the provider in this process until end is called. The variable has a command line find it there. Each command
 // needs a provider of its own: one keeps what it was configured with.
 func attach(t *testing.T, getenv func(string) string) (variable string, end func()) {
 	t.Helper()
-	served := &redeliverProvider{version: "test", getenv: getenv, statistics: brokertest.StatisticsInterval}
+	served := &redeliverProvider{version: "test", getenv: getenv}
 	inner, ok := providerserver.NewProtocol6(served)().(frameworkServer)
 	if !ok {
 		t.Fatal("the plugin framework's server has no lists or no actions")

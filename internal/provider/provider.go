@@ -3,7 +3,6 @@ package provider
 import (
 	"context"
 	"os"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/action"
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
@@ -41,8 +40,6 @@ type redeliverProvider struct {
 	version string
 	// getenv reads the environment variables that stand in for attributes.
 	getenv func(string) string
-	// statistics is the statistics interval of the brokers; 0 is RabbitMQ's default.
-	statistics time.Duration
 }
 
 // services are the brokers. A new one adds its entry here.
@@ -78,7 +75,7 @@ func (p *redeliverProvider) Schema(_ context.Context, _ provider.SchemaRequest, 
 }
 
 func (p *redeliverProvider) Configure(ctx context.Context, req provider.ConfigureRequest, resp *provider.ConfigureResponse) {
-	setup := tfutil.Setup{Version: p.version, Getenv: p.getenv, Statistics: p.statistics}
+	setup := tfutil.Setup{Version: p.version, Getenv: p.getenv}
 	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("convention"), &setup.Convention)...)
 	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("consumer_group"), &setup.ConsumerGroup)...)
 	var runtimes []any

@@ -47,7 +47,6 @@ func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, g
 		fail("username", errors.New("no user is named: set username and password, or token, or token_file"))
 		return diags
 	}
-	cfg.StatisticsInterval = rt.RabbitMQ.statistics
 	cfg.UserAgent = "terraform-provider-redeliver/" + version
 	cfg.Logf = func(ctx context.Context, msg string, fields map[string]any) { tflog.Debug(ctx, msg, fields) }
 	client, err := rabbitmqadmin.New(cfg)

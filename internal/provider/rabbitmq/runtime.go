@@ -4,7 +4,6 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -23,8 +22,7 @@ type Runtime struct {
 	vhost types.String
 
 	RabbitMQ struct {
-		Client     *rabbitmqadmin.Client // nil where it is not configured, or not known yet
-		statistics time.Duration         // the brokers' statistics interval; 0 is RabbitMQ's default
+		Client *rabbitmqadmin.Client // nil where it is not configured, or not known yet
 		// Unknown: some part of the configuration is only known after another resource was applied.
 		Unknown bool
 		// unreachable is why no broker answered when the provider was configured; said is that a resource reported it.

@@ -18,7 +18,6 @@ func Service() tfutil.Service {
 		Name: "rabbitmq", Schema: configSchema,
 		Configure: func(ctx context.Context, object types.Object, s tfutil.Setup) (any, diag.Diagnostics) {
 			rt := NewRuntime(tfutil.NewRun(s.Convention, s.ConsumerGroup))
-			rt.RabbitMQ.statistics = s.Statistics
 			return rt, rt.ConfigureRabbitMQ(ctx, object, s.Getenv, s.Version)
 		},
 		Resources: []func() resource.Resource{

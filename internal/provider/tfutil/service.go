@@ -2,7 +2,6 @@ package tfutil
 
 import (
 	"context"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/action"
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
@@ -33,6 +32,4 @@ type Setup struct {
 	Convention, ConsumerGroup types.String
 	// Getenv reads the environment variables that stand in for attributes.
 	Getenv func(string) string
-	// Statistics is the statistics interval of RabbitMQ brokers; 0 is RabbitMQ's default.
-	Statistics time.Duration
 }

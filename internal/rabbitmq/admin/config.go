@@ -17,8 +17,6 @@ const (
 	DefaultRequestTimeout = 30 * time.Second
 	// DefaultMaxRetries is how often a request is tried again.
 	DefaultMaxRetries = 4
-	// DefaultStatisticsInterval is how old the brokers' message counts may be by default.
-	DefaultStatisticsInterval = 5 * time.Second
 
 	defaultUserAgent = "terraform-provider-redeliver"
 )
@@ -30,7 +28,7 @@ type Config struct {
 	// is used, the others when it fails. Credentials in them are refused.
 	Endpoints []string
 	// AMQPEndpoints are "amqp://host:5672" or "amqps://host:5671", of the same cluster and for the same user. With them
-	// [Client.SafeDelete] asks for exact depths and need not wait for the statistics. Optional.
+	// [Client.SafeDelete] asks for exact depths. Without them it looks for AMQP beside the management API. Optional.
 	AMQPEndpoints []string
 	// Username and Password authenticate every request and connection. An empty Username sends no basic authentication:
 	// Headers may carry another one, or the server in front of the management API add one.
@@ -57,10 +55,6 @@ type Config struct {
 	MaxRetries int
 	// UserAgent is sent with every request; "" is the provider's name.
 	UserAgent string
-	// StatisticsInterval is the broker's own: the larger of collect_statistics_interval and quorum_tick_interval, which
-	// no API tells. 0 is [DefaultStatisticsInterval], theirs. A value smaller than the broker's makes
-	// [Client.SafeDelete] believe counts that are too old.
-	StatisticsInterval time.Duration
 	// Logf is told what the client does: requests, retries, waits. Neither credentials nor header values nor bodies are
 	// in it. Optional. It is called from several goroutines.
 	Logf func(ctx context.Context, msg string, fields map[string]any)
@@ -76,9 +70,6 @@ func (cfg Config) withDefaults() Config {
 		cfg.MaxRetries = DefaultMaxRetries
 	case cfg.MaxRetries < 0:
 		cfg.MaxRetries = 0
-	}
-	if cfg.StatisticsInterval == 0 {
-		cfg.StatisticsInterval = DefaultStatisticsInterval
 	}
 	if cfg.UserAgent == "" {
 		cfg.UserAgent = defaultUserAgent
@@ -117,8 +108,6 @@ func (cfg Config) validate() error {
 		return invalid("endpoints", `no endpoint of RabbitMQ's management API is given: set at least one, such as "http://localhost:15672"`)
 	case cfg.RequestTimeout < 0:
 		return invalid("request_timeout", "the request timeout is %s: it has to be positive, or 0 for %s", cfg.RequestTimeout, DefaultRequestTimeout)
-	case cfg.StatisticsInterval < 0:
-		return fmt.Errorf("the statistics interval is %s: it has to be positive, or 0 for %s", cfg.StatisticsInterval, DefaultStatisticsInterval)
 	case strings.Contains(cfg.Username, ":"):
 		return invalid("username", "the user name has a colon in it, which basic authentication cannot carry: use another user")
 	case cfg.Username == "" && cfg.Password != "":

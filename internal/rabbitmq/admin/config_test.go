@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestConfigIsChecked(t *testing.T) {
@@ -33,7 +32,6 @@ func TestConfigIsChecked(t *testing.T) {
 		"colon in user":             {Config{Endpoints: one, Username: "a:b"}, "colon"},
 		"password without user":     {Config{Endpoints: one, Password: "p"}, "without a user"},
 		"negative timeout":          {Config{Endpoints: one, RequestTimeout: -1}, "request timeout"},
-		"negative interval":         {Config{Endpoints: one, StatisticsInterval: -time.Second}, "statistics interval"},
 		"header with a line break":  {Config{Endpoints: one, Headers: http.Header{"X-A": {"b\r\nX-C: d"}}}, `"X-A"`},
 		"header ending in newline":  {Config{Endpoints: one, Headers: http.Header{"X-A": {"b\n"}}}, `"X-A"`},
 		"header name with a space":  {Config{Endpoints: one, Headers: http.Header{"X A": {"b"}}}, `"X A"`},

@@ -108,7 +108,7 @@ func live(t *testing.T, change func(*Config)) (*Client, *brokertest.Broker, stri
 
 func liveClient(t *testing.T, b *brokertest.Broker, change func(*Config)) *Client {
 	t.Helper()
-	cfg := Config{Endpoints: []string{b.ManagementURL()}, Username: b.Username(), Password: b.Password(), StatisticsInterval: brokertest.StatisticsInterval}
+	cfg := Config{Endpoints: []string{b.ManagementURL()}, Username: b.Username(), Password: b.Password()}
 	if change != nil {
 		change(&cfg)
 	}

@@ -13,11 +13,11 @@ const joinWithin = 500 * time.Millisecond
 
 const (
 	// A read that took agedAfter is given by [sharedRead.recent] to who asks for it within agedTimes as long, agedMax at most: a
-	// run that deletes thousands of queues would do nothing else than read lists of them. agedMax is the statistics interval,
-	// which is how long a deletion looks away anyhow between its first look and its last.
+	// run that deletes thousands of queues would do nothing else than read lists of them. What may have been made since the read is part of
+	// the race that the package documentation describes.
 	agedAfter = 250 * time.Millisecond
 	agedTimes = 5
-	agedMax   = DefaultStatisticsInterval
+	agedMax   = 5 * time.Second
 )
 
 // sharedRead lets callers of one run share reads that are costly: one read serves everybody who wants one that starts at

@@ -76,7 +76,7 @@ func must(t *testing.T, err error) {
 // client makes a client of the broker as a run has one, at these addresses; "" is no AMQP.
 func (y *yard) client(management, amqp string) *rabbitmqadmin.Client {
 	y.t.Helper()
-	cfg := rabbitmqadmin.Config{Endpoints: []string{management}, Username: y.b.Username(), Password: y.b.Password(), StatisticsInterval: brokertest.StatisticsInterval, MaxRetries: -1}
+	cfg := rabbitmqadmin.Config{Endpoints: []string{management}, Username: y.b.Username(), Password: y.b.Password(), MaxRetries: -1}
 	if amqp != "" {
 		cfg.AMQPEndpoints = []string{"amqp://" + amqp}
 	}
