@@ -45,6 +45,8 @@ type pace struct {
 	first, longest time.Duration
 	// recreate is what is waited before a name that was deleted is tried again.
 	recreate time.Duration
+	// known is how long something may not be known that was just made.
+	known time.Duration
 	// count is what is waited between two counts of messages.
 	count time.Duration
 }
@@ -67,7 +69,7 @@ func New(ctx context.Context, cfg Config) (*Client, error) {
 	}
 	c := &Client{
 		cfg: cfg, aws: loaded, slots: make(chan struct{}, requestsAtOnce),
-		pace: pace{first: 500 * time.Millisecond, longest: 5 * time.Second, recreate: 5 * time.Second, count: 5 * time.Second},
+		pace: pace{first: 500 * time.Millisecond, longest: 5 * time.Second, recreate: 5 * time.Second, known: time.Minute, count: 5 * time.Second},
 	}
 	c.sqs = sqs.NewFromConfig(loaded, func(o *sqs.Options) {
 		if cfg.Endpoint != "" {

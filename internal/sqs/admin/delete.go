@@ -73,7 +73,11 @@ func (c *Client) Delete(ctx context.Context, d Deletion) error {
 			return err
 		}
 	}
-	if _, err := c.sqs.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: aws.String(d.URL)}); err != nil {
+	err := c.insist(ctx, func(ctx context.Context) error {
+		_, err := c.sqs.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: aws.String(d.URL)})
+		return err
+	})
+	if err != nil {
 		if isMissing(err) {
 			return nil
 		}
@@ -124,7 +128,11 @@ func (c *Client) checkEmpty(ctx context.Context, q Address) error {
 				return fmt.Errorf("counting the messages of %s: %w; raise timeouts.delete", object(q.ARN), err)
 			}
 		}
-		live, err := c.Attributes(ctx, q)
+		var live LiveQueue
+		err := c.insist(ctx, func(ctx context.Context) (err error) {
+			live, err = c.Attributes(ctx, q)
+			return err
+		})
 		if err != nil {
 			return err
 		}

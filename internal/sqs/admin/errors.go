@@ -170,6 +170,8 @@ func advice(action, arn string, err error) string {
 		return "a name can be used again a minute after its queue was deleted: raise timeouts.create, or apply again"
 	case c == "RequestThrottled" || c == "ThrottlingException" || c == "Throttling" || c == "TooManyRequestsException":
 		return "AWS limits the requests of an account: raise sqs.max_retries, or lower the parallelism (terraform apply -parallelism=2)"
+	case c == "InvalidAttributeValue" && strings.Contains(answer.ErrorMessage(), "parameter Policy"):
+		return "do the users and roles exist that the policy names, and does it allow actions of SQS only?"
 	case c == "InvalidAddress":
 		return "is the account_id right?"
 	}

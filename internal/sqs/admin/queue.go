@@ -12,7 +12,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
@@ -57,19 +56,12 @@ func (c *Client) Queue(ctx context.Context, q Address) (LiveQueue, error) {
 	return live, nil
 }
 
-// KnownQueue reads a queue that was there before. Now and then SQS says of a live queue that it does not exist, so the error
-// is [ErrNotFound] only if several reads in a row say so.
+// KnownQueue reads a queue that was there before.
 func (c *Client) KnownQueue(ctx context.Context, q Address) (live LiveQueue, err error) {
-	pause := c.pace.first
-	for range agreeing {
-		if live, err = c.Queue(ctx, q); !errors.Is(err, ErrNotFound) {
-			return live, err
-		}
-		if stopped := sleep.For(ctx, pause); stopped != nil {
-			return live, stopped
-		}
-		pause *= 2
-	}
+	err = c.insist(ctx, func(ctx context.Context) (err error) {
+		live, err = c.Queue(ctx, q)
+		return err
+	})
 	return live, err
 }
 

@@ -95,7 +95,7 @@ func (s *service) client(log *lines) *Client {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	c.pace = pace{first: time.Millisecond, longest: time.Millisecond, recreate: time.Millisecond, count: time.Millisecond}
+	c.pace = pace{first: time.Millisecond, longest: time.Millisecond, recreate: time.Millisecond, count: time.Millisecond, known: time.Minute}
 	return c
 }
 

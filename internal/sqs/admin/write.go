@@ -15,6 +15,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
@@ -25,6 +26,18 @@ type Queue struct {
 	Attributes sqstopology.Attributes
 	// Tags are all that the queue is to have.
 	Tags map[string]string
+	// DeleteNonEmpty lowers the retention of a queue that holds messages.
+	DeleteNonEmpty bool
+}
+
+// checkRetention refuses a shorter retention while the queue holds messages: SQS deletes those that are older.
+func (q Queue) checkRetention(live LiveQueue) error {
+	had, wanted := live.Attributes.Retention(), q.Attributes.Retention()
+	if q.DeleteNonEmpty || wanted >= had || live.Depth().Total() == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s holds %s, and nothing was changed: its retention would be lowered from %s to %s, and SQS deletes what is older, silently. Drain it first, or set delete_non_empty = true to lose the messages",
+		object(q.ARN), live.Depth(), topology.FormatDuration(had), topology.FormatDuration(wanted))
 }
 
 // errTaken: a queue of the name is there.
@@ -37,7 +50,11 @@ func (c *Client) Create(ctx context.Context, q Queue) (made bool, err error) {
 	in := &sqs.CreateQueueInput{QueueName: aws.String(q.Name), Attributes: q.Attributes.Set(), Tags: q.Tags}
 	var recently *types.QueueDeletedRecently
 	for start := time.Now(); ; {
-		answer, err := c.sqs.CreateQueue(ctx, in)
+		var answer *sqs.CreateQueueOutput
+		err := c.settle(ctx, q.ARN, q.Attributes, func(ctx context.Context) (err error) {
+			answer, err = c.sqs.CreateQueue(ctx, in)
+			return err
+		})
 		var taken *types.QueueNameExists
 		switch {
 		case ctx.Err() != nil && recently != nil:
@@ -93,8 +110,11 @@ func tail(url string) string {
 
 // Update sets what differs from what the queue is to be, and waits until it can be seen.
 func (c *Client) Update(ctx context.Context, q Queue) error {
-	live, err := c.Queue(ctx, q.Address)
+	live, err := c.KnownQueue(ctx, q.Address)
 	if err != nil {
+		return err
+	}
+	if err := q.checkRetention(live); err != nil {
 		return err
 	}
 	set := q.Attributes.Repair(live.Attributes)
@@ -102,7 +122,13 @@ func (c *Client) Update(ctx context.Context, q Queue) error {
 		return nil
 	}
 	if len(set) > 0 {
-		if _, err := c.sqs.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: aws.String(q.URL), Attributes: set}); err != nil {
+		err := c.settle(ctx, q.ARN, set, func(ctx context.Context) error {
+			return c.insist(ctx, func(ctx context.Context) error {
+				_, err := c.sqs.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: aws.String(q.URL), Attributes: set})
+				return err
+			})
+		})
+		if err != nil {
 			return refused("set "+strings.Join(slices.Sorted(maps.Keys(set)), ", ")+" of", q.ARN, sqstopology.ActionSetAttributes, err)
 		}
 	}
@@ -126,12 +152,20 @@ func (c *Client) updateTags(ctx context.Context, q Queue, live map[string]string
 	})
 	if len(remove) > 0 {
 		slices.Sort(remove)
-		if _, err := c.sqs.UntagQueue(ctx, &sqs.UntagQueueInput{QueueUrl: aws.String(q.URL), TagKeys: remove}); err != nil {
+		err := c.insist(ctx, func(ctx context.Context) error {
+			_, err := c.sqs.UntagQueue(ctx, &sqs.UntagQueueInput{QueueUrl: aws.String(q.URL), TagKeys: remove})
+			return err
+		})
+		if err != nil {
 			return refused("remove tags of", q.ARN, sqstopology.ActionUntag, err)
 		}
 	}
 	if len(set) > 0 {
-		if _, err := c.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: aws.String(q.URL), Tags: set}); err != nil {
+		err := c.insist(ctx, func(ctx context.Context) error {
+			_, err := c.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: aws.String(q.URL), Tags: set})
+			return err
+		})
+		if err != nil {
 			return refused("set tags of", q.ARN, sqstopology.ActionTag, err)
 		}
 	}

@@ -131,6 +131,15 @@ func canonicalAction(action string) string {
 // accountRoot is the ARN that stands for an account, whose id means the same.
 var accountRoot = regexp.MustCompile(`^arn:aws[a-z-]*:iam::([0-9]{12}):root$`)
 
+// NamesPrincipals reports whether an access policy names users or roles. AWS refuses one that names any which it does not know.
+func NamesPrincipals(document string) bool {
+	canonical, err := CanonicalPolicy(document)
+	return err == nil && principalARN.MatchString(canonical)
+}
+
+// principalARN matches the ARN of a user or role, or of a session of one.
+var principalARN = regexp.MustCompile(`"arn:aws[a-z-]*:(iam|sts)::[0-9]{12}:[^"]+"`)
+
 func canonicalPrincipal(value any) (any, error) {
 	if value == "*" {
 		return map[string]any{"AWS": []any{"*"}}, nil

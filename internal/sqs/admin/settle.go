@@ -1,0 +1,64 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/aws/smithy-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+)
+
+// insist does something with a queue that was there before. Now and then SQS says of a live queue that it does not exist, so
+// the error is [ErrNotFound] only if several answers in a row say so.
+func (c *Client) insist(ctx context.Context, do func(context.Context) error) (err error) {
+	pause := c.pace.first
+	for range agreeing {
+		if err = do(ctx); !errors.Is(err, ErrNotFound) && !isMissing(err) {
+			return err
+		}
+		if stopped := sleep.For(ctx, pause); stopped != nil {
+			return stopped
+		}
+		pause *= 2
+	}
+	return err
+}
+
+// settle writes attributes, and writes them again while SQS refuses them because it does not know yet what they name: a role
+// that IAM has just made, or a dead-letter queue.
+func (c *Client) settle(ctx context.Context, arn string, attributes sqstopology.Attributes, write func(context.Context) error) error {
+	for start, pause := time.Now(), c.pace.first; ; pause = min(pause*3/2, c.pace.longest) {
+		err := write(ctx)
+		unknown := notKnownYet(err, attributes)
+		if unknown == "" || time.Since(start) >= c.pace.known {
+			return err
+		}
+		c.cfg.Progressf(ctx, "waiting until SQS knows "+unknown, map[string]any{"queue": arn, "waited": time.Since(start).Round(time.Second).String(), "said": reason(err)})
+		if sleep.For(ctx, pause) != nil {
+			return err
+		}
+	}
+}
+
+// notKnownYet says what attributes name that SQS may not know yet; "" if the error has another cause. SQS has one code for all
+// values that it refuses, and only its text says which it is.
+func notKnownYet(err error, attributes sqstopology.Attributes) string {
+	var answer smithy.APIError
+	if !errors.As(err, &answer) {
+		return ""
+	}
+	text := answer.ErrorMessage()
+	switch code := code(answer); {
+	case code != "InvalidAttributeValue" && code != "InvalidParameterValue" && code != "InvalidParameterValueException":
+		return ""
+	case strings.Contains(text, "parameter Policy") && sqstopology.NamesPrincipals(attributes[sqstopology.AttrPolicy]):
+		return "the users and roles in the access policy"
+	case strings.Contains(text, "Dead letter target does not exist"):
+		return "the dead-letter queue"
+	}
+	return ""
+}
