@@ -84,7 +84,7 @@ type ManifestQueue struct {
 	// Arguments are all of the queue's arguments, x-queue-type included; absent on SQS.
 	Arguments Arguments `json:"arguments,omitzero"`
 	// Attributes are the queue's attributes on SQS but for its access policy, and without those that are not set; absent on
-	// RabbitMQ. Those of a dead-letter or parked queue are not known to its topic and absent too.
+	// RabbitMQ. Of a dead-letter or parked queue there is at most the key that it is encrypted with.
 	Attributes SQSAttributes `json:"attributes,omitempty"`
 }
 

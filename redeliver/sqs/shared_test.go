@@ -12,6 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest/fake"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
@@ -44,6 +46,55 @@ func (w *world) fail(queue string, bodies ...string) {
 	}
 	if before != nil {
 		set(map[string]string{"VisibilityTimeout": before.Attributes["VisibilityTimeout"], "RedrivePolicy": before.Attributes["RedrivePolicy"]})
+	}
+}
+
+// TestConsumerPolicy: what build_iam_policy allows a consumer and an operator covers every request that the library makes as one.
+func TestConsumerPolicy(t *testing.T) {
+	outcomes := []redeliver.Outcome{redeliver.Ack(), redeliver.Retry(errBoom), redeliver.Reject(errBoom), redeliver.Defer(), redeliver.Park(errBoom)}
+	for name, change := range map[string]func(*sqstopology.Spec){"redrive": func(*sqstopology.Spec) {}, "send": parking, "fifo": fifo} {
+		t.Run(name, func(t *testing.T) {
+			inFake(t, func(w *world) {
+				enforce := func(role topology.AccessRole) {
+					document, _, err := sqstopology.IAMPolicy(w.doc, role)
+					if err != nil {
+						t.Fatal(err)
+					}
+					w.fake.Enforce(t, document)
+				}
+				enforce(topology.AccessPublisher)
+				for i, group := range ids(len(outcomes)) {
+					entry := types.SendMessageBatchRequestEntry{Id: aws.String("0"), MessageBody: aws.String(fmt.Sprint(i))}
+					if w.spec.FIFO {
+						entry.MessageGroupId, entry.MessageDeduplicationId = &group, &group
+					}
+					w.send(w.doc.WorkQueue.URL, entry)
+				}
+				run := func(c *sqs.Consumer, err error) {
+					t.Helper()
+					if err != nil {
+						t.Fatal(err)
+					}
+					ctx, stop := context.WithTimeout(w.t.Context(), time.Hour)
+					defer stop()
+					if err := c.Run(ctx); err != nil {
+						t.Error(err)
+					}
+					if denied := w.fake.Denied(); len(denied) > 0 {
+						t.Errorf("the policy lacks %q", denied)
+					}
+				}
+				enforce(topology.AccessConsumer)
+				run(sqs.Open(w.t.Context(), w.config(redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+					return outcomes[m.Body[0]-'0']
+				}), redeliver.Config{})))
+				enforce(topology.AccessOperator)
+				if _, err := w.replay(w.t.Context(), redeliver.ReplayOptions{}); err != nil {
+					t.Error(err)
+				}
+				run(sqs.HandleDead(w.t.Context(), w.config(nil, redeliver.Config{}), func(context.Context, *redeliver.DeadMessage) error { return nil }))
+			}, change)
+		})
 	}
 }
 

@@ -17,7 +17,7 @@ resource "redeliver_sqs_topic" "orders" {
   retention          = "7d"
   tags               = { team = "shop" }
 
-  # Lets a rule of EventBridge send to the queue.
+  # Lets one rule of EventBridge send to the queue. Without the condition any rule of any account could.
   policy = jsonencode({
     Version = "2012-10-17"
     Statement = [{
@@ -26,6 +26,7 @@ resource "redeliver_sqs_topic" "orders" {
       Principal = { Service = "events.amazonaws.com" }
       Action    = "sqs:SendMessage"
       Resource  = "*"
+      Condition = { ArnEquals = { "aws:SourceArn" = "arn:aws:events:eu-west-1:123456789012:rule/orders" } }
     }]
   })
 }

@@ -177,6 +177,15 @@ func (s *Service) deleteQueue(c *call) (any, *Error) {
 	return nil, nil
 }
 
+func (s *Service) purge(c *call) (any, *Error) {
+	q, err := s.findQueue(c, &struct{}{})
+	if err != nil {
+		return nil, err
+	}
+	q.messages = nil
+	return nil, nil
+}
+
 func (s *Service) getQueueURL(c *call) (any, *Error) {
 	var in struct{ QueueName string }
 	if err := c.read(&in); err != nil {

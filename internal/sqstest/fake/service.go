@@ -36,6 +36,7 @@ type Service struct {
 	queues map[string]*queue
 	script script
 	tasks  []*task
+	rights *rights // nil allows everything
 	// inFlight is how many messages of a standard queue may be in flight.
 	inFlight int
 	// number counts what needs a name of its own.
@@ -136,6 +137,7 @@ func actions() map[string]action {
 		"GetQueueAttributes": (*Service).getAttributes, "SetQueueAttributes": (*Service).setAttributes,
 		"SendMessage": (*Service).send, "SendMessageBatch": (*Service).sendBatch,
 		"ReceiveMessage": (*Service).receive,
+		"PurgeQueue":     (*Service).purge,
 		"DeleteMessage":  (*Service).deleteOne, "DeleteMessageBatch": (*Service).deleteBatch,
 		"ChangeMessageVisibility": (*Service).changeOne, "ChangeMessageVisibilityBatch": (*Service).changeBatch,
 		"StartMessageMoveTask": (*Service).startMove, "ListMessageMoveTasks": (*Service).listMoves, "CancelMessageMoveTask": (*Service).cancelMove,
@@ -154,6 +156,9 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) (lost bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	err := s.begin(c.action)
+	if err == nil {
+		err = s.refuse(c)
+	}
 	var answer any
 	if do, ok := actions()[c.action]; err == nil && ok {
 		answer, err = do(s, c)

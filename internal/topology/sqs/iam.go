@@ -72,7 +72,7 @@ func IAMPolicy(m topology.Manifest, role topology.AccessRole) (document string, 
 		return "", nil, fmt.Errorf("access role %q is not known: use one of %s", role, topology.QuotedList(topology.AccessRoles()))
 	}
 	if p.unknownKeys {
-		p.note("Dead-letter and parked queues that are encrypted with a key of AWS KMS take permission on that key too (%s to send; %s to receive): a topic's manifest does not know their keys.",
+		p.note("Dead-letter and parked queues that are encrypted with a key of AWS KMS take permission on that key too (%s to send; %s to receive): the topic's dead_letter_kms_key and parked_kms_key put the keys into its manifest.",
 			actionDataKey+" and "+actionDecrypt, actionDecrypt)
 	}
 	return p.encode(), p.notes, nil
@@ -97,12 +97,13 @@ func (p *iamPolicy) operate(m topology.Manifest) {
 	if m.DeadLetter != nil {
 		queues = append(queues, m.DeadLetter.ManifestQueue)
 		p.receive("ReadDeadLetters", m.DeadLetter.ManifestQueue)
-		p.allow("MoveDeadLetters", []string{ActionStartMove, ActionCancelMove, ActionListMoves}, m.DeadLetter.ARN)
+		p.allow("MoveDeadLetters", []string{ActionStartMove, ActionCancelMove, ActionListMoves, ActionListSources, ActionPurge}, m.DeadLetter.ARN)
 		p.note("Reading a queue takes messages out of it as consuming does, until they are given back or their visibility timeout is over; on a queue with a redrive policy that counts.")
 	}
 	if m.Parked != nil {
 		queues = append(queues, m.Parked.ManifestQueue)
 		p.receive("ReadParked", m.Parked.ManifestQueue)
+		p.allow("PurgeParked", []string{ActionPurge}, m.Parked.ARN)
 		p.note("SQS moves messages by a task only from queues that are somebody's dead-letter queue: what is in %q is replayed by receiving and sending.", m.Parked.Name)
 	}
 	if len(queues) > 1 {

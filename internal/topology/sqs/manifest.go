@@ -37,13 +37,13 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 		m.Retry.Delays = append(m.Retry.Delays, topology.Duration(delay))
 	}
 	if s.DeadLetterQueue != "" {
-		m.DeadLetter = s.manifestTarget(s.DeadLetterQueue)
+		m.DeadLetter = s.manifestTarget(s.DeadLetterQueue, s.DeadLetterKMSKey)
 		if s.deadLetterVia() == ViaSend {
 			m.Final = topology.FinalPublish
 		}
 	}
 	if s.ParkedQueue != "" {
-		m.Parked = s.manifestTarget(s.ParkedQueue)
+		m.Parked = s.manifestTarget(s.ParkedQueue, s.ParkedKMSKey)
 	}
 	m.Fingerprint = m.Digest()
 	return m, nil
@@ -53,8 +53,12 @@ func (s Spec) manifestQueue(name string) topology.ManifestQueue {
 	return topology.ManifestQueue{Name: name, Type: s.queueType(), URL: s.URL(name, s.Endpoint), ARN: s.ARN(name)}
 }
 
-func (s Spec) manifestTarget(name string) *topology.ManifestTarget {
-	return &topology.ManifestTarget{ManifestQueue: s.manifestQueue(name), RoutingKey: name}
+func (s Spec) manifestTarget(name, key string) *topology.ManifestTarget {
+	target := &topology.ManifestTarget{ManifestQueue: s.manifestQueue(name), RoutingKey: name}
+	if key != "" {
+		target.Attributes = topology.SQSAttributes{AttrKMSKey: key}
+	}
+	return target
 }
 
 // MaxReceiveCount is how often SQS gives out a message before it moves it to the dead-letter queue; 0 where it never does.

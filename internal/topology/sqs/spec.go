@@ -136,12 +136,17 @@ type Spec struct {
 	QueueSettings
 	// DeadLetterQueue is the dead-letter queue's name; "" is none. A name of its own need not be the derived one.
 	DeadLetterQueue string
+	// DeadLetterKMSKey and ParkedKMSKey are the keys of AWS KMS that the two queues are encrypted with, for permissions on
+	// them; "" is none, or not known.
+	DeadLetterKMSKey, ParkedKMSKey string
 	// ParkedQueue is the parked queue's name; "" is none.
 	ParkedQueue string
 	// DeadLetterVia says how a message reaches the dead-letter queue; "" is [ViaRedrive].
 	DeadLetterVia DeadLetterVia
 	// DeadLetterRetention is how long the dead-letter queue keeps a message; 0 is not known.
 	DeadLetterRetention time.Duration
+	// DeadLetterMessageSize is how large a message the dead-letter queue takes, in bytes; 0 is not known.
+	DeadLetterMessageSize int
 	// AllowMessageLoss accepts a topic without a dead-letter queue, whose rejected messages are discarded.
 	AllowMessageLoss bool
 	// Retry is the retry policy. Its strategy is [InPlace]: a message waits in the queue itself, invisible.

@@ -26,7 +26,7 @@ func (s Spec) Validate() error {
 	if err := s.validateRetry(); err != nil {
 		return err
 	}
-	return errors.Join(s.validateReceives(), s.validateRetention())
+	return errors.Join(s.validateReceives(), s.validateRetention(), s.validateDeadLetterSize())
 }
 
 // Validate refuses a dead-letter or parked queue that SQS or the convention cannot have.
@@ -87,6 +87,11 @@ func (s Spec) validateDeadEnds() error {
 		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, and unreadable messages go to the dead-letter queue", s.ParkedQueue, s.Convention.OrDefault())
 	case s.DeadLetterQueue != "" && s.DeadLetterQueue == s.ParkedQueue:
 		return fmt.Errorf("topic %q: %q is both the dead-letter queue and the parked queue; leave parked_queue out to have unreadable messages dead-lettered", s.Topic, s.ParkedQueue)
+	}
+	for _, end := range []struct{ key, name, attribute string }{{s.DeadLetterKMSKey, s.DeadLetterQueue, "dead_letter"}, {s.ParkedKMSKey, s.ParkedQueue, "parked"}} {
+		if end.key != "" && end.name == "" {
+			return fmt.Errorf("%s_kms_key %q: topic %q has no such queue; set %[1]s_queue, or leave %[1]s_kms_key out", end.attribute, end.key, s.Topic)
+		}
 	}
 	if s.DeadLetterQueue != "" {
 		if err := s.validateDeadEnd(topology.RoleDeadLetter, s.DeadLetterQueue); err != nil {
@@ -225,6 +230,18 @@ func (s Spec) validateRetention() error {
 	return fmt.Errorf("topic %q: its retries take up to %s with jitter%s, and the queue keeps a message for %s: SQS would delete it silently before it is dead-lettered; "+
 		"%s, or lower retry.max_retries or the delays, or set retry.give_up_after",
 		s.Topic, topology.FormatWait(longest), s.andHandlers(), topology.FormatDuration(s.retention()), way)
+}
+
+// validateDeadLetterSize refuses a dead-letter queue that takes smaller messages than the topic. A default that AWS has raised
+// since the queue was made is no such limit.
+func (s Spec) validateDeadLetterSize() error {
+	largest := cmp.Or(s.MaxMessageSize, MaxMessageSize)
+	if s.DeadLetterQueue == "" || s.DeadLetterMessageSize == 0 || s.DeadLetterMessageSize >= largest ||
+		s.MaxMessageSize == 0 && s.DeadLetterMessageSize == OldMaxMessageSize {
+		return nil
+	}
+	return fmt.Errorf("dead-letter queue %q takes messages of up to %d bytes and topic %q of up to %d: a larger one that fails would have nowhere to go; "+
+		"raise max_message_size of the dead-letter queue to %d, or lower the topic's", s.DeadLetterQueue, s.DeadLetterMessageSize, s.Topic, largest, largest)
 }
 
 func (s Spec) andHandlers() string {

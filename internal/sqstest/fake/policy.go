@@ -1,0 +1,67 @@
+package fake
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// rights are what an IAM policy allows, and what was asked for beyond that. They are guarded by the service's lock.
+type rights struct {
+	allowed []string // "sqs:ReceiveMessage arn:..."
+	denied  []string
+}
+
+// Enforce has the service do nothing that an IAM policy does not allow by a statement without a condition.
+func (s *Service) Enforce(t testing.TB, document string) {
+	t.Helper()
+	var policy struct {
+		Statement []struct {
+			Effect           string
+			Action, Resource []string
+		}
+	}
+	if err := json.Unmarshal([]byte(document), &policy); err != nil {
+		t.Fatal(err)
+	}
+	r := &rights{}
+	for _, statement := range policy.Statement {
+		for _, action := range statement.Action {
+			for _, resource := range statement.Resource {
+				r.allowed = append(r.allowed, action+" "+resource)
+			}
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.rights = r
+}
+
+// Denied are the requests that the policy did not allow, such as "sqs:PurgeQueue arn:...".
+func (s *Service) Denied() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.rights.denied)
+}
+
+// refuse is an error if the policy does not allow a request. s.mu is held.
+func (s *Service) refuse(c *call) *Error {
+	if s.rights == nil {
+		return nil
+	}
+	var in struct{ QueueURL, SourceArn, TaskHandle string }
+	_ = json.Unmarshal(c.body, &in) // the action itself refuses what cannot be read
+	queue := in.QueueURL + in.SourceArn
+	for _, t := range s.tasks {
+		if t.handle == in.TaskHandle {
+			queue = t.source
+		}
+	}
+	action, arn := "sqs:"+strings.TrimSuffix(c.action, "Batch"), QueueARN(queue[strings.LastIndexAny(queue, "/:")+1:])
+	if asked := action + " " + arn; !slices.Contains(s.rights.allowed, asked) {
+		s.rights.denied = append(s.rights.denied, asked)
+		return AccessDenied(action, arn)
+	}
+	return nil
+}
