@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // sqsDeadLetters is a dead-letter queue that is kept while it holds messages; more goes into it.
@@ -24,16 +25,27 @@ func TestSQSMessagesAreKept(t *testing.T) {
 	c.apply()
 	dead := b.name("-dlq")
 	b.send(dead)
-	expect(t, c.plan("-destroy"), "Queue", dead, "holds messages", "It holds about 1 message (1 waiting)", "delete_non_empty = true")
-	expect(t, c.applyFails("-destroy"), "Could not delete the dead-letter queue", dead, "holds about 1 message (1 waiting), and was not deleted", "after an apply of its own")
+	expect(t, c.planFails("-destroy"), "Queue", dead, "holds messages", "It holds about 1 message (1 waiting), and this plan destroys it", "delete_non_empty = true")
+	expect(t, c.planFails("-replace=redeliver_sqs_dead_letter_queue.orders"), "It holds about 1 message (1 waiting), and this plan replaces it")
 	if b.live(dead) == nil {
 		t.Fatal("the queue is gone")
 	}
 	// A replacement would delete it too.
 	other := b.config(sqsDeadLetters(`name = "TOPIC-graveyard"`))
 	c.configure(other)
-	expect(t, c.plan(), "must be replaced", "1 to add, 0 to change, 1 to destroy")
-	expect(t, c.applyFails(), "holds about 1 message")
+	expect(t, c.planFails(), "It holds about 1 message (1 waiting), and this plan replaces it", "delete_non_empty = true")
+	// Its messages may go as well when it keeps them for a shorter time.
+	shorter := b.config(sqsDeadLetters(`retention = "2d"`))
+	c.configure(shorter)
+	expect(t, c.planFails(), "would lose messages", "holds about 1 message (1 waiting)", "from 14d to 2d", "delete_non_empty = true")
+	expect(t, c.applyFails("-refresh=false"), "would lose messages")
+	if got := b.live(dead).Retention(); got != sqstopology.MaxRetention {
+		t.Errorf("the retention is %s", got)
+	}
+	c.configure(strings.Replace(shorter, "topic ", "delete_non_empty = true\n  topic ", 1))
+	expect(t, c.apply(), "0 added, 1 changed")
+	c.configure(b.config(sqsDeadLetters("")))
+	c.apply()
 	// In the apply that replaces it, what the configuration says now counts.
 	c.configure(strings.Replace(other, "topic ", "delete_non_empty = true\n  topic ", 1))
 	expect(t, c.plan(), "delete_non_empty is true: they will be lost")

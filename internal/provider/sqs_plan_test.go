@@ -80,6 +80,40 @@ resource "redeliver_sqs_topic" "orders" {
 	}
 }
 
+// TestSQSTopicRenamed: a dead-letter queue that has a name of its own stays when its topic gets another name. It takes messages as
+// large as the topic's.
+func TestSQSTopicRenamed(t *testing.T) {
+	b := setupSQS(t)
+	config := func(name, size string) string {
+		return b.config(`
+resource "redeliver_sqs_dead_letter_queue" "orders" {
+  topic = "` + name + `"
+  name  = "TOPIC-failed"
+` + size + `
+}
+resource "redeliver_sqs_topic" "orders" {
+  name                 = "` + name + `"
+  dead_letter_queue    = redeliver_sqs_dead_letter_queue.orders.name
+  acknowledge_warnings = ["foreign_dead_end"]
+  retry                = { max_retries = 0 }
+}
+`)
+	}
+	c := b.commandLine(config("TOPIC", "max_message_size = 2048"))
+	expect(t, c.planFails(), "takes messages of up to 2048 bytes", "max_message_size")
+	c.configure(config("TOPIC", ""))
+	c.apply()
+	b.send(b.name("-failed"))
+	c.configure(config("TOPIC-new", ""))
+	expect(t, c.apply(), "1 added, 1 changed, 1 destroyed")
+	if visible, _, _ := b.live(b.name("-failed")).Messages(); visible != 1 || !b.live(b.name("-failed")).Allows(b.service.QueueARN(b.name("-new"))) {
+		t.Errorf("%v", b.live(b.name("-failed")))
+	}
+	expect(t, c.plan(), "No changes")
+	b.drop(b.name("-failed"))
+	c.apply("-destroy")
+}
+
 // TestSQSDeadLetterQueueRenamed: a dead-letter queue is replaced under its topic once the topic redrives elsewhere.
 func TestSQSDeadLetterQueueRenamed(t *testing.T) {
 	testtier.Full(t)

@@ -182,7 +182,7 @@ func (v *regionState) spec(t foundTopic) (spec sqstopology.Spec, differs string)
 			spec.Retry.Delays = append(spec.Retry.Delays, live.IdleWait(count-1, topology.DefaultJitter))
 		}
 		if end := v.queues[v.target(t.work)]; end != nil {
-			spec.DeadLetterRetention = end.Retention()
+			spec.DeadLetterRetention, spec.DeadLetterMessageSize = end.Retention(), end.MaxMessageSize()
 		}
 	}
 	if parked := t.ParkedQueueName(); v.urls[parked] != "" {

@@ -59,6 +59,7 @@ func (r *deadEndResource) typeName() string {
 
 func (r *deadEndResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
 	resp.TypeName = r.typeName()
+	resp.ResourceBehavior.MutableIdentity = true // which names the topic
 }
 
 func (r *deadEndResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
@@ -74,7 +75,7 @@ func (r *deadEndResource) Schema(ctx context.Context, _ resource.SchemaRequest, 
 		MarkdownDescription: description,
 		Attributes: sqsPartAttributes(ctx, "the "+r.noun(), "convention=...&consumer_group=...&topic=...", sqstopology.MaxRetention, map[string]schema.Attribute{
 			"topic": schema.StringAttribute{
-				Required: true, MarkdownDescription: "The topic's name. Changing it replaces the queue.",
+				Required: true, MarkdownDescription: "The topic's name. Changing it replaces the queue, unless `name` stays the same.",
 			},
 			"name": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1)},
@@ -123,14 +124,13 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		return
 	}
 	if plan == nil {
-		r.rt.warnOfSQSMessages(ctx, &resp.Diagnostics, &state.partModel, state.Name.ValueString(), state.DeleteNonEmpty.ValueBool(), "destroyed")
+		r.rt.refuseLoss(ctx, &resp.Diagnostics, loss{arn: state.ARN.ValueString(), fate: destroys, accepted: state.DeleteNonEmpty.ValueBool()})
 		return
 	}
 	plan.Name = config.Name
 	var before *partModel
 	if state != nil {
 		before = &state.partModel
-		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"topic": {state.Topic, plan.Topic}})
 	}
 	p := r.rt.beginSQSPlan(ctx, req, resp, &config.partModel, &plan.partModel, before, r.typeName())
 	settings, settled := plan.settings(ctx, &resp.Diagnostics)
@@ -170,7 +170,10 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 	}
 	if state != nil {
 		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"name": {state.Name, plan.Name}})
-		p.end(ctx, state.Name.ValueString())
+		was := r.spec(ctx, state, p.place)
+		was.QueueSettings, _ = state.settings(ctx, &diag.Diagnostics{})
+		configured, _ := was.Attributes()
+		p.end(ctx, attributes, configured)
 		if len(resp.RequiresReplace) > 0 && r.role == topology.RoleDeadLetter {
 			r.rt.warnOfRedriving(ctx, &resp.Diagnostics, state.Name.ValueString(), plan.DeleteNonEmpty.ValueBool())
 		}

@@ -120,7 +120,7 @@ func sqsPartAttributes(ctx context.Context, object, params string, retention tim
 		},
 		"delete_non_empty": schema.BoolAttribute{
 			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-			MarkdownDescription: "Delete or replace " + object + " although messages are in it, or although another queue redrives to it: those messages are lost. Defaults to `false`. Before a plain destroy it takes an apply of its own.",
+			MarkdownDescription: "Delete or replace " + object + ", or lower its `retention`, although messages are in it or another queue redrives to it: those messages are lost. Defaults to `false`. Before a plain destroy it takes an apply of its own.",
 		},
 		"adopt_existing": schema.BoolAttribute{
 			Optional: true, Computed: true, Default: booldefault.StaticBool(false),

@@ -121,7 +121,16 @@ func (p *planning) settle(ctx context.Context, name string, attributes sqstopolo
 		managed = attributes.ManagedOn(tfutil.MapOf(ctx, p.before.Attributes))
 	}
 	p.plan.Attributes = tfutil.StringMap(managed)
-	if p.place.client == nil || p.before != nil || p.replacing || !p.rt.AsksLive(false) || p.rt.WasSeen(sqsKey(p.plan.ARN.ValueString())) {
+	if p.place.client == nil || p.before != nil || !p.rt.AsksLive(false) {
+		return
+	}
+	if p.rt.WasSeen(sqsKey(p.plan.ARN.ValueString())) { // -replace and a tainted resource are planned like a create
+		p.rt.refuseLoss(ctx, &p.resp.Diagnostics, loss{
+			arn: p.plan.ARN.ValueString(), fate: replaces, accepted: p.plan.DeleteNonEmpty.ValueBool(), stays: p.plan.AdoptExisting.ValueBool(),
+		})
+		return
+	}
+	if p.replacing {
 		return
 	}
 	live, err := p.place.client.Attributes(ctx, p.place.address(name))
@@ -139,11 +148,20 @@ func (p *planning) settle(ctx context.Context, name string, attributes sqstopolo
 	}
 }
 
-// end writes the plan's warnings about a replacement.
-func (p *planning) end(ctx context.Context, name string) {
-	if p.before != nil && len(p.resp.RequiresReplace) > 0 {
-		p.rt.warnOfSQSMessages(ctx, &p.resp.Diagnostics, p.before, name, p.plan.DeleteNonEmpty.ValueBool(), "replaced")
+// end writes what there is to say about a queue that is there. attributes are planned, nil if they are not known yet, and
+// configured are those that the configuration of the last apply gave it.
+func (p *planning) end(ctx context.Context, attributes, configured sqstopology.Attributes) {
+	if len(p.resp.RequiresReplace) > 0 {
+		p.rt.refuseLoss(ctx, &p.resp.Diagnostics, loss{
+			arn: p.before.ARN.ValueString(), fate: replaces, accepted: p.plan.DeleteNonEmpty.ValueBool(), stays: p.plan.AdoptExisting.ValueBool() && p.before.ARN.Equal(p.plan.ARN),
+		})
+		return
 	}
+	if attributes == nil {
+		return
+	}
+	p.explainDrift(ctx, attributes, configured)
+	p.refuseShorterRetention(ctx, attributes)
 }
 
 // comparedSQS says how a queue that is there differs from the one that is wanted.
@@ -171,23 +189,6 @@ func (rt *runtime) saySQSUnchecked(diags *diag.Diagnostics, err error) {
 		diags.AddWarning("The plan was not checked against SQS", tfutil.Sentence(err)+
 			" So this plan does not say, or not in full, whether its queues exist already and what they hold. Apply still refuses to take over what exists, and to delete what holds messages.")
 	})
-}
-
-// warnOfSQSMessages says how many messages a destroy or a replacement meets, and what will happen.
-func (rt *runtime) warnOfSQSMessages(ctx context.Context, diags *diag.Diagnostics, state *partModel, name string, deleteNonEmpty bool, fate string) {
-	place, err := rt.sqsPlace(ctx)
-	if err != nil || rt.Applying.Load() || place.refuseElsewhere(state.ARN.ValueString()) != nil {
-		return
-	}
-	live, err := place.client.Attributes(ctx, place.address(name))
-	if err != nil || live.Depth().Total() == 0 {
-		return
-	}
-	consequence := "Apply will refuse while they are there: drain or move them first, or set delete_non_empty = true (and apply it, before a destroy) to lose them."
-	if deleteNonEmpty {
-		consequence = "delete_non_empty is true: they will be lost."
-	}
-	diags.AddWarning(fmt.Sprintf("Queue %q holds messages", name), fmt.Sprintf("It holds %s. This is to be %s. %s", live.Depth(), fate, consequence))
 }
 
 // warnOfRedriving says which queues still redrive to one that is to be replaced. They may be led elsewhere before it is
@@ -250,18 +251,18 @@ func (p *planning) warnOfRetention(ctx context.Context, source string, retention
 			"Raise retention to %s or more, or lower the topic's first.", source, topology.FormatDuration(live.Attributes.Retention()), topology.FormatDuration(retention), topology.FormatDuration(live.Attributes.Retention())))
 }
 
-// deadLetterRetention is how long a topic's dead-letter queue keeps a message, as this run plans it or as it is; 0 where that
-// is not known. A queue that is not there is warned about.
-func (p *planning) deadLetterRetention(ctx context.Context, queue string) time.Duration {
+// deadLetterQueue are the attributes of a topic's dead-letter queue, as this run plans them or as they are; nil if they are not
+// known. A queue that is not there is warned about.
+func (p *planning) deadLetterQueue(ctx context.Context, queue string) sqstopology.Attributes {
 	address := p.place.address(queue)
 	p.rt.mu.Lock()
 	noted, ok := p.rt.attributes[address.ARN]
 	p.rt.mu.Unlock()
 	if ok {
-		return noted.Retention()
+		return noted
 	}
 	if p.place.client == nil || !p.rt.AsksLive(p.before != nil) {
-		return 0
+		return nil
 	}
 	live, err := p.place.client.Attributes(ctx, address)
 	switch {
@@ -272,7 +273,7 @@ func (p *planning) deadLetterRetention(ctx context.Context, queue string) time.D
 	case err != nil:
 		p.rt.saySQSUnchecked(&p.resp.Diagnostics, err)
 	default:
-		return live.Attributes.Retention()
+		return live.Attributes
 	}
-	return 0
+	return nil
 }

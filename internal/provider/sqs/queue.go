@@ -35,7 +35,7 @@ func (m *partModel) finished(ctx context.Context, address sqsadmin.Address, attr
 	if m.Attributes.IsUnknown() {
 		m.Attributes = tfutil.StringMap(attributes.Managed())
 	}
-	return sqsadmin.Queue{Address: address, Attributes: attributes, Tags: tfutil.MapOf(ctx, m.TagsAll)}
+	return sqsadmin.Queue{Address: address, Attributes: attributes, Tags: tfutil.MapOf(ctx, m.TagsAll), DeleteNonEmpty: m.DeleteNonEmpty.ValueBool()}
 }
 
 // createSQS makes a queue, or takes over the one that is there. made says that it is the resource's now, whatever else failed.

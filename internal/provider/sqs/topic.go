@@ -49,7 +49,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		return
 	}
 	if plan == nil {
-		r.rt.warnOfSQSMessages(ctx, &resp.Diagnostics, &state.partModel, state.workQueue().ValueString(), state.DeleteNonEmpty.ValueBool(), "destroyed")
+		r.rt.refuseLoss(ctx, &resp.Diagnostics, loss{arn: state.ARN.ValueString(), fate: destroys, accepted: state.DeleteNonEmpty.ValueBool()})
 		return
 	}
 	var before *partModel
@@ -75,7 +75,9 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		}
 	default:
 		if spec.DeadLetterQueue != "" && spec.Validate() == nil {
-			spec.DeadLetterRetention = p.deadLetterRetention(ctx, spec.DeadLetterQueue)
+			if dead := p.deadLetterQueue(ctx, spec.DeadLetterQueue); dead != nil {
+				spec.DeadLetterRetention, spec.DeadLetterMessageSize = dead.Retention(), dead.MaxMessageSize()
+			}
 		}
 		if attributes = r.fill(plan, spec, &resp.Diagnostics); attributes == nil {
 			return
@@ -84,7 +86,9 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	}
 	p.settle(ctx, name.ValueString(), attributes)
 	if state != nil {
-		p.end(ctx, state.workQueue().ValueString())
+		was, _ := state.spec(ctx, p.place, &diag.Diagnostics{})
+		configured, _ := was.Attributes()
+		p.end(ctx, attributes, configured)
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 }
@@ -157,7 +161,7 @@ func awaitSQSDeadEnds(ctx context.Context, place location, spec sqstopology.Spec
 		for deadline := time.Now().Add(tfutil.RouteWait); ; {
 			live, err := place.client.Attributes(ctx, place.address(queue))
 			if err == nil && queue == spec.DeadLetterQueue {
-				spec.DeadLetterRetention = live.Attributes.Retention()
+				spec.DeadLetterRetention, spec.DeadLetterMessageSize = live.Attributes.Retention(), live.Attributes.MaxMessageSize()
 				err = spec.Validate()
 			} else if err != nil && !errors.Is(err, sqsadmin.ErrNotFound) {
 				return err

@@ -27,6 +27,8 @@ type topicModel struct {
 	Name                types.String `tfsdk:"name"`
 	DeadLetterQueue     types.String `tfsdk:"dead_letter_queue"`
 	ParkedQueue         types.String `tfsdk:"parked_queue"`
+	DeadLetterKMSKey    types.String `tfsdk:"dead_letter_kms_key"`
+	ParkedKMSKey        types.String `tfsdk:"parked_kms_key"`
 	DeadLetterVia       types.String `tfsdk:"dead_letter_via"`
 	Retry               types.Object `tfsdk:"retry"`
 	Park                types.String `tfsdk:"park"`
@@ -62,6 +64,12 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			},
 			"parked_queue": schema.StringAttribute{
 				Optional: true, MarkdownDescription: "The name of the queue for messages that nobody could read: the `name` of a `redeliver_sqs_parked_queue`.",
+			},
+			"dead_letter_kms_key": schema.StringAttribute{
+				Optional: true, MarkdownDescription: "The `kms_key` of the dead-letter queue. The manifest then has it, and `build_iam_policy` allows its use.",
+			},
+			"parked_kms_key": schema.StringAttribute{
+				Optional: true, MarkdownDescription: "The `kms_key` of the parked queue, for the same purpose.",
 			},
 			"dead_letter_via": schema.StringAttribute{
 				Optional: true, Validators: tfutil.OneOf(sqstopology.DeadLetterVias()),
@@ -115,7 +123,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 // attributes depend on is not known.
 func (m *topicModel) spec(ctx context.Context, place location, diags *diag.Diagnostics) (spec sqstopology.Spec, known bool) {
 	settings, known := m.settings(ctx, diags)
-	for _, value := range []attr.Value{m.Name, m.DeadLetterQueue, m.ParkedQueue, m.DeadLetterVia, m.Retry, m.Park, m.HandlerTimeout, m.AllowMessageLoss} {
+	for _, value := range []attr.Value{m.Name, m.DeadLetterQueue, m.ParkedQueue, m.DeadLetterKMSKey, m.ParkedKMSKey, m.DeadLetterVia, m.Retry, m.Park, m.HandlerTimeout, m.AllowMessageLoss} {
 		known = known && tfutil.FullyKnown(value)
 	}
 	if !known || diags.HasError() {
@@ -124,6 +132,7 @@ func (m *topicModel) spec(ctx context.Context, place location, diags *diag.Diagn
 	return sqstopology.Spec{
 		Identity: place.in(m.identityOf(m.Name)), QueueSettings: settings, Endpoint: place.endpoint,
 		DeadLetterQueue: m.DeadLetterQueue.ValueString(), ParkedQueue: m.ParkedQueue.ValueString(),
+		DeadLetterKMSKey: m.DeadLetterKMSKey.ValueString(), ParkedKMSKey: m.ParkedKMSKey.ValueString(),
 		DeadLetterVia: sqstopology.DeadLetterVia(m.DeadLetterVia.ValueString()), AllowMessageLoss: m.AllowMessageLoss.ValueBool(),
 		Park: topology.ParkMode(m.Park.ValueString()), Retry: m.policy(ctx, diags),
 		HandlerTimeout: lengthOf(path.Root("handler_timeout"), m.HandlerTimeout, "no handler is done at once", diags),
