@@ -43,7 +43,7 @@ func stubbedSQS(t *testing.T, otherwise map[string]http.HandlerFunc, bodies ...s
 			bodies = nil
 			mu.Unlock()
 		}
-		_ = json.NewEncoder(w).Encode(map[string]any{"Messages": messages, "Attributes": map[string]string{"ApproximateNumberOfMessages": "1", "QueueArn": "arn"}})
+		_ = json.NewEncoder(w).Encode(map[string]any{"queueUrls": []string{"http://sqs/123456789012/orders"}, "Messages": messages, "Attributes": map[string]string{"ApproximateNumberOfMessages": "1", "QueueArn": "arn"}})
 	}))
 	t.Cleanup(stub.Close)
 	spec := sqstopology.Spec{
