@@ -436,5 +436,5 @@ func TestPlanWithoutABrokerSaysWhatItDidNotCheck(t *testing.T) {
 	c.apply()
 	// A vhost that is not there yet.
 	c = b.commandLine(strings.Replace(b.provider, fmt.Sprintf("%q", b.vhost), `"not-there-yet"`, 1) + orders(""))
-	expect(t, c.plan(), "Warning: The plan was not checked against the broker", `vhost "not-there-yet" does not exist`)
+	expect(t, c.plan(), `Warning: Vhost "not-there-yet" does not exist`, "create it before, or in the same run")
 }
