@@ -324,7 +324,7 @@ func TestPlansTakeAFewRequestsWhateverTheirSize(t *testing.T) {
 	topics := func(n int) string {
 		config := b.blockAt(p.URL, b.broker.Username(), b.broker.Password(), "")
 		for i := range n {
-			config += strings.ReplaceAll(losing(orders(`bindings = [{ exchange = "amq.topic", routing_key = "orders" }]`)), "orders", fmt.Sprintf("orders%d", i))
+			config += strings.ReplaceAll(orders(`bindings = [{ exchange = "amq.topic", routing_key = "orders" }]`), "orders", fmt.Sprintf("orders%d", i))
 		}
 		return config
 	}
