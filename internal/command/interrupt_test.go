@@ -13,11 +13,12 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	rabbitmqtransfer "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // TestInterruptedInspect ends looks by Ctrl-C and by SIGKILL: every message is still there, once.
 func TestInterruptedInspect(t *testing.T) {
-	const n = 8000
+	n := testtier.Size(4000, 8000)
 	b := setup(t)
 	b.provision(b.spec())
 	ids := numbered("m", n)
@@ -59,13 +60,10 @@ func TestInterruptedInspect(t *testing.T) {
 	}
 }
 
-// TestInterruptedReplay interrupts the replay of 50,000 messages twice, once by Ctrl-C and once by SIGKILL, and lets it
+// TestInterruptedReplay interrupts the replay of many messages twice, once by Ctrl-C and once by SIGKILL, and lets it
 // end: every message is there, and no more of them twice than were on their way when it was killed.
 func TestInterruptedReplay(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes a while")
-	}
-	const n = 50_000
+	n := testtier.Size(10_000, 50_000)
 	b := setup(t)
 	b.provision(b.spec())
 	b.publish("orders-dlq", numbered("m", n)...)

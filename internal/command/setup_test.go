@@ -28,7 +28,7 @@ var update = flag.Bool("update", false, "rewrite golden files")
 var binary string
 
 func TestMain(m *testing.M) {
-	flag.Parse()
+	brokertest.AtOnce(6) // most of their time they wait for the broker's statistics
 	os.Exit(run(m))
 }
 

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+
 	// go test repeats a cached result unless what the test links has changed: these are the packages that are compared.
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
@@ -20,6 +22,7 @@ const library = "github.com/redeliver/terraform-provider-redeliver/redeliver"
 
 // TestGoAPI builds the comparison from the tools' module: what it links is no dependency of applications.
 func TestGoAPI(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	program := filepath.Join(t.TempDir(), "apidiff")
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-C", "../../tools", "-o", program, "./apidiff").CombinedOutput(); err != nil {

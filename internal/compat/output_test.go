@@ -16,10 +16,12 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // TestOfflineOutput is about the commands that ask no broker.
 func TestOfflineOutput(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	orders, returns, queue := manifestOf("rabbitmq", "orders"), manifestOf("rabbitmq", "returns"), manifestOf("sqs", "orders")
 	checkOutput(t, "offline.txt", nil, [][]string{

@@ -77,6 +77,9 @@ func Faux(t testing.TB) *Service {
 
 func use(t testing.TB, name Name) *Service {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("no emulator: run make test")
+	}
 	if os.Getenv("TF_ACC") == "" {
 		if err := installed(); err != nil {
 			t.Skipf("%s is not installed (%v): run make test", name, err)

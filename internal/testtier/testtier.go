@@ -1,6 +1,6 @@
 // Package testtier says how much of the tests a run is for.
 //
-//   - go test -short: what needs no broker and takes less than a second.
+//   - go test -short: what needs no broker and no emulator, and takes less than a second.
 //   - make test: every kind of resource, strategy and failure, on a real broker. Of long series a sample.
 //   - make test-full, which sets [EnvFull]: everything.
 //

@@ -10,6 +10,7 @@ import (
 	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest/fake"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -132,6 +133,7 @@ func TestIdle(t *testing.T) {
 
 // TestRequestsPerMessage: at full batches a message costs 0.2 requests.
 func TestRequestsPerMessage(t *testing.T) {
+	testtier.Slow(t)
 	inFake(t, func(w *world) {
 		const n = 2000
 		w.publish(ids(n)...)

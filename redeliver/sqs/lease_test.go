@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest/fake"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
@@ -55,6 +56,7 @@ func TestHeartbeat(t *testing.T) {
 // TestTwelveHours: a message can be invisible for 12 hours in total. Before they
 // are over its handler hears of it, and what that returns is dropped.
 func TestTwelveHours(t *testing.T) {
+	testtier.Slow(t)
 	inFake(t, func(w *world) {
 		begun := time.Now()
 		var cause error

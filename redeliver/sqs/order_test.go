@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest/fake"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -181,6 +182,7 @@ func TestGroupAfterAFinalFailure(t *testing.T) {
 // TestGroupWaitsTooLong: a wait that does not end within 12 hours gives all that
 // is here back, in order, and it is received again.
 func TestGroupWaitsTooLong(t *testing.T) {
+	testtier.Slow(t)
 	inFake(t, func(w *world) {
 		o := newOrderly(t)
 		w.publish(grouped(1, 4)...)

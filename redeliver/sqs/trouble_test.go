@@ -15,6 +15,7 @@ import (
 	"github.com/aws/smithy-go/middleware"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest/fake"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
@@ -110,6 +111,7 @@ func TestSlowHandlerStarvesNobody(t *testing.T) {
 
 // TestFreshGroups: groups that wait for long leave room for others.
 func TestFreshGroups(t *testing.T) {
+	testtier.Slow(t)
 	inFake(t, func(w *world) {
 		book := newNotebook()
 		for i := range 60 {
@@ -135,6 +137,7 @@ func TestFreshGroups(t *testing.T) {
 // TestBuriedForLong: the first message of a group that failed is not handled
 // again, however long those behind it take.
 func TestBuriedForLong(t *testing.T) {
+	testtier.Slow(t)
 	inFake(t, func(w *world) {
 		book := newNotebook()
 		w.publish("g/head", "g/next")
