@@ -119,6 +119,9 @@ func TestSQSTaskInterrupted(t *testing.T) {
 				_, _ = io.WriteString(w, text) // whoever asked may be gone
 			}
 			b := stubbedSQS(t, map[string]http.HandlerFunc{
+				"ListDeadLetterSourceQueues": func(w http.ResponseWriter, _ *http.Request) {
+					answer(w, http.StatusOK, `{"queueUrls":["https://sqs.invalid/123456789012/orders"]}`)
+				},
 				"StartMessageMoveTask": func(w http.ResponseWriter, _ *http.Request) {
 					mu.Lock()
 					defer mu.Unlock()
@@ -150,12 +153,22 @@ func TestSQSTaskInterrupted(t *testing.T) {
 			if err := cmd.Start(); err != nil {
 				t.Fatal(err)
 			}
-			<-listed
-			<-listed // what the first one said has been read
+			ended := make(chan struct{})
+			go func() {
+				defer close(ended)
+				_ = cmd.Wait() // its exit code says it
+			}()
+			for range 2 { // what the first one said has been read
+				select {
+				case <-listed:
+				case <-ended:
+					t.Fatalf("it ended before it was interrupted: %s", out.String())
+				}
+			}
 			if err := cmd.Process.Signal(os.Interrupt); err != nil {
 				t.Fatal(err)
 			}
-			_ = cmd.Wait() // its exit code says it
+			<-ended
 			result{t, out.String(), "", cmd.ProcessState.ExitCode()}.exits(2).says(c.want...).lacks("context canceled")
 			mu.Lock()
 			defer mu.Unlock()
