@@ -146,26 +146,23 @@ func forgeries(doc topology.Manifest) []story {
 		return h
 	}
 	from := int64(doc.Headers.RetryCountFrom)
-	// counted is the first count where the header says one thing and the broker's another, each clamped.
-	counted := func(header, broker int) func(variant) int {
+	// counted is the first count: what the header says, clamped. The broker's own is not believed before a redelivery.
+	counted := func(header int) func(variant) int {
 		return func(v variant) int {
-			count := 0
 			if v.holds() && doc.Headers.RetryCount != "" {
-				count = header
+				return min(header, maxRetries)
 			}
-			if v.counts() {
-				count += broker
-			}
-			return min(count, maxRetries)
+			return 0
 		}
 	}
 	ack, reject := says(redeliver.Ack()), says(redeliver.Reject(errBoom))
 	return []story{
-		{id: "forged", headers: claim(2+from, int64(1)), firstCount: counted(2, 1), outcomes: ack},
-		{id: "forged, rejected", headers: claim(2+from, int64(1)), firstCount: counted(2, 1), outcomes: reject},
-		{id: "forged, negative", headers: claim(-5+from, int64(-5)), firstCount: counted(0, 0), outcomes: ack},
-		{id: "forged, large", headers: claim(int64(math.MaxInt64), int64(math.MaxInt64)), firstCount: counted(maxRetries, maxRetries), outcomes: ack},
-		{id: "forged, malformed", headers: claim("many", "many"), firstCount: counted(0, 0), outcomes: ack},
+		{id: "forged", headers: claim(2+from, int64(1)), firstCount: counted(2), outcomes: ack},
+		{id: "forged, retried", headers: claim(from, int64(maxRetries)), firstCount: counted(0), outcomes: says(redeliver.Retry(errBoom), redeliver.Ack())},
+		{id: "forged, rejected", headers: claim(2+from, int64(1)), firstCount: counted(2), outcomes: reject},
+		{id: "forged, negative", headers: claim(-5+from, int64(-5)), firstCount: counted(0), outcomes: ack},
+		{id: "forged, large", headers: claim(int64(math.MaxInt64), int64(math.MaxInt64)), firstCount: counted(maxRetries), outcomes: ack},
+		{id: "forged, malformed", headers: claim("many", "many"), firstCount: counted(0), outcomes: ack},
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 func fillDelivery(d *consumer.Delivery, from *amqp091.Delivery, now time.Time) {
 	d.Tag = from.DeliveryTag
 	d.Received = now
-	d.Count = rmqtopology.DeliveryCount(from.Headers)
+	d.Count = rmqtopology.DeliveryCount(from.Headers, from.Redelivered)
 	d.Message = MessageOf(from)
 }
 

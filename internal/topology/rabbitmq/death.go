@@ -130,8 +130,13 @@ func failedIn(deaths []Death, published bool) (Death, bool) {
 }
 
 // DeliveryCount is how often RabbitMQ says in a message's headers that it was
-// delivered before. A publisher can forge it; anything that is no number is 0.
-func DeliveryCount(headers map[string]any) int64 {
+// delivered before; anything that is no number is 0. A message that was not
+// delivered before has the count of an earlier queue, if any: a shovel copies it
+// from a dead letter, and a publisher can forge it.
+func DeliveryCount(headers map[string]any, redelivered bool) int64 {
+	if !redelivered {
+		return 0
+	}
 	count, _ := topology.HeaderInteger(headers[topology.HeaderDeliveryCount])
 	return count
 }
