@@ -22,7 +22,7 @@ const (
 // has told the broker to send no more gets them again at once, and on a quorum
 // queue drives them over the delivery limit.
 //
-//  1. No worker starts another message.
+//  1. No worker starts another message, unless that could not be handled if it went back.
 //  2. basic.cancel, and whatever was on its way is received.
 //  3. Nothing is held any more: what was, and what was not started, is given back.
 //  4. Handlers and confirms are waited for. What they settle now is settled;
@@ -52,6 +52,7 @@ func (c *Consumer) drain(stopHolds chan<- struct{}, holdsStopped <-chan struct{}
 		if s != nil && (!c.policy.Sequenced || c.policy.StopKeepsOrder) && s.Stop(ctx) == nil {
 			await(ctx, s.received)
 		}
+		c.ready.close()
 		// Only now: what is given back before the cancel comes back at once.
 		c.holds.close()
 		close(c.draining)
@@ -61,12 +62,12 @@ func (c *Consumer) drain(stopHolds chan<- struct{}, holdsStopped <-chan struct{}
 			return // the connection hangs
 		}
 		if s != nil {
-			c.giveBackAll(s)
+			c.giveBackAll(s, c.ready.keeps)
 		}
 		c.workers.Wait()
 		c.publishing.Wait()
 		if s := c.current; s != nil {
-			c.giveBackAll(s) // a wait that ended in between made its task ready
+			c.giveBackAll(s, nil) // a wait that ended in between made its task ready
 		}
 		close(finished)
 	}()
@@ -111,9 +112,9 @@ func (c *Consumer) drain(stopHolds chan<- struct{}, holdsStopped <-chan struct{}
 	return nil
 }
 
-// giveBackAll gives back what is ready and what is held.
-func (c *Consumer) giveBackAll(s *session) {
-	for _, t := range c.ready.take(s) {
+// giveBackAll gives back what is ready, but for what workers keep, and what is held.
+func (c *Consumer) giveBackAll(s *session, keeps func(*task) bool) {
+	for _, t := range c.ready.takeWhere(func(t *task) bool { return t.session == s && (keeps == nil || !keeps(t)) }) {
 		c.giveBack(t, redeliver.ErrDraining)
 	}
 	for _, x := range c.holds.take(s) {

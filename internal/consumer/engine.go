@@ -143,6 +143,9 @@ func New(o Options) (*Consumer, error) {
 	}
 	c.holds = newHolds(c.clock, c.cfg.MaxHeld)
 	c.ready.activity, c.holds.activity = c.activity, c.activity
+	if policy.Counts == topology.CountsDeliveries && !o.Dead {
+		c.ready.keeps = func(t *task) bool { return t.retries() >= manifest.Retry.MaxRetries } // the next receive is one too many
+	}
 	var err error
 	if c.transport, c.publisher, err = o.Connect(manifest, c.queue, policy.Targets()); err != nil {
 		return nil, err
@@ -164,6 +167,9 @@ func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
 		// Nothing is held for long, and what waits for a worker costs requests: two full receives are enough.
 		cfg.Workers = cmp.Or(cfg.Workers, redeliver.DefaultWorkers)
 		cfg.Prefetch = cfg.Workers + 2*p.ReceiveBatch
+		if p.MaxRetries == 0 {
+			cfg.Prefetch = cfg.Workers // no message can be received again
+		}
 	}
 	cfg = cfg.WithDefaults()
 	if p.Strategy == topology.BrokerDelayed {

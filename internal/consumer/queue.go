@@ -21,8 +21,9 @@ type readyQueue struct {
 	// wakes the next one if there is more to do, so that a burst of short tasks does not wake every worker.
 	idle   int
 	waking bool
-	// stopped: no worker gets another task. paused: none does for now.
-	stopped, paused bool
+	// stopped: no worker gets another task, but for those that keeps says, until the queue is closed. paused: none does for now.
+	stopped, closed, paused bool
+	keeps                   func(*task) bool
 	// probing: one task is handed out at a time, and the next one after probed. probe says that one is.
 	probing, trying bool
 }
@@ -95,14 +96,14 @@ func (q *readyQueue) fewestRetries() {
 // pop waits for a task. It returns false once the queue was stopped.
 func (q *readyQueue) pop() (*task, bool) {
 	q.mu.Lock()
-	for !q.available() && !q.stopped {
+	for !q.available() && !q.stopped || q.stopped && !q.closed && !q.next() {
 		q.idle++
 		q.activity.add(-1)
 		q.filled.Wait()
 		q.idle--
 		q.waking = false
 	}
-	if q.stopped {
+	if q.stopped && !q.next() {
 		q.mu.Unlock()
 		return nil, false
 	}
@@ -124,12 +125,33 @@ func (q *readyQueue) pop() (*task, bool) {
 	return t, true
 }
 
-// stop lets no worker get another task.
+// stop lets no worker get another task, but for those that cannot be given back.
 func (q *readyQueue) stop() {
 	q.mu.Lock()
-	q.stopped = true
+	q.stopped, q.closed = true, q.keeps == nil
 	q.mu.Unlock()
 	q.filled.Broadcast()
+}
+
+// close lets no worker wait any more: no further task comes.
+func (q *readyQueue) close() {
+	q.mu.Lock()
+	q.stopped, q.closed = true, true
+	q.mu.Unlock()
+	q.filled.Broadcast()
+}
+
+// next puts the task first that a worker may have although the queue was stopped. q.mu is held.
+func (q *readyQueue) next() bool {
+	if q.keeps == nil {
+		return false
+	}
+	i := slices.IndexFunc(q.tasks[q.head:], q.keeps)
+	if i < 0 {
+		return false
+	}
+	q.tasks[q.head], q.tasks[q.head+i] = q.tasks[q.head+i], q.tasks[q.head]
+	return true
 }
 
 // take takes out the tasks of a session.

@@ -18,6 +18,7 @@ func production() []scene {
 	return []scene{
 		{name: "failing messages keep nobody back", skip: waitsElsewhere, act: healthyAmongFailing},
 		{name: "an outage spends few retries", topic: slower, act: outage},
+		{name: "a restart gives up no message that was not tried", skip: func(v variant) bool { return v.via == "" }, topic: neverRetried, act: restart},
 	}
 }
 
@@ -54,6 +55,43 @@ func healthyAmongFailing(w *world) {
 	if err := c.Close(); err != nil {
 		w.t.Error(err)
 	}
+}
+
+func neverRetried(s *rmqtopology.Spec) { s.Retry.MaxRetries, s.Retry.Delays = 0, nil }
+
+// restart: a consumer ends while it has messages that no handler has seen, and that would be given up if they came again.
+func restart(w *world) {
+	const messages = 40
+	for i := range messages {
+		w.publish(story{id: strconv.Itoa(i)})
+	}
+	var begun atomic.Int64
+	all, closing := make(chan struct{}), make(chan struct{})
+	first := w.Consume(redeliver.Config{Workers: 4, OnEvent: w.note}, redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
+		if begun.Add(1) == 4 {
+			close(all)
+		}
+		<-closing
+		return redeliver.Ack()
+	}))
+	select {
+	case <-all:
+	case <-time.After(waitForEvent):
+		w.t.Fatal("the handlers were not called")
+	}
+	time.AfterFunc(100*time.Millisecond, func() { close(closing) })
+	if err := first.Close(); err != nil {
+		w.t.Error(err)
+	}
+	c := w.Consume(redeliver.Config{OnEvent: w.note}, redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() }))
+	w.Until(func() (bool, string) {
+		n, dead := w.count(redeliver.EventAcked), w.Depth(w.doc.DeadLetter.Name)
+		return n+dead >= messages, fmt.Sprintf("%d are acked and %d dead-lettered", n, dead)
+	})
+	if n := w.count(redeliver.EventAcked); n != messages {
+		w.t.Errorf("%d messages are acked, want all %d", n, messages)
+	}
+	w.closed(c)
 }
 
 // slower makes delays so long that a retry does not come back while others are handled for the first time.
