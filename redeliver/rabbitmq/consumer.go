@@ -51,6 +51,10 @@ type Config struct {
 	// Defaults to the defaults of redeliver.Config.
 	Consumer redeliver.Config
 
+	// AcceptLoss lets [HandleDead] consume a dead-letter queue that may drop
+	// messages which it gives back: see there.
+	AcceptLoss bool
+
 	// ConnectionName is how the connection is called in RabbitMQ's management UI.
 	//
 	// Defaults to "redeliver:" and the topic.
@@ -98,6 +102,13 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 // ever given up, so that more than Config.MaxHeld messages which keep failing take
 // the workers too, and hold up the rest. So do those of other topics that share
 // the queue and that nobody handles: see Config.OtherTopics.
+//
+// A quorum queue with a low delivery limit drops messages that are given back
+// too often; 20 times is the default since RabbitMQ 4.0. Topics of this provider
+// have a high limit, except under conventions that declare no arguments for that
+// queue. HandleDead refuses such a queue on RabbitMQ 4.0 to 4.2, where every
+// shutdown counts, and logs an error on 4.3, where a lost connection does. Set a
+// limit by a policy and then Config.AcceptLoss, since AMQP does not show policies.
 //
 // Of cfg, Handler is not used, and neither are Consumer.MaxRetries,
 // MaxMessageSize and Sequence. The user needs read permission on the dead-letter
@@ -150,6 +161,7 @@ func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*tr
 	}
 	log := cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic, "vhost", m.VHost)
 	return transport.NewBroker(transport.Config{
+		Check: cfg.checkDead(m, queue),
 		URL: cfg.URL, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: name,
 		Topic: m.Topic, VHost: m.VHost, Queue: queue.Name, Headers: m.Headers,
 		Quorum: queue.Type == rmqtopology.Quorum, SingleActive: m.Sequence != nil, AckEach: cfg.Consumer.AckEach,
@@ -161,6 +173,25 @@ func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*tr
 			}
 		},
 	})
+}
+
+// checkDead guards a dead-letter queue whose delivery limit may drop what is given back. Other queues need no check.
+func (cfg Config) checkDead(m topology.Manifest, queue topology.ManifestQueue) func(version string) error {
+	if cfg.AcceptLoss || m.DeadLetter == nil || queue.Name != m.DeadLetter.Name {
+		return nil
+	}
+	return func(version string) error {
+		err := rmqtopology.DeliveriesOf(queue).Check(version)
+		if err == nil {
+			return nil
+		}
+		err = fmt.Errorf("%w; then set AcceptLoss, since AMQP does not show policies", err)
+		if rmqtopology.AtLeast(version, "4.3") {
+			cfg.Consumer.WithDefaults().Logger.Error("dead letters may be lost with the connection", "topic", m.Topic, "queue", queue.Name, "error", err)
+			return nil
+		}
+		return err
+	}
 }
 
 // Run hands messages to the handler until ctx is done or [Consumer.Close] is

@@ -31,6 +31,8 @@ type Config struct {
 	SingleActive bool
 	// AckEach sends every acknowledgement by itself.
 	AckEach bool
+	// Check, where it is set, refuses to consume from a broker of a version.
+	Check func(version string) error
 	// OnBlocked, where it is set, is told when the broker begins to take no copies, with its reason, and when it takes them
 	// again. It must return quickly.
 	OnBlocked func(reason string, blocked bool)

@@ -77,6 +77,12 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 	}
 	ctx, cancel := context.WithTimeout(ctx, subscribeTimeout)
 	defer cancel()
+	if version, _ := conn.Properties["version"].(string); b.cfg.Check != nil {
+		if err := b.cfg.Check(version); err != nil {
+			conn.Abandon()
+			return nil, err
+		}
+	}
 	stop := context.AfterFunc(ctx, conn.Abandon)
 	s, err := b.subscribe(conn, prefetch)
 	if !stop() {
