@@ -50,6 +50,10 @@ resource "redeliver_rabbitmq_binding" "orders" {
 			full: "orders", changed: strings.ReplaceAll(fmt.Sprintf(topic, `name = "orders-dlq"`, "purchases"), `topic = "orders"`, `topic = "purchases"`),
 			texts: []string{`Error: Queue "orders" holds messages`, "holds 1 message (1 ready", "replaces it", "delete_non_empty = true"},
 		},
+		"a topic is replaced as requested": {
+			full: "orders", args: []string{"-replace=redeliver_rabbitmq_topic.orders"},
+			texts: []string{`Error: Queue "orders" holds messages`, "holds 1 message (1 ready", "replaces it", "delete_non_empty = true"},
+		},
 		"everything is destroyed with a dead letter": {
 			full: "orders-dlq", args: []string{"-destroy"},
 			texts: []string{`Error: Queue "orders-dlq" holds messages`, "holds 1 message (1 ready", "destroys it", "moved", "delete_non_empty = true"},
@@ -210,6 +214,11 @@ resource "redeliver_rabbitmq_binding" "shop" {
 			changed: base + strings.Replace(deadLetters, `"orders" {`, `"again" {`, 1),
 			texts:   []string{`Error:`, `"orders-dlq"`, "moved block"},
 		},
+		"a queue is imported while its old resource is removed": {
+			changed: strings.NewReplacer(deadLetters, strings.Replace(deadLetters, `"orders" {`, `"again" {`, 1)+"\nimport {\n  to = redeliver_rabbitmq_dead_letter_queue.again\n  id = \"VHOST/orders\"\n}",
+				"redeliver_rabbitmq_dead_letter_queue.orders.name", "redeliver_rabbitmq_dead_letter_queue.again.name").Replace(base),
+			texts: []string{`Error: Two resources have "orders-dlq"`, "moved block"},
+		},
 		"a replaced binding would start nowhere": {
 			changed: strings.Replace(base, "redeliver_rabbitmq_exchange.shop.name", `"shoop"`, 1),
 			texts:   []string{`Error: There is no "shoop"`, "Correct the name"},
@@ -230,8 +239,25 @@ resource "redeliver_rabbitmq_binding" "shop" {
 				c.refuses([]string{"-destroy"}, test.texts...)
 				return
 			}
-			c.configure(b.provider + test.changed)
+			c.configure(b.provider + strings.ReplaceAll(test.changed, "VHOST", b.vhost))
 			c.refuses(nil, test.texts...)
 		})
 	}
+}
+
+// TestAdoptedQueueKeepsItsMessages: what a replacement takes over, because it is created first, loses nothing.
+func TestAdoptedQueueKeepsItsMessages(t *testing.T) {
+	b := setup(t)
+	c := b.commandLine(b.provider + `
+resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
+  topic          = "orders"
+  adopt_existing = true
+  lifecycle { create_before_destroy = true }
+}
+`)
+	c.apply()
+	b.publish("orders-dlq", 1)
+	b.waitCounted("orders-dlq", 1)
+	expect(t, c.apply("-replace=redeliver_rabbitmq_dead_letter_queue.orders"), "1 added, 0 changed, 1 destroyed")
+	brokertest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
 }

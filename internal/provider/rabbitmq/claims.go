@@ -75,7 +75,7 @@ func (rt *Runtime) claim(before, after []object, adopts bool, diags *diag.Diagno
 		switch {
 		case have[o]:
 			delete(have, o)
-			o.refuse(rt.claims.add(o.key(), keeps), creates, diags)
+			o.refuse(rt.claims.add(o.key(), keeps), creates|destroys, diags)
 		case !adopts:
 			o.refuse(rt.claims.add(o.key(), creates), creates|keeps|destroys, diags)
 		}
@@ -84,7 +84,7 @@ func (rt *Runtime) claim(before, after []object, adopts bool, diags *diag.Diagno
 		if len(after) > 0 {
 			rt.claims.add(o.key(), leaves)
 		} else {
-			o.refuse(rt.claims.add(o.key(), destroys), creates, diags)
+			o.refuse(rt.claims.add(o.key(), destroys), creates|keeps, diags)
 		}
 	}
 	return diags.ErrorsCount() == errorsBefore
@@ -96,7 +96,7 @@ func (o object) refuse(before, contradicts claim, diags *diag.Diagnostics) {
 		return
 	}
 	diags.AddError(fmt.Sprintf("Two resources have %q", o.name),
-		fmt.Sprintf("This plan creates %s %q in vhost %q for one resource while another one has it. If only the resource's address changed (another for_each key, say), "+
+		fmt.Sprintf("Two resources of this plan have %s %q in vhost %q, and what it does for one of them would undo the other. If only the address changed (another for_each key, say), "+
 			"add a moved block from the old address to the new one. Otherwise give one of them another name.", o.kind, o.name, o.vhost))
 }
 

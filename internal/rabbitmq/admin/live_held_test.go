@@ -2,7 +2,9 @@ package admin
 
 import (
 	"fmt"
+	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -39,6 +41,43 @@ func TestLiveHeld(t *testing.T) {
 			t.Errorf("just drained: %v", held)
 		}
 	})
+}
+
+// TestLiveHeldWithoutItsAMQPEndpoint: a plan goes by counts then, and tries the endpoint for its first question alone.
+func TestLiveHeldWithoutItsAMQPEndpoint(t *testing.T) {
+	t.Parallel()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	t.Cleanup(func() { _ = listener.Close() })
+	var tries atomic.Int64
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			tries.Add(1)
+			_ = conn.Close()
+		}
+	}()
+	c, b, vhost := live(t, func(cfg *Config) {
+		cfg.AMQPEndpoints, cfg.MaxRetries = []string{"amqp://" + listener.Addr().String()}, 0
+	})
+	makeQueue(t, c, vhost, "orders", rmqtopology.Classic, nil)
+	brokertest.Publish(t, b, vhost, "", "orders", amqp091.Publishing{})
+	first := int64(0)
+	for _, fails := range []bool{true, false} {
+		held, err := c.View().Held(t.Context(), vhost, []string{"orders"})
+		if (err != nil) != fails || len(held) != 1 || held[0].Total != 1 {
+			t.Errorf("held: %v, %v; want an error: %t", held, err, fails)
+		}
+		if fails {
+			first = tries.Load()
+		}
+	}
+	if n := tries.Load(); first == 0 || n != first {
+		t.Errorf("%d connections at first and %d in all", first, n)
+	}
 }
 
 // TestLiveTrials leave nothing behind, whatever RabbitMQ says.

@@ -44,7 +44,7 @@ type vhostView struct {
 	consumers *readCache[map[string][]Consumer]
 	counts    *readCache[map[string]counts]
 	depths    *allowance
-	exact     *allowance
+	exact     *exactAsker
 }
 
 // fromExchange is the end of a binding that is its source; the other ends are called after their types.
@@ -91,7 +91,7 @@ func (v *View) ofVHost(vhost string) *vhostView {
 		consumers: newReadCache(never, func(ctx context.Context, _ string) (map[string][]Consumer, error) { return c.listConsumers(ctx, vhost) }, nil),
 		counts:    newReadCache(never, func(ctx context.Context, _ string) (map[string]counts, error) { return c.readCounts(ctx, vhost) }, nil),
 		depths:    &allowance{left: depthsAlone},
-		exact:     &allowance{left: exactInPlans},
+		exact:     &exactAsker{left: exactInPlans},
 	}
 	// Whoever deletes a queue or an exchange deletes its bindings, which the other end has too.
 	at.bindings.speaksOf = func(bindings []rmqtopology.Binding) []string { return slices.Collect(maps.Keys(byEnd(bindings))) }
