@@ -36,6 +36,9 @@ func Write(ctx context.Context, broker *ops.Broker, vhost string, o importconfig
 	if err != nil {
 		return nil, err
 	}
+	if client.VHostGone(ctx, vhost) { // its lists are empty
+		return nil, fmt.Errorf("vhost %q does not exist", vhost)
+	}
 	v, err := read(ctx, client.View(), vhost)
 	if err != nil {
 		return nil, err

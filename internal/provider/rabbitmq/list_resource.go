@@ -181,7 +181,12 @@ func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag
 		AddBrokerError(diags, "Could not list", errUnknown)
 		return nil
 	}
-	ids, err := l.found(ctx, view, part.identityOf(types.StringNull()))
+	identity := part.identityOf(types.StringNull())
+	if l.rt.RabbitMQ.Client.VHostGone(ctx, identity.VHost) { // its lists are empty
+		diags.AddError("Could not list", fmt.Sprintf("Vhost %q does not exist.", identity.VHost))
+		return nil
+	}
+	ids, err := l.found(ctx, view, identity)
 	AddBrokerError(diags, "Could not list", err)
 	return ids
 }
