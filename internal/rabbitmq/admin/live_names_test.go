@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
@@ -89,6 +90,7 @@ func TestLineBreaksInNamesAreRefused(t *testing.T) {
 }
 
 func TestLiveVHostNamesRoundTrip(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	b := brokertest.Shared(t)
 	c := liveClient(t, b, nil)

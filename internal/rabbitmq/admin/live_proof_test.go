@@ -51,6 +51,7 @@ func TestLiveSafeDeleteWhenCountsAreOld(t *testing.T) {
 
 // TestLiveSafeDeleteWithoutStatistics: then no count is known to be new, and only an exact one is evidence.
 func TestLiveSafeDeleteWithoutStatistics(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	b := brokertest.Dedicated(t, brokertest.Options{DefaultStatistics: true, Config: []string{"management_agent.disable_metrics_collector = true"}})
 	vhost := brokertest.VHost(t, b)

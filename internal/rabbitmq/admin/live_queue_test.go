@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
@@ -87,6 +88,7 @@ func TestLiveListsThatAreNotPaged(t *testing.T) {
 
 // TestLiveManyExchanges: one request for few exchanges, two for many, pages for very many.
 func TestLiveManyExchanges(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	c, b, vhost := live(t, nil)
 	const n = 503
@@ -165,6 +167,7 @@ func TestPagesThatChangeAreReadAgain(t *testing.T) {
 
 // TestLiveManyQueues: one request for few queues, two for many, pages for very many.
 func TestLiveManyQueues(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	var requests atomic.Int64
 	c, b, vhost := live(t, func(cfg *Config) {

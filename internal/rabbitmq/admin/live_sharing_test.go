@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
@@ -55,6 +56,7 @@ func TestLiveSafeDeletesShareReads(t *testing.T) {
 
 // TestLiveSafeDeleteIsQuick: an exact count is there at once, at the configured AMQP endpoint and beside the management API.
 func TestLiveSafeDeleteIsQuick(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	b := brokertest.Dedicated(t, brokertest.Options{DefaultStatistics: true, Settings: []string{"quorum_tick_interval 60000"}})
 	for name, change := range map[string]func(*Config){"configured": withAMQP(t, b), "found": nil} {
