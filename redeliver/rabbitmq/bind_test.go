@@ -157,12 +157,21 @@ func TestBindErrors(t *testing.T) {
 		},
 		"TLS with an amqp URL": {change(func(c *rabbitmq.Config) { c.TLS = &tls.Config{MinVersion: tls.VersionTLS12} }), nil, []string{"amqps://"}},
 		"silent server":        {change(func(c *rabbitmq.Config) { c.URL = withHost("amqp", silent) }), redeliver.ErrUnreachable, []string{silent}},
-		"no URL":               {change(func(c *rabbitmq.Config) { c.URL = "" }), nil, []string{"URL is empty"}},
-		"unescaped password":   {change(func(c *rabbitmq.Config) { c.URL = "amqp://user:hunter2/wrong@host" }), nil, []string{"percent-encoded"}},
-		"other scheme":         {change(func(c *rabbitmq.Config) { c.URL = "http://user:hunter2@host" }), nil, []string{"not an AMQP URL"}},
-		"no manifest":          {change(func(c *rabbitmq.Config) { c.Manifest = redeliver.Manifest{} }), redeliver.ErrNoManifest, nil},
-		"no handler":           {change(func(c *rabbitmq.Config) { c.Handler = nil }), nil, []string{"no handler"}},
-		"prefetch too small":   {change(func(c *rabbitmq.Config) { c.Consumer = redeliver.Config{Workers: 8, MaxHeld: 8, Prefetch: 10} }), nil, []string{"Prefetch is 10"}},
+		"duration with a unit": {change(func(c *rabbitmq.Config) { c.URL += "?heartbeat=10s" }), nil, []string{"parameter heartbeat", "without a unit"}},
+		"missing CA file": {
+			change(func(c *rabbitmq.Config) { c.URL = withHost("amqps", plain.Host) + "?cacertfile=/no/such/ca.pem" }),
+			redeliver.ErrUnreachable, []string{"/no/such/ca.pem", "no such file", "cacertfile"},
+		},
+		"own timeout": {
+			change(func(c *rabbitmq.Config) { c.URL = withHost("amqp", silent) + "?connection_timeout=200" }),
+			redeliver.ErrUnreachable, []string{silent, "did not answer in time"},
+		},
+		"no URL":             {change(func(c *rabbitmq.Config) { c.URL = "" }), nil, []string{"URL is empty"}},
+		"unescaped password": {change(func(c *rabbitmq.Config) { c.URL = "amqp://user:hunter2/wrong@host" }), nil, []string{"percent-encoded"}},
+		"other scheme":       {change(func(c *rabbitmq.Config) { c.URL = "http://user:hunter2@host" }), nil, []string{"not an AMQP URL"}},
+		"no manifest":        {change(func(c *rabbitmq.Config) { c.Manifest = redeliver.Manifest{} }), redeliver.ErrNoManifest, nil},
+		"no handler":         {change(func(c *rabbitmq.Config) { c.Handler = nil }), nil, []string{"no handler"}},
+		"prefetch too small": {change(func(c *rabbitmq.Config) { c.Consumer = redeliver.Config{Workers: 8, MaxHeld: 8, Prefetch: 10} }), nil, []string{"Prefetch is 10"}},
 		"a strategy that publishes, without write permission": {change(func(c *rabbitmq.Config) {
 			c.Manifest = manifestOf(t, rmqtopology.Spec{
 				Identity: rmqtopology.Identity{Topic: "orders", VHost: w.vhost}, AllowMessageLoss: true,
@@ -263,6 +272,29 @@ func TestFailsOverBetweenAddresses(t *testing.T) {
 	cfg := w.config(redeliver.HandlerFunc(acking), redeliver.Config{})
 	cfg.URL, cfg.Addresses = u.String(), []string{listenAndClose(t), alive}
 	c, err := rabbitmq.Open(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestFailsOverASilentNode: a node that accepts a connection and says nothing leaves time for the next one.
+func TestFailsOverASilentNode(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	u, err := url.Parse(w.url())
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg := w.config(redeliver.HandlerFunc(acking), redeliver.Config{})
+	cfg.Addresses = []string{u.Host}
+	u.Host = silentServer(t)
+	cfg.URL = u.String()
+	ctx, cancel := context.WithTimeout(t.Context(), 6*time.Second)
+	defer cancel()
+	c, err := rabbitmq.Open(ctx, cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/tlsconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -34,6 +35,7 @@ func (b *Broker) dialError(address string, err error) error {
 		badCert    x509.CertificateInvalidError
 		notTLS     tls.RecordHeaderError
 		unresolved *net.DNSError
+		unreadable *tlsconfig.Error
 	)
 	switch {
 	case errors.Is(err, context.Canceled): // that says nothing about the broker
@@ -52,6 +54,10 @@ func (b *Broker) dialError(address string, err error) error {
 		return b.bindError(redeliver.ErrVHost, address,
 			fmt.Sprintf("the vhost must exist and the user must have permissions in it; the manifest says vhost %q: "+
 				"is the URL that of the broker where Terraform created it?", b.cfg.VHost), serverReply(err))
+	case errors.As(err, &unreadable):
+		return b.bindError(redeliver.ErrUnreachable, address, "mend the file, or the URL's parameter that names it (cacertfile, certfile, keyfile)", err)
+	case errors.Is(err, context.DeadlineExceeded):
+		return b.bindError(redeliver.ErrUnreachable, address, "it did not answer in time; check the address, that the broker runs, and that this is its AMQP port", err)
 	case errors.As(err, &unknownCA), errors.As(err, &badCert):
 		return b.bindError(redeliver.ErrUnreachable, address, "the broker's certificate is not trusted; set Config.TLS with its CA in RootCAs", err)
 	case errors.As(err, &wrongHost):

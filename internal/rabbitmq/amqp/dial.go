@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"net/url"
 	"strconv"
@@ -14,7 +15,7 @@ import (
 )
 
 const (
-	// dialTimeout bounds connecting to one node, handshakes included.
+	// dialTimeout bounds connecting to one node, handshakes included, unless the URL's connection_timeout does.
 	dialTimeout = 15 * time.Second
 	// closeTimeout bounds how long a broker is waited for that has been told of a connection's end.
 	closeTimeout = 3 * time.Second
@@ -51,6 +52,9 @@ func NewBroker(cfg Config) (*Broker, error) {
 		return nil, errors.New("URL is empty; set it to the broker's, such as amqp://user:password@host:5672")
 	}
 	if _, err := amqp091.ParseURI(cfg.URL); err != nil {
+		if name := badParameter(cfg.URL); name != "" {
+			return nil, fmt.Errorf("the URL's parameter %s is not a whole number; heartbeat is in seconds and connection_timeout in milliseconds, both without a unit", name)
+		}
 		return nil, errors.New("URL is not an AMQP URL, such as amqp://user:password@host:5672; " +
 			"special characters in the user, the password and the vhost are percent-encoded (url.UserPassword does it)")
 	}
@@ -71,6 +75,23 @@ func NewBroker(cfg Config) (*Broker, error) {
 		b.urls = append(b.urls, &u)
 	}
 	return b, nil
+}
+
+// badParameter is the first parameter of a URL that makes it invalid; "" if it is not one of them.
+func badParameter(text string) string {
+	u, err := url.Parse(text)
+	if err != nil {
+		return ""
+	}
+	for _, name := range []string{"heartbeat", "connection_timeout", "channel_max"} {
+		if value := u.Query(); value.Has(name) {
+			alone := url.URL{Scheme: "amqp", Host: "localhost", RawQuery: url.Values{name: value[name]}.Encode()}
+			if _, err := amqp091.ParseURI(alone.String()); err != nil {
+				return name
+			}
+		}
+	}
+	return ""
 }
 
 // User is the user in the URL.
@@ -103,8 +124,12 @@ type Conn struct {
 func (b *Broker) Dial(ctx context.Context, purpose string) (*Conn, error) {
 	var failed []string
 	var first error
-	for _, u := range b.urls {
-		conn, err := b.dialNode(ctx, u, purpose)
+	for i, u := range b.urls {
+		timeout := dialTimeout
+		if deadline, ok := ctx.Deadline(); ok { // a node that is silent leaves time for the others
+			timeout = min(timeout, time.Until(deadline)/time.Duration(len(b.urls)-i))
+		}
+		conn, err := b.dialNode(ctx, u, purpose, timeout)
 		if err == nil {
 			return conn, nil
 		}
@@ -139,9 +164,7 @@ func AtLimit(err error) bool {
 	return errors.As(err, &reply) && reply.Code == amqp091.NotAllowed && strings.Contains(reply.Reason, "limit (")
 }
 
-func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string) (*Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
+func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeout time.Duration) (*Conn, error) {
 	made := &Conn{Address: u.Host}
 	stop := func() bool { return true }
 	properties := amqp091.NewConnectionProperties()
@@ -150,6 +173,11 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string) (*Con
 	if err != nil {
 		return nil, errors.New("the URL with this address is not an AMQP URL")
 	}
+	if own := time.Duration(uri.ConnectionTimeout) * time.Millisecond; own > 0 {
+		timeout = min(timeout, own)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	secure := uri.Scheme == "amqps"
 	plain := *u
 	if secure { // TLS belongs under the wire: the library, which would put it above, is asked for a plain connection
