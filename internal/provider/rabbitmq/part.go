@@ -62,7 +62,7 @@ func partAttributes(object, importForm string, own map[string]schema.Attribute) 
 		},
 		"ignore_arguments": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,
-			MarkdownDescription: "Arguments whose drift is accepted, by name: a difference on the broker is left as it is and does not replace the queue.",
+			MarkdownDescription: "Arguments whose drift is accepted, by name: a difference on the broker is left as it is and does not replace the queue. A queue that is replaced for another reason keeps them.",
 		},
 		"delete_non_empty": schema.BoolAttribute{
 			Optional: true, Computed: true, Default: booldefault.StaticBool(false),

@@ -208,7 +208,11 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 				have, havePolicy = state.Arguments, map[string]map[string]string{state.Name.ValueString(): tfutil.MapOf(ctx, state.Policy)}
 			}
 		}
-		plan.Arguments = planQueue(ctx, objects.Queues[0], have, plan.IgnoreArguments, plan.migrates(), resp)
+		queues := objects.Queues
+		if state == nil {
+			queues = r.rt.keepLive(ctx, plan.VHost.ValueString(), queues, tfutil.StringsOf(ctx, plan.IgnoreArguments))
+		}
+		plan.Arguments = planQueue(ctx, queues[0], have, plan.IgnoreArguments, plan.migrates(), resp)
 		if plan.Policy = plan.policyUnknown(types.StringType); unmerged == nil {
 			plan.Policy = plan.policyOf(r.rt.planPolicies(ctx, &plan.partModel, objects.Queues, havePolicy, &resp.Diagnostics), plan.Name.ValueString())
 		} else {
@@ -285,6 +289,8 @@ func (r *deadEndResource) finish(ctx context.Context, plan *deadEndModel, diags 
 	if AddBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
 		return objects, false
 	}
+	planned := map[string]map[string]string{plan.Name.ValueString(): tfutil.MapOf(ctx, plan.Arguments)}
+	objects.Queues = r.rt.keepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, planned, tfutil.StringsOf(ctx, plan.IgnoreArguments))
 	if plan.Arguments.IsUnknown() {
 		plan.Arguments = tfutil.StringMap(objects.Queues[0].Arguments.Canonical())
 	}
@@ -419,6 +425,7 @@ func (r *deadEndResource) Delete(ctx context.Context, req resource.DeleteRequest
 	if AddBrokerError(&resp.Diagnostics, "Invalid "+r.noun(), err); err != nil {
 		return
 	}
+	r.rt.carryArguments(state.VHost.ValueString(), map[string]map[string]string{state.Name.ValueString(): tfutil.MapOf(ctx, state.Arguments)})
 	err = r.rt.removeMigrated(ctx, &state.migrateModel, rabbitmqadmin.SafeDelete{
 		VHost: state.VHost.ValueString(), Queues: []string{state.Name.ValueString()}, NotPointedAt: true,
 		OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),

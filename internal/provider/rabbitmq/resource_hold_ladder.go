@@ -182,7 +182,11 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 		if state != nil && len(resp.RequiresReplace) == 0 {
 			have, havePolicies = ladderArguments(state), argumentsByQueue(ctx, state.Policies)
 		}
-		plan.Arguments = r.planTiers(ctx, plan, objects, have, &resp.Diagnostics)
+		kept := objects
+		if state == nil {
+			kept.Queues = r.rt.keepLive(ctx, plan.VHost.ValueString(), objects.Queues, tfutil.StringsOf(ctx, plan.IgnoreArguments))
+		}
+		plan.Arguments = r.planTiers(ctx, plan, kept, have, &resp.Diagnostics)
 		if !plan.AllowMessageLoss.ValueBool() {
 			r.rt.checkRoutes(ctx, plan.VHost.ValueString(), "", objects.Queues, ladderArguments(plan), acknowledged, &resp.Diagnostics)
 		}
@@ -277,6 +281,7 @@ func (r *holdLadderResource) finish(ctx context.Context, plan *holdLadderModel, 
 		return objects, false
 	}
 	plan.Policies = plan.policiesOf(plannedPolicies(objects.Queues))
+	objects.Queues = r.rt.keepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, ladderArguments(plan), tfutil.StringsOf(ctx, plan.IgnoreArguments))
 	if plan.Arguments.IsUnknown() {
 		computed := map[string]map[string]string{}
 		for _, q := range objects.Queues {
@@ -420,6 +425,7 @@ func (r *holdLadderResource) Delete(ctx context.Context, req resource.DeleteRequ
 		return
 	}
 	queues := ownedQueues(&state)
+	r.rt.carryArguments(state.VHost.ValueString(), ladderArguments(&state))
 	err = r.rt.remove(ctx, rabbitmqadmin.SafeDelete{
 		VHost: state.VHost.ValueString(), Queues: queues, OwnBindings: ladderRoutes(objects, queues),
 		DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),

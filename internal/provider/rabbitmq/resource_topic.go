@@ -98,7 +98,7 @@ func (r *topicResource) fill(ctx context.Context, m *topicModel, spec rmqtopolog
 
 // finish computes, with everything known, what a plan may have left unknown.
 func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
-	arguments, shards := plan.Arguments, plan.ShardArguments
+	arguments, shards, planned := plan.Arguments, plan.ShardArguments, plan.shown(ctx)
 	plan.takeConfigured(config)
 	plan.settleVia(plan.defaultVia(ctx))
 	if !plan.settle(r.rt) {
@@ -118,6 +118,7 @@ func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, di
 	if AddBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
 		return objects, false
 	}
+	objects.Queues = r.rt.keepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, planned, tfutil.StringsOf(ctx, plan.IgnoreArguments))
 	computed := map[string]map[string]string{}
 	for _, q := range objects.Queues {
 		computed[q.Name] = q.Arguments.Canonical()
@@ -428,6 +429,7 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	if AddBrokerError(&resp.Diagnostics, "Invalid topic", err); err != nil {
 		return
 	}
+	r.rt.carryArguments(state.VHost.ValueString(), state.shown(ctx))
 	err = r.rt.removeMigrated(ctx, &state.migrateModel, rabbitmqadmin.SafeDelete{
 		VHost: state.VHost.ValueString(), Queues: state.workQueues(), AlsoEmpty: topicQueues(ctx, &state)[len(state.workQueues()):],
 		OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),

@@ -48,13 +48,15 @@ type Runtime struct {
 	refused atomic.Bool
 	// carried are the bindings that went with what this run deleted, by its name: a replacement gets them back.
 	carried map[string][]rmqtopology.Binding
+	// arguments are those of queues that this run deleted, as they show, by name.
+	arguments map[string]map[string]string
 }
 
 // NewRuntime returns the runtime of a provider that is not configured yet.
 func NewRuntime(defaults *tfutil.Run) *Runtime {
 	return &Runtime{
 		Run: defaults, vhost: types.StringValue(rmqtopology.DefaultVHost),
-		claims: newClaims(), circles: map[string]bool{}, plans: map[string]*rabbitmqadmin.Plan{}, routing: map[string]*routing{}, carried: map[string][]rmqtopology.Binding{},
+		claims: newClaims(), circles: map[string]bool{}, plans: map[string]*rabbitmqadmin.Plan{}, routing: map[string]*routing{}, carried: map[string][]rmqtopology.Binding{}, arguments: map[string]map[string]string{},
 	}
 }
 

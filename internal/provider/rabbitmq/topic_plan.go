@@ -137,6 +137,9 @@ func (m *topicModel) queuePlan(ctx context.Context, before, after *topicModel) q
 // of them. unmerged is why it is not known what the policies are to be; nil where it is.
 func (r *topicResource) planWorkQueues(ctx context.Context, plan, state *topicModel, queues []rmqtopology.Queue, unmerged error, resp *resource.ModifyPlanResponse) {
 	compared := state != nil && len(resp.RequiresReplace) == 0
+	if state == nil {
+		queues = r.rt.keepLive(ctx, plan.VHost.ValueString(), queues, tfutil.StringsOf(ctx, plan.IgnoreArguments))
+	}
 	have, haveShards, havePolicies := types.MapNull(types.StringType), map[string]map[string]string{}, map[string]map[string]string(nil)
 	if compared {
 		have, haveShards, havePolicies = state.Arguments, state.shown(ctx), state.shownPolicies(ctx)

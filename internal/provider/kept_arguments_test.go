@@ -1,0 +1,67 @@
+package provider
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestReplacementKeepsIgnoredArguments: what ignore_arguments accepts on a queue the queue that replaces it has too.
+func TestReplacementKeepsIgnoredArguments(t *testing.T) {
+	b := setup(t)
+	const ignore = `ignore_arguments = ["x-max-length", "x-overflow"]`
+	config := func(more string) string {
+		return b.provider + losing(`
+resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
+  topic = "orders"
+  `+ignore+`
+}
+resource "redeliver_rabbitmq_hold_ladder" "orders" {
+  topic  = "orders"
+  delays = ["5s"]
+  `+ignore+`
+}
+resource "redeliver_rabbitmq_topic" "orders" {
+  name              = "orders"
+  dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.orders.name
+  hold_queues       = redeliver_rabbitmq_hold_ladder.orders.queues
+  `+ignore+"\n"+more+`
+}
+`)
+	}
+	c := b.commandLine(config(""))
+	c.apply()
+	queues := []string{"orders", "orders-dlq", "orders-hold-5s"}
+	change := func() {
+		for i, queue := range queues {
+			arguments := b.argumentsOf(queue)
+			arguments["x-max-length"], arguments["x-made-up"] = 100_000+i, "1"
+			b.remake(queue, arguments)
+		}
+	}
+	kept := func(how string) {
+		t.Helper()
+		for i, queue := range queues {
+			arguments := b.argumentsOf(queue)
+			if arguments["x-max-length"] != float64(100_000+i) || arguments["x-made-up"] != nil {
+				t.Errorf("%s: queue %q has %v", how, queue, arguments)
+			}
+		}
+		expect(t, c.plan(), "No changes")
+	}
+	change()
+	out := c.apply()
+	expect(t, out, `- "x-made-up"`, "2 added, 1 changed, 2 destroyed")
+	if strings.Contains(out, `- "x-max-length"`) {
+		t.Errorf("the plan takes x-max-length away:\n%s", out)
+	}
+	kept("replaced")
+
+	// The same while something else of the queue is not known yet.
+	change()
+	c.configure(config("delivery_limit = terraform_data.limit.output") + pending("limit", "100"))
+	c.apply()
+	kept("replaced with unknown arguments")
+
+	c.apply("-replace=redeliver_rabbitmq_topic.orders")
+	kept("replaced on request")
+}
