@@ -61,7 +61,7 @@ test: need-npm withbroker ## unit and acceptance tests, on the installed RabbitM
 
 .PHONY: test-full
 test-full: need-npm withbroker ## all tests, also the long ones, with the race detector, on each supported RabbitMQ series
-	@failed=; for version in $(VERSIONS); do \
+	@export REDELIVER_TEST_MOTO=$$(scripts/moto.sh); failed=; for version in $(VERSIONS); do \
 		echo "=== RabbitMQ $$version"; \
 		REDELIVER_TEST_FULL=1 bin/withbroker -version $$version -- scripts/test.sh -timeout 80m $(TESTFLAGS) || failed="$$failed $$version"; \
 	done; \

@@ -179,8 +179,41 @@ func TestSQSOnFaux(t *testing.T) {
 	if _, err := b.client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: aws.String(b.service.QueueURL(b.topic))}); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, c.applyFails("-destroy", "-target=redeliver_sqs_topic.orders"), "holds about 1 message (1 in flight), and was not deleted")
+	expect(t, c.planFails("-destroy", "-target=redeliver_sqs_topic.orders"), "holds about 1 message (1 in flight), and this plan destroys it")
 	c.configure(config)
+	c.apply()
+	c.apply("-destroy")
+}
+
+// TestSQSOnMoto is the life of a topic on an emulator that has no code in common with the others, and drops redrive-allow policies.
+func TestSQSOnMoto(t *testing.T) {
+	t.Parallel()
+	b := sqsOn(t, sqstest.Moto(t))
+	config := func(more string) string {
+		return b.config(`
+resource "redeliver_sqs_dead_letter_queue" "orders" {
+  topic           = "TOPIC"
+  allowed_sources = "unmanaged"
+}
+resource "redeliver_sqs_topic" "orders" {
+  name              = "TOPIC"
+  dead_letter_queue = redeliver_sqs_dead_letter_queue.orders.name
+  retry             = { delays = ["5s", "30s"] }
+  tags              = { team = "shop" }
+` + more + `
+}
+`)
+	}
+	c := b.commandLine(config(""))
+	c.apply()
+	expect(t, c.plan(), "No changes")
+	b.set(b.topic, map[string]string{"VisibilityTimeout": "50"})
+	expect(t, c.plan(), `"VisibilityTimeout"`, `"50" -> "30"`)
+	c.configure(config(`retention = "5d"`))
+	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
+	b.send(b.topic)
+	expect(t, c.planFails("-destroy"), "holds messages")
+	c.configure(config("delete_non_empty = true"))
 	c.apply()
 	c.apply("-destroy")
 }

@@ -79,6 +79,9 @@ func Deviations() []Deviation {
 		policies  = "what a queue's policy denies is denied"
 		twelve    = "a message stays invisible for 12 hours at most, counted from its receive"
 		attempts  = "a receive that is repeated under its ReceiveRequestAttemptId within five minutes returns the same messages"
+		redrives  = "a redrive policy has to name a queue that is there, of the same type, and 1 to 1,000 receives"
+		tasks     = "StartMessageMoveTask moves the messages of a dead-letter queue"
+		source    = "a message that was redriven has the attribute DeadLetterQueueSourceArn"
 		unchecked = "every policy is taken, and nothing comes of it"
 	)
 	return []Deviation{
@@ -96,9 +99,16 @@ func Deviations() []Deviation {
 		{FauxQS, QueuePolicyEnforced, policies, unchecked},
 		{FauxQS, TotalVisibility, twelve, "it can be hidden for 12 hours from any time on"},
 		{FauxQS, ReceiveAttempt, attempts, "it returns nothing while those are in flight"},
-		{FauxQS, RedriveValidated, "a redrive policy has to name a queue that is there, of the same type, and 1 to 1,000 receives", "every policy is taken"},
-		{FauxQS, MoveTasks, "StartMessageMoveTask moves the messages of a dead-letter queue", "it knows no such action"},
-		{FauxQS, DeadLetterSource, "a message that was redriven has the attribute DeadLetterQueueSourceArn", "it has none"},
+		{FauxQS, RedriveValidated, redrives, "every policy is taken"},
+		{FauxQS, MoveTasks, tasks, "it knows no such action"},
+		{FauxQS, DeadLetterSource, source, "it has none"},
 		{FauxQS, EntryFails, "an entry of a batch with a handle that is none fails by itself", "it succeeds"},
+
+		{MotoServer, RedriveAllowed, allow, "it drops the policy"},
+		{MotoServer, QueuePolicyEnforced, policies, unchecked},
+		{MotoServer, ReceiveAttempt, attempts, "it returns nothing while those are in flight"},
+		{MotoServer, RedriveValidated, redrives, "a queue of the other type is taken"},
+		{MotoServer, MoveTasks, tasks, "it answers with status 500"},
+		{MotoServer, DeadLetterSource, source, "it has none"},
 	}
 }

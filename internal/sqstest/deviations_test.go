@@ -17,11 +17,11 @@ import (
 // missing of what is tried here.
 func TestDeviations(t *testing.T) {
 	t.Parallel()
-	for _, service := range []func(testing.TB) *Service{Local, Faux} {
-		s := service(t)
+	for name, service := range map[Name]func(testing.TB) *Service{LocalAWSSQS: Local, FauxQS: Faux, MotoServer: Moto} {
 		for rule, try := range trials() {
-			t.Run(string(s.Name())+"/"+string(rule), func(t *testing.T) {
+			t.Run(string(name)+"/"+string(rule), func(t *testing.T) {
 				t.Parallel()
+				s := service(t)
 				broken := try(&trial{t, s, s.Client(t)})
 				listed, deviates := s.deviation(rule)
 				switch {

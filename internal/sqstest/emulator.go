@@ -16,12 +16,15 @@ type Name string
 const (
 	LocalAWSSQS Name = "local-aws-sqs"
 	FauxQS      Name = "fauxqs"
+	MotoServer  Name = "moto"
 )
 
 // emulator is how an emulator is run.
 type emulator struct {
 	name Name
-	// script is its program below npm/.
+	// account is that of its queues.
+	account string
+	// script is its program: below npm/, or moto/ of this package.
 	script string
 	// apiOptions help clients of the AWS SDK where the emulator does not understand them.
 	apiOptions []func(*middleware.Stack) error
@@ -30,8 +33,9 @@ type emulator struct {
 // emulators are all of them.
 func emulators() []*emulator {
 	return []*emulator{
-		{name: LocalAWSSQS, script: "local.mjs", apiOptions: []func(*middleware.Stack) error{askTheOldWay}},
-		{name: FauxQS, script: "faux.mjs"},
+		{name: LocalAWSSQS, account: "000000000000", script: "local.mjs", apiOptions: []func(*middleware.Stack) error{askTheOldWay}},
+		{name: FauxQS, account: "000000000000", script: "faux.mjs"},
+		{name: MotoServer, account: "123456789012", script: "serve.py"},
 	}
 }
 

@@ -38,10 +38,10 @@ type process struct {
 var errEnded = errors.New("its process has ended")
 
 // startProcess runs a program in dir and waits until it serves.
-func startProcess(ctx context.Context, dir, script string) (*process, string, error) {
+func startProcess(ctx context.Context, dir string, command []string) (*process, string, error) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	cmd := exec.Command(nodeIn(dir), "--no-warnings", script) //nolint:noctx // it outlives the start
+	cmd := exec.Command(command[0], command[1:]...) //nolint:noctx // it outlives the start
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "NODE_ENV=production", "NO_COLOR=1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C in the terminal reaches us and not the emulator
@@ -71,7 +71,7 @@ func startProcess(ctx context.Context, dir, script string) (*process, string, er
 	case <-ctx.Done():
 		err = errors.Join(fmt.Errorf("it did not say that it serves: %w", ctx.Err()), p.stop())
 	}
-	return nil, "", fmt.Errorf("%s %s: %w\n%s", cmd.Path, script, err, p.log)
+	return nil, "", fmt.Errorf("%s: %w\n%s", cmd, err, p.log)
 }
 
 // read reads what the program prints: that it serves, and then its log.

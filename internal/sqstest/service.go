@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 
@@ -13,9 +14,8 @@ import (
 )
 
 const (
-	// region and account are those of every emulator; the credentials are believed.
+	// region is that of every emulator; the credentials are believed.
 	region    = "us-east-1"
-	account   = "000000000000"
 	accessKey = "test"
 	secretKey = "test"
 )
@@ -37,7 +37,12 @@ func Start(ctx context.Context, name Name) (*Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, endpoint, err := startProcess(ctx, dir, e.script)
+	command := []string{nodeIn(dir), "--no-warnings", e.script}
+	if name == MotoServer {
+		dir = filepath.Join(dir, "..", "moto")
+		command = []string{filepath.Join(os.Getenv(envMoto), "bin", "python"), e.script}
+	}
+	p, endpoint, err := startProcess(ctx, dir, command)
 	if err != nil {
 		return nil, fmt.Errorf("starting %s: %w", name, err)
 	}
@@ -53,6 +58,7 @@ func (s *Service) Stop() error { return s.process.stop() }
 var shared = map[Name]func() (*Service, error){
 	LocalAWSSQS: sync.OnceValues(func() (*Service, error) { return startShared(LocalAWSSQS) }),
 	FauxQS:      sync.OnceValues(func() (*Service, error) { return startShared(FauxQS) }),
+	MotoServer:  sync.OnceValues(func() (*Service, error) { return Start(context.Background(), MotoServer) }),
 }
 
 func startShared(name Name) (*Service, error) {
@@ -73,6 +79,18 @@ func Local(t testing.TB) *Service {
 func Faux(t testing.TB) *Service {
 	t.Helper()
 	return use(t, FauxQS)
+}
+
+// envMoto is where moto is installed: scripts/moto.sh says it.
+const envMoto = "REDELIVER_TEST_MOTO"
+
+// Moto returns moto, which has no code in common with the others. It skips the test unless "make test-full" has installed moto.
+func Moto(t testing.TB) *Service {
+	t.Helper()
+	if os.Getenv(envMoto) == "" {
+		t.Skip("moto is not installed: run make test-full")
+	}
+	return use(t, MotoServer)
 }
 
 func use(t testing.TB, name Name) *Service {
@@ -113,17 +131,17 @@ func (s *Service) Endpoint() string { return s.endpoint }
 func (s *Service) Region() string { return region }
 
 // Account is the account that queues belong to.
-func (s *Service) Account() string { return account }
+func (s *Service) Account() string { return s.emulator.account }
 
 // Credentials are believed, whatever they are; tests that write them somewhere write these.
 func (s *Service) Credentials() (accessKeyID, secretAccessKey string) { return accessKey, secretKey }
 
 // QueueURL is the address of a queue.
-func (s *Service) QueueURL(queue string) string { return s.endpoint + "/" + account + "/" + queue }
+func (s *Service) QueueURL(queue string) string { return s.endpoint + "/" + s.Account() + "/" + queue }
 
 // QueueARN is the resource name of a queue.
 func (s *Service) QueueARN(queue string) string {
-	return "arn:aws:sqs:" + region + ":" + account + ":" + queue
+	return "arn:aws:sqs:" + region + ":" + s.Account() + ":" + queue
 }
 
 // Config is a configuration of the AWS SDK that reaches the emulator and nothing else.
