@@ -96,7 +96,7 @@ func (d *queueDataSource) Read(ctx context.Context, req datasource.ReadRequest, 
 	}
 	vhost, name := m.VHost.ValueString(), m.Name.ValueString()
 	live, err := view.Queue(ctx, vhost, name)
-	if errors.Is(err, rabbitmqadmin.ErrNotFound) {
+	if errors.Is(err, rabbitmqadmin.ErrNotFound) && !errors.Is(err, rabbitmqadmin.ErrVHostGone) {
 		resp.Diagnostics.AddAttributeError(path.Root("name"), "There is no such queue",
 			fmt.Sprintf("Vhost %q has no queue %q. Correct the name or the vhost, or make the data source wait for the resource that creates the queue by taking the name from it. "+
 				"Whether the queues of a topic exist is what the data source redeliver_rabbitmq_topology answers.", vhost, name))
