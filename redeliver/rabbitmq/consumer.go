@@ -5,9 +5,11 @@ import (
 	"crypto/tls"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
@@ -24,6 +26,14 @@ type Config struct {
 	//
 	// Required.
 	URL string
+
+	// Credentials, where it is set, is asked for the user and the password of every
+	// connection, instead of the URL. So a rotated password is used for the next
+	// one. An OAuth 2 access token is a password that expires: Credentials is asked
+	// again before, and the connection stays.
+	//
+	// Defaults to what the URL says.
+	Credentials func(ctx context.Context) (Credentials, error)
 
 	// Addresses are further nodes of the same broker, "host" or "host:port". They
 	// are tried in order where the one before does not answer.
@@ -59,6 +69,16 @@ type Config struct {
 	//
 	// Defaults to "redeliver:" and the topic.
 	ConnectionName string
+}
+
+// Credentials are a user with a password, or with a token that expires.
+type Credentials struct {
+	// User may be empty with a token.
+	User string
+	// Password is the password or the token.
+	Password string
+	// Expires is when the token expires; zero is never.
+	Expires time.Time
 }
 
 // Consumer consumes one topic's work queue, or the shards of one. Its methods
@@ -160,9 +180,16 @@ func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*tr
 		name = "redeliver:" + m.Topic
 	}
 	log := cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic, "vhost", m.VHost)
+	var credentials func(context.Context) (amqp.Credentials, error)
+	if cfg.Credentials != nil {
+		credentials = func(ctx context.Context) (amqp.Credentials, error) {
+			c, err := cfg.Credentials(ctx)
+			return amqp.Credentials(c), err
+		}
+	}
 	return transport.NewBroker(transport.Config{
 		Check: cfg.checkDead(m, queue),
-		URL: cfg.URL, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: name,
+		URL:   cfg.URL, Credentials: credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: name,
 		Topic: m.Topic, VHost: m.VHost, Queue: queue.Name, Headers: m.Headers,
 		Quorum: queue.Type == rmqtopology.Quorum, SingleActive: m.Sequence != nil, AckEach: cfg.Consumer.AckEach,
 		OnBlocked: func(reason string, blocked bool) {

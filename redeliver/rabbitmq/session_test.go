@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
 // gate is a handler that keeps each call until the test answers it.
@@ -109,6 +111,56 @@ func TestLostConnectionCosts(t *testing.T) {
 	}
 	l.await(redeliver.EventAcked, 20)
 	l.mustStop()
+}
+
+// TestCredentials: they are asked for again before they expire, which costs no session, and for every connection.
+func TestCredentials(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	type user struct{ name, password string }
+	users := make(chan user, 2)
+	for range cap(users) {
+		name, password := brokertest.User(t, w.broker, w.vhost, "^$", "^$", "^orders$")
+		users <- user{name, password}
+	}
+	var present atomic.Pointer[user]
+	first := <-users
+	present.Store(&first)
+	asked := make(chan struct{}, 100)
+	cfg := w.config(redeliver.HandlerFunc(acking), redeliver.Config{})
+	connected := make(chan struct{}, 10)
+	cfg.Consumer.OnEvent = func(e redeliver.Event) {
+		if e.Kind == redeliver.EventConnected {
+			connected <- struct{}{}
+		}
+	}
+	cfg.URL, w.user = w.broker.AMQPURLAs(w.vhost, "nobody", "wrong"), first.name
+	cfg.Credentials = func(context.Context) (rabbitmq.Credentials, error) {
+		asked <- struct{}{}
+		u := present.Load()
+		return rabbitmq.Credentials{User: u.name, Password: u.password, Expires: time.Now().Add(2 * time.Second)}, nil
+	}
+	c, err := rabbitmq.Open(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- c.Run(context.Background()) }()
+	<-connected
+	for range 3 {
+		<-asked
+	}
+	if s := c.Stats(); s.SessionsLost > 0 {
+		t.Errorf("renewing a secret ended the session: %+v", s)
+	}
+	next := <-users
+	present.Store(&next)
+	w.closeConnections()
+	<-connected
+	_ = c.Close()
+	if err := <-ended; err != nil {
+		t.Error(err)
+	}
 }
 
 // TestDrainKeepsCountsLow: stopping with many messages prefetched costs each

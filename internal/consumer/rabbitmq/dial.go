@@ -15,6 +15,8 @@ import (
 type Config struct {
 	// URL is the broker's, with credentials; its vhost, where it names one, is VHost.
 	URL string
+	// Credentials are asked for each connection, and before they expire; nil takes those in URL.
+	Credentials func(context.Context) (amqp.Credentials, error)
 	// Addresses are further nodes ("host" or "host:port") with the same credentials.
 	Addresses []string
 	// TLS is used with amqps; nil is the library's default.
@@ -46,7 +48,7 @@ type Broker struct {
 
 // NewBroker reads the configuration. It connects to nothing.
 func NewBroker(cfg Config) (*Broker, error) {
-	nodes, err := amqp.NewBroker(amqp.Config{URL: cfg.URL, Addresses: cfg.Addresses, TLS: cfg.TLS, VHost: cfg.VHost, Name: cfg.Name})
+	nodes, err := amqp.NewBroker(amqp.Config{URL: cfg.URL, Credentials: cfg.Credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, VHost: cfg.VHost, Name: cfg.Name})
 	if err != nil {
 		return nil, fmt.Errorf("rabbitmq config: %w", err)
 	}

@@ -36,6 +36,7 @@ func (b *Broker) dialError(address string, err error) error {
 		notTLS     tls.RecordHeaderError
 		unresolved *net.DNSError
 		unreadable *tlsconfig.Error
+		noSecret   *amqp.CredentialsError
 	)
 	switch {
 	case errors.Is(err, context.Canceled): // that says nothing about the broker
@@ -54,6 +55,8 @@ func (b *Broker) dialError(address string, err error) error {
 		return b.bindError(redeliver.ErrVHost, address,
 			fmt.Sprintf("the vhost must exist and the user must have permissions in it; the manifest says vhost %q: "+
 				"is the URL that of the broker where Terraform created it?", b.cfg.VHost), serverReply(err))
+	case errors.As(err, &noSecret):
+		return b.bindError(redeliver.ErrCredentials, address, "Config.Credentials returned an error", err)
 	case errors.As(err, &unreadable):
 		return b.bindError(redeliver.ErrUnreachable, address, "mend the file, or the URL's parameter that names it (cacertfile, certfile, keyfile)", err)
 	case errors.Is(err, context.DeadlineExceeded):

@@ -28,6 +28,8 @@ type Config struct {
 	// SASL authenticates each connection instead of the credentials in URL: by a token that is renewed, or by a client
 	// certificate. Optional.
 	SASL func() (amqp091.Authentication, error)
+	// Credentials are asked for each connection, instead of those in URL, and again before they expire. Optional.
+	Credentials func(context.Context) (Credentials, error)
 	// Addresses are further nodes ("host" or "host:port") with the same credentials.
 	Addresses []string
 	// TLS is used with amqps; nil is the library's default. It is not modified.
@@ -205,12 +207,9 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 			return made.in, nil
 		},
 	}
-	if b.cfg.SASL != nil {
-		sasl, err := b.cfg.SASL()
-		if err != nil {
-			return nil, err
-		}
-		cfg.SASL = []amqp091.Authentication{sasl}
+	expires, err := b.authenticate(ctx, &cfg)
+	if err != nil {
+		return nil, err
 	}
 	conn, err := amqp091.DialConfig(plain.String(), cfg)
 	if !stop() || err != nil && ctx.Err() != nil {
@@ -231,6 +230,9 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 		<-closes                                   //nolint:errcheck // why does not matter here
 		time.AfterFunc(flushTimeout, made.Abandon) // the answer to the broker's close may wait to be written
 	}()
+	if !expires.IsZero() {
+		go b.keepFresh(made, expires)
+	}
 	return made, nil
 }
 

@@ -1,0 +1,73 @@
+package amqp
+
+import (
+	"context"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+)
+
+const (
+	// renewAt is the part of a secret's remaining life that is left when it is renewed.
+	renewAt = 5
+	// renewAgain is the least time between two attempts.
+	renewAgain = time.Second
+)
+
+// Credentials are a user with a password, or with a token that expires.
+type Credentials struct {
+	User, Password string
+	// Expires is when the broker stops to accept Password; zero is never.
+	Expires time.Time
+}
+
+// authenticate asks for credentials, unless the URL has them.
+func (b *Broker) authenticate(ctx context.Context, cfg *amqp091.Config) (expires time.Time, err error) {
+	switch {
+	case b.cfg.Credentials != nil:
+		c, err := b.cfg.Credentials(ctx)
+		if err != nil {
+			return time.Time{}, &CredentialsError{err}
+		}
+		cfg.SASL = []amqp091.Authentication{&amqp091.PlainAuth{Username: c.User, Password: c.Password}}
+		return c.Expires, nil
+	case b.cfg.SASL != nil:
+		sasl, err := b.cfg.SASL()
+		if err != nil {
+			return time.Time{}, err
+		}
+		cfg.SASL = []amqp091.Authentication{sasl}
+	}
+	return time.Time{}, nil
+}
+
+// CredentialsError is an error of [Config].Credentials.
+type CredentialsError struct{ Err error }
+
+func (e *CredentialsError) Error() string { return "asking for credentials: " + e.Err.Error() }
+
+// Unwrap returns the callback's error.
+func (e *CredentialsError) Unwrap() error { return e.Err }
+
+// keepFresh tells the broker a new secret before the old one expires, until the connection ends. If there is none, the broker
+// ends the connection, and the next one asks again.
+func (b *Broker) keepFresh(c *Conn, expires time.Time) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	closes := c.NotifyClose(make(chan *amqp091.Error, 1))
+	go func() {
+		<-closes //nolint:errcheck // why does not matter here
+		cancel()
+	}()
+	for !expires.IsZero() {
+		rest := time.Until(expires)
+		if sleep.For(ctx, max(renewAgain, rest-rest/renewAt)) != nil {
+			return
+		}
+		if next, err := b.cfg.Credentials(ctx); err == nil && c.UpdateSecret(next.Password, "renewed before it expires") == nil {
+			expires = next.Expires
+		}
+	}
+}
