@@ -47,11 +47,13 @@
 //
 // RabbitMQ cannot delete a quorum queue on the condition that it is empty. A message is lost that arrives between the
 // count and the deletion: through a binding that is not the resource's own, or through the default exchange, which can
-// publish to every queue by its name. Over AMQP that is the time between two requests, some milliseconds; without it, the
-// time since the queue's last count. Classic queues are deleted with if-empty, which the broker checks itself; there the gap is open
-// only for messages that are taken and not acknowledged. Stop publishers before a queue is deleted, and there is none.
-// Whether other queues dead-letter to one that is deleted is looked at before that: a queue that somebody else makes since
-// then is not seen, nor, in a vhost so large that its list takes longer than 250 ms, one that was made up to 5 s before.
+// publish to every queue by its name. Over AMQP that is the time between two requests, some milliseconds; without it,
+// the time since the queue's last count. That is also so for what arrives at a hold queue and expires after this run
+// has deleted the queue that it would go home to. Classic queues are deleted with if-empty, which the broker checks
+// itself; there the gap is open only for messages that are taken and not acknowledged. Stop publishers before a queue
+// is deleted, and there is none. Whether other queues dead-letter to one that is deleted is looked at before that: a
+// queue that somebody else makes since then is not seen, nor, in a vhost so large that its list takes longer than 250
+// ms, one that was made up to 5 s before.
 //
 // From the removal of the own bindings on, what is published to their exchanges is not routed to the queue: until the
 // queue is deleted and made again, or the bindings are restored. Without AMQP that is 5 to 10 s, and a queue that

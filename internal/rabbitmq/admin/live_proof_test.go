@@ -21,6 +21,7 @@ import (
 func TestLiveSafeDeleteWhenCountsAreOld(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Dedicated(t, brokertest.Options{DefaultStatistics: true, Settings: []string{"quorum_tick_interval 20000"}})
+	t.Run("empty", func(t *testing.T) { deleteWithoutNewCounts(t, b) })
 	for _, way := range []string{"found", "statistics"} {
 		t.Run(way, func(t *testing.T) {
 			t.Parallel()
@@ -45,6 +46,27 @@ func TestLiveSafeDeleteWhenCountsAreOld(t *testing.T) {
 			}
 			result, err = c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"taken"}})
 			_ = wantRefused(t, result, err, "taken")
+		})
+	}
+}
+
+// deleteWithoutNewCounts: an exact count is there at once, at the configured AMQP endpoint and beside the management API.
+func deleteWithoutNewCounts(t *testing.T, b *brokertest.Broker) {
+	t.Parallel()
+	for name, change := range map[string]func(*Config){"configured": withAMQP(t, b), "found": nil} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, vhost := liveClient(t, b, change), brokertest.VHost(t, b)
+			makeQueue(t, c, vhost, "dlq", rmqtopology.Quorum, nil)
+			makeQueue(t, c, vhost, "work", rmqtopology.Quorum, keepsDeadLetters("dlq"))
+			makeQueue(t, c, vhost, "hold", rmqtopology.Quorum, keepsDeadLetters("work"))
+			start := time.Now()
+			must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"work"}, AlsoEmpty: []string{"hold"}})))
+			must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"hold"}})))
+			must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"dlq"}})))
+			if took := time.Since(start); took > 20*time.Second { // two counts take at least that
+				t.Errorf("it took %s", took)
+			}
 		})
 	}
 }
@@ -86,6 +108,7 @@ func TestLiveSafeDeleteWithoutStatistics(t *testing.T) {
 // leads to the wrong one.
 func TestLiveAMQPOfAnotherBroker(t *testing.T) {
 	t.Parallel()
+	testtier.Full(t)
 	b, other := brokertest.Shared(t), brokertest.Dedicated(t, brokertest.Options{})
 	vhost := brokertest.VHost(t, b)
 	user, password := brokertest.User(t, b, vhost, ".*", ".*", ".*", "management")

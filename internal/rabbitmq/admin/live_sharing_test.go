@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
@@ -51,28 +49,5 @@ func TestLiveSafeDeletesShareReads(t *testing.T) {
 	}
 	if took := time.Since(start); took > 30*time.Second { // one waits 10 s at most
 		t.Errorf("they took %s: they did not wait together", took)
-	}
-}
-
-// TestLiveSafeDeleteIsQuick: an exact count is there at once, at the configured AMQP endpoint and beside the management API.
-func TestLiveSafeDeleteIsQuick(t *testing.T) {
-	testtier.Full(t)
-	t.Parallel()
-	b := brokertest.Dedicated(t, brokertest.Options{DefaultStatistics: true, Settings: []string{"quorum_tick_interval 60000"}})
-	for name, change := range map[string]func(*Config){"configured": withAMQP(t, b), "found": nil} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c, vhost := liveClient(t, b, change), brokertest.VHost(t, b)
-			makeQueue(t, c, vhost, "dlq", rmqtopology.Quorum, nil)
-			makeQueue(t, c, vhost, "work", rmqtopology.Quorum, keepsDeadLetters("dlq"))
-			makeQueue(t, c, vhost, "hold", rmqtopology.Quorum, keepsDeadLetters("work"))
-			start := time.Now()
-			must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"work"}, AlsoEmpty: []string{"hold"}})))
-			must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"hold"}})))
-			must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"dlq"}})))
-			if took := time.Since(start); took > 20*time.Second { // of the 60 that counts take
-				t.Errorf("it took %s", took)
-			}
-		})
 	}
 }
