@@ -2,11 +2,13 @@ package rabbitmq
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
@@ -45,6 +47,19 @@ func (c *claims) has(key string, what claim) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.made[key]&what != 0
+}
+
+// destroysQueue reports whether the plan destroys a queue, or the one that an object of an interrupted migration stands for.
+func (c *claims) destroysQueue(vhost, name string) bool {
+	return c.has(tfutil.ObjectKey("queue", vhost, migratedFrom(name)), destroys)
+}
+
+// migratedFrom is the queue that an object of a migration stands for, or else the name itself. A destroy finishes the migration first.
+func migratedFrom(name string) string {
+	for strings.HasSuffix(name, topology.MigratingSuffix) {
+		name = strings.TrimSuffix(name, topology.MigratingSuffix)
+	}
+	return name
 }
 
 // object is something on the broker that one resource has.

@@ -198,7 +198,10 @@ func (rt *Runtime) goes(vhost, exchange string, user rabbitmqadmin.ExchangeUser)
 	destroyed := func(kind, name string) bool { return rt.claims.has(tfutil.ObjectKey(kind, vhost, name), destroys) }
 	b := user.Binding
 	if b == nil {
-		return destroyed("queue", user.Queue) || destroyed("exchange", user.Exchange)
+		return rt.claims.destroysQueue(vhost, user.Queue) || destroyed("exchange", user.Exchange)
+	}
+	if migratedFrom(b.Destination) != b.Destination && rt.claims.destroysQueue(vhost, b.Destination) {
+		return true // a queue's binding, which an interrupted migration has led elsewhere
 	}
 	return destroyed("binding", bindingID(vhost, *b)) || b.Source != exchange && destroyed("exchange", b.Source) ||
 		(b.Source == exchange && destroyed(b.DestinationType, b.Destination))

@@ -7,7 +7,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 )
 
@@ -117,9 +116,9 @@ func (rt *Runtime) refusePointing(ctx context.Context, o object, fate, topic str
 		rt.sayUnchecked(diags, err)
 		return
 	}
-	by = slices.DeleteFunc(by, func(name string) bool { return rt.claims.has(tfutil.ObjectKey("queue", o.vhost, name), destroys) })
+	by = slices.DeleteFunc(by, func(name string) bool { return rt.claims.destroysQueue(o.vhost, name) })
 	summary, detail := fmt.Sprintf("Queue %q is still pointed at", o.name), fmt.Sprintf("In vhost %q this plan %s queue %q, to which these queues dead-letter: %s. ", o.vhost, fate, o.name, quoted(by))
-	others := slices.DeleteFunc(slices.Clone(by), func(name string) bool { return name == topic })
+	others := slices.DeleteFunc(slices.Clone(by), func(name string) bool { return migratedFrom(name) == topic })
 	everything := fate == destroysThem && !rt.Refreshed.Load()
 	switch {
 	case everything && len(others) > 0:
