@@ -160,11 +160,13 @@ func TestBindErrors(t *testing.T) {
 		"duration with a unit": {change(func(c *rabbitmq.Config) { c.URL += "?heartbeat=10s" }), nil, []string{"parameter heartbeat", "without a unit"}},
 		"missing CA file": {
 			change(func(c *rabbitmq.Config) { c.URL = withHost("amqps", plain.Host) + "?cacertfile=/no/such/ca.pem" }),
-			redeliver.ErrUnreachable, []string{"/no/such/ca.pem", "no such file", "cacertfile"},
+			redeliver.ErrUnreachable,
+			[]string{"/no/such/ca.pem", "no such file", "cacertfile"},
 		},
 		"own timeout": {
 			change(func(c *rabbitmq.Config) { c.URL = withHost("amqp", silent) + "?connection_timeout=200" }),
-			redeliver.ErrUnreachable, []string{silent, "did not answer in time"},
+			redeliver.ErrUnreachable,
+			[]string{silent, "did not answer in time"},
 		},
 		"no URL":             {change(func(c *rabbitmq.Config) { c.URL = "" }), nil, []string{"URL is empty"}},
 		"unescaped password": {change(func(c *rabbitmq.Config) { c.URL = "amqp://user:hunter2/wrong@host" }), nil, []string{"percent-encoded"}},
