@@ -317,7 +317,7 @@ func TestOpenHandsNothingOut(t *testing.T) {
 		return redeliver.Ack()
 	}
 	first := w.open(redeliver.Config{}, redeliver.HandlerFunc(handler))
-	w.waitDepth("orders", 0) // the broker has sent them
+	w.waitDepth("orders", 1) // the broker has sent the first: one at a time until it is handled
 	if err := first.Close(); err != nil {
 		t.Error(err)
 	}
