@@ -11,9 +11,9 @@ import (
 const (
 	// A quorum queue requeues, and counts, what is on its way to a consumer that is cancelled. So nothing is acknowledged
 	// until the broker has sent all that it may, or nothing for quietAfter; quietMost bounds that.
-	quietAfter = 20 * time.Millisecond
-	quietMost  = 200 * time.Millisecond
-	quietPause = 200 * time.Microsecond
+	quietAfter = 100 * time.Millisecond
+	quietMost  = 500 * time.Millisecond
+	quietPause = 500 * time.Microsecond
 )
 
 // Widen implements consumer.Widener. A consumer keeps its prefetch, so another one follows on it on the same channel, where
