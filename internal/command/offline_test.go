@@ -14,6 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/command"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
@@ -86,6 +87,7 @@ func TestGraph(t *testing.T) {
 }
 
 func TestCommandLine(t *testing.T) {
+	testtier.Slow(t)
 	b := offline(t)
 	b.manifest(b.spec())
 	b.run("version").exits(0).says("redeliver dev (go")
@@ -121,6 +123,7 @@ func TestCommandLine(t *testing.T) {
 
 // TestHelp: every command has help, with an example of it.
 func TestHelp(t *testing.T) {
+	testtier.Slow(t)
 	b := offline(t)
 	var walk func(*cobra.Command)
 	walk = func(cmd *cobra.Command) {
@@ -164,6 +167,7 @@ func TestInterruptedInput(t *testing.T) {
 
 // TestErrorsAsJSON: with --output json the last line of standard error is an object, whatever is wrong.
 func TestErrorsAsJSON(t *testing.T) {
+	testtier.Slow(t)
 	b := offline(t)
 	b.manifest(b.spec())
 	for args, want := range map[string]struct{ part, help string }{
@@ -213,6 +217,7 @@ func TestSecrets(t *testing.T) {
 
 // TestOtherBrokers: what needs no broker works for a topic on SQS, and of a broker that is not known every command says so.
 func TestOtherBrokers(t *testing.T) {
+	testtier.Slow(t)
 	b := offline(t)
 	spec := sqstopology.Spec{
 		Identity:        sqstopology.Identity{Topic: "orders", Region: "eu-central-1", Account: "123456789012"},
@@ -236,6 +241,7 @@ func TestOtherBrokers(t *testing.T) {
 
 // TestPictureInABrowser looks at the picture as a browser draws it: it is not empty, and holds what it should.
 func TestPictureInABrowser(t *testing.T) {
+	testtier.Slow(t)
 	chromium, err := exec.LookPath("chromium")
 	if err != nil {
 		t.Skip("chromium is not installed: apt-get install chromium")
