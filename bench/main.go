@@ -54,7 +54,7 @@ func main() {
 	o := options{held: heldDeliveries}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.StringVar(&o.url, "url", "", "the broker's AMQP `URL`, with the vhost to use (default: that of withbroker)")
-	flags.IntVar(&o.messages, "messages", 50_000, "how many messages a run settles")
+	flags.IntVar(&o.messages, "messages", 25_000, "how many messages a run settles")
 	flags.IntVar(&o.runs, "runs", 3, "how many runs each loop has where a rate has a goal (5 at most elsewhere): on a shared machine even the median of 5 moves by 0.1, and 15 are good")
 	flags.StringVar(&o.output, "o", "", "write the results to this `file`, as JSON")
 	flags.StringVar(&o.cpuProfile, "cpuprofile", "", "write CPU profiles of the last run of each loop to files whose names begin with this `prefix`")
