@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
@@ -31,6 +33,7 @@ type Client struct {
 	queues       *sharedRead[[]LiveQueue]
 	exchangeList *sharedRead[[]LiveExchange]
 	view         *View
+	vhostChecks  singleflight.Group
 
 	mu       sync.Mutex
 	broker   *Broker

@@ -22,8 +22,14 @@ const vhostObject = "its contents"
 // the obvious question, but only administrators may ask it.
 const everyVHostHas = "amq.direct"
 
-// vhostReadable succeeds when the endpoint lets the user read the vhost. A success is remembered.
+// vhostReadable succeeds when the endpoint lets the user read the vhost. A success is remembered, and concurrent callers
+// share one request.
 func (c *Client) vhostReadable(ctx context.Context, endpoint int, vhost string) error {
+	_, err, _ := c.vhostChecks.Do(fmt.Sprint(endpoint, " ", vhost), func() (any, error) { return nil, c.checkVHost(ctx, endpoint, vhost) })
+	return err
+}
+
+func (c *Client) checkVHost(ctx context.Context, endpoint int, vhost string) error {
 	c.mu.Lock()
 	known := c.readable[vhostAt{endpoint, vhost}]
 	c.mu.Unlock()
