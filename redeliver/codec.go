@@ -32,12 +32,18 @@ type CodecFunc[T any] func(msg *Message) (T, error)
 func (f CodecFunc[T]) Decode(msg *Message) (T, error) { return f(msg) }
 
 // JSONCodec decodes each body as JSON into a new T. Unknown fields are ignored,
-// and text after the value is refused.
+// and text after the value is refused. So is an envelope of Amazon SNS, unless T
+// has its field Message or TopicArn: see [UnwrapSNS].
 type JSONCodec[T any] struct{}
 
 // Decode implements [Codec].
 func (JSONCodec[T]) Decode(msg *Message) (value T, err error) {
-	if err := json.Unmarshal(msg.Body, &value); err != nil {
+	if missesEnvelope[T](msg.Body) {
+		err = ErrSNSEnvelope
+	} else {
+		err = json.Unmarshal(msg.Body, &value)
+	}
+	if err != nil {
 		return value, &DecodeError{Into: "JSON (" + typeName[T]() + ")", Err: err}
 	}
 	return value, nil
