@@ -15,6 +15,9 @@ const (
 	DefaultDrainTimeout   = 20 * time.Second
 )
 
+// DefaultMaxWaiting is how many messages wait in a consumer of RabbitMQ that sets neither MaxHeld nor Prefetch.
+const DefaultMaxWaiting = 10_000
+
 // NoRetries is a [Config].MaxRetries that honours no retry at all.
 const NoRetries = -1
 
@@ -34,8 +37,8 @@ type Config struct {
 	// deferred. Each keeps a prefetch slot and some memory, and no worker. Past
 	// the bound a message that is to wait keeps its worker while it waits. Messages whose copies were not taken by the broker are held beyond
 	// it, up to Prefetch. Under hybrid, the rest of a long delay counts too that is
-	// waited here after the hold queues. Under broker_delayed it is Workers,
-	// whatever is said here.
+	// waited here after the hold queues. Under broker_delayed, any value that is
+	// set here or in Prefetch means Workers.
 	//
 	// Defaults to Prefetch - Workers if Prefetch is set. If neither is set, up to
 	// 10,000 messages (64 MiB of bodies) wait on RabbitMQ, and Prefetch grows with

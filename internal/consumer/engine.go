@@ -150,10 +150,10 @@ func New(o Options) (*Consumer, error) {
 	if c.transport, c.publisher, err = o.Connect(manifest, c.queue, policy.Targets()); err != nil {
 		return nil, err
 	}
-	if _, ok := c.transport.(Widener); ok && !policy.Sequenced && !o.Dead && policy.Strategy != topology.BrokerDelayed {
+	if _, ok := c.transport.(Widener); ok && !policy.Sequenced && !o.Dead {
 		c.window.proving.Store(true)
 		if o.Config.Prefetch == 0 && o.Config.MaxHeld == 0 {
-			c.window.grows, c.holds.limit = true, maxWaiting
+			c.window.grows, c.holds.limit = true, redeliver.DefaultMaxWaiting
 		}
 	}
 	return c, nil

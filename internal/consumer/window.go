@@ -3,11 +3,12 @@ package consumer
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 const (
-	// maxWaiting bounds the messages that wait here unless the configuration does, and maxWaitingBytes their bodies.
-	maxWaiting      = 10_000
+	// maxWaitingBytes bounds the bodies of the messages that wait here, unless the configuration bounds their number.
 	maxWaitingBytes = 64 << 20
 	// widenBy is how many deliveries there may be beyond Config.Prefetch while messages wait, so that the window is not
 	// widened for each of them.
@@ -74,5 +75,5 @@ func (c *Consumer) full() bool {
 		return false
 	}
 	n, size := c.holds.size()
-	return n >= maxWaiting || size >= maxWaitingBytes
+	return n >= redeliver.DefaultMaxWaiting || size >= maxWaitingBytes
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // Status is the state of a topic at one moment, and its JSON.
@@ -89,6 +90,10 @@ func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 		if q.Unseen != "" {
 			s.Unseen = append(s.Unseen, q.Unseen)
 		}
+		if q.Role == topology.RoleWork && hasBacklog(*q) && !isAtBound(*q) && q.Acked != nil && *q.Acked == 0 {
+			s.Notes = append(s.Notes, fmt.Sprintf("work queue %q has a backlog, and its consumers acked nothing in the last seconds. "+
+				"If their health says that they are full: %s", q.Name, fullRemedy))
+		}
 		if !q.Oldest.IsZero() {
 			seconds := int64(time.Since(q.Oldest) / time.Second)
 			q.OldestSeconds = &seconds
@@ -117,6 +122,10 @@ func needs(queues []Queue) []string {
 		case topology.RoleWork:
 			if held && q.Consumers != nil && *q.Consumers == 0 {
 				say("work queue %q holds %s and nobody consumes it", q.Name, MessageCount(*q.Messages))
+			}
+			if isAtBound(q) {
+				say("the consumers of work queue %q are full of messages that wait for a retry (%s unacked), so others wait too: %s",
+					q.Name, Count(*q.Unacked), fullRemedy)
 			}
 			if q.NearLimit != "" {
 				say("%s", q.NearLimit)
@@ -151,4 +160,16 @@ func waiting(q Queue) int64 {
 		n -= *q.Delayed
 	}
 	return max(0, n)
+}
+
+const fullRemedy = `fix what makes messages fail, shorten the delays, or use the strategy "hybrid"`
+
+// hasBacklog reports whether messages are ready although consumers have some.
+func hasBacklog(q Queue) bool {
+	return q.Ready != nil && q.Unacked != nil && q.Consumers != nil && *q.Ready > 0 && *q.Unacked > 0 && *q.Consumers > 0
+}
+
+// isAtBound reports whether the consumers hold about as many waiting messages as they do by default.
+func isAtBound(q Queue) bool {
+	return hasBacklog(q) && *q.Unacked >= int64(*q.Consumers)*redeliver.DefaultMaxWaiting*9/10
 }
