@@ -148,6 +148,9 @@ func TestBrokerDelayed(t *testing.T) {
 		w := newWorldOn(t, b, delayed)
 		g := newGate()
 		l := w.consume(redeliver.Config{Workers: 2}, g.handle)
+		w.publish("first") // a new consumer starts with a window of one
+		g.next(t).answer <- redeliver.Ack()
+		l.await(redeliver.EventAcked, 1)
 		w.publish(ids(5)...)
 		first, second := g.next(t), g.next(t)
 		w.waitDepth("orders", 3) // prefetch is the number of workers
@@ -165,7 +168,7 @@ func TestBrokerDelayed(t *testing.T) {
 			}
 			call.answer <- redeliver.Ack()
 		}
-		l.await(redeliver.EventAcked, 5)
+		l.await(redeliver.EventAcked, 6)
 		l.mustStop()
 	})
 }

@@ -46,7 +46,11 @@ type session struct {
 	successors atomic.Int64
 	received   int64
 	next       chan successor
-	widening   atomic.Bool
+	// wanted is the wider window that waits for its turn, and widening says that a consumer is being replaced. Acks are
+	// not held back for it before fillAgain, in nanoseconds since 1970.
+	wanted    atomic.Pointer[width]
+	widening  atomic.Bool
+	fillAgain atomic.Int64
 	// acks knows what is not settled. It coalesces acknowledgements, unless each is to be sent by itself.
 	acks *acks
 	each bool
@@ -140,6 +144,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 			break
 		}
 		s.acks.follow(s.delivered.Load(), next.prefetch)
+		s.widening.Store(false)
 		s.deliveries = next.deliveries
 		delivery = s.deliveries.Next()
 	}
@@ -155,6 +160,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	fillDelivery(d, delivery, time.Now())
 	s.delivered.Store(d.Tag)
 	s.acks.deliver(d)
+	s.widen(false)
 	return nil
 }
 

@@ -9,35 +9,74 @@ import (
 )
 
 const (
-	// A quorum queue requeues, and counts, what is on its way to a consumer that is cancelled. So nothing is acknowledged
-	// until the broker has sent all that it may, or nothing for quietAfter; quietMost bounds that.
-	quietAfter = 100 * time.Millisecond
-	quietMost  = 500 * time.Millisecond
-	quietPause = 500 * time.Microsecond
+	// fillWait is how long acks are held back so that the broker fills the window, and fillPause how often that is checked.
+	fillWait  = 50 * time.Millisecond
+	fillPause = 500 * time.Microsecond
+	// fillAgainAfter is how long acks are not held back again if the broker had too few messages for that.
+	fillAgainAfter = time.Second
 )
 
-// Widen implements consumer.Widener. A consumer keeps its prefetch, so another one follows on it on the same channel, where
-// the deliveries of both can be settled. (Further channels would be simpler. But when a connection is lost the broker gives
-// what one of them had to the next, and counts it each time.)
+// width is a request for a wider window: with fewer than least free slots, the next consumer gets prefetch.
+type width struct{ least, prefetch int }
+
+// Widen implements consumer.Widener. A consumer keeps its prefetch, so a new one replaces it on the same channel, where
+// the deliveries of both can be settled. (Further channels would be simpler. But when a connection is lost, the broker
+// gives the deliveries of one channel to the next, and counts each.)
+//
+// A quorum queue requeues, and counts, what is on its way to a cancelled consumer. So a consumer is replaced only while
+// its window is full and nothing can be on its way. Until then the window is wide enough.
 func (b *Broker) Widen(of consumer.Session, least, prefetch int) {
 	s := of.(*session)
-	if s.acks.places() >= least || s.stopped.Load() || s.over.Load() || s.widening.Swap(true) {
+	if s.acks.places() < least {
+		s.wanted.Store(&width{least, prefetch})
+		s.widen(time.Now().UnixNano() >= s.fillAgain.Load())
+	}
+}
+
+// widen starts to replace the consumer, if that is wanted and its window is full. With fill, it holds back acks to fill
+// the window.
+func (s *session) widen(fill bool) {
+	want := s.wanted.Load()
+	switch {
+	case want == nil || s.widening.Load() || s.stopped.Load() || s.over.Load():
+	case s.acks.places() >= want.least:
+		s.wanted.CompareAndSwap(want, nil)
+	case (fill || s.acks.full()) && !s.widening.Swap(true):
+		s.acks.sending.Lock() // before the caller can settle anything
+		go s.replace(want.prefetch)
+	}
+}
+
+// replace cancels the consumer and starts the next one, if the window fills in time. It releases acks.sending. Receive
+// ends the widening when it gets to the next consumer.
+func (s *session) replace(prefetch int) {
+	for begun := time.Now(); !s.acks.full() && time.Since(begun) < fillWait; {
+		time.Sleep(fillPause)
+	}
+	if !s.acks.full() {
+		s.acks.sending.Unlock()
+		s.fillAgain.Store(time.Now().Add(fillAgainAfter).UnixNano())
+		s.widening.Store(false)
+		s.widen(false) // it may have filled just now
 		return
 	}
-	go func() {
-		defer s.widening.Store(false)
-		s.consuming.Lock()
-		defer s.consuming.Unlock()
-		if s.stopped.Load() {
-			return
-		}
-		s.successors.Add(1)
-		next, err := s.succeed(prefetch)
-		if err != nil {
-			_ = s.ch.Close() // which Receive learns
-		}
-		s.next <- successor{next, prefetch}
-	}()
+	s.consuming.Lock()
+	defer s.consuming.Unlock()
+	if s.stopped.Load() {
+		s.acks.sending.Unlock()
+		return
+	}
+	s.successors.Add(1)
+	err := s.ch.Cancel(s.tag, false)
+	s.acks.sending.Unlock()
+	next := successor{prefetch: prefetch}
+	if err == nil {
+		next.deliveries, err = s.consume(prefetch)
+	}
+	if err != nil {
+		_ = s.ch.Close() // which Receive learns
+	}
+	s.next <- next
 }
 
 // successor is a consumer that follows on another one.
@@ -46,12 +85,8 @@ type successor struct {
 	prefetch   int
 }
 
-// succeed ends the present consumer and starts the next one.
-func (s *session) succeed(prefetch int) (*amqp.Subscription, error) {
-	err := s.acks.whileQuiet(func() error { return s.ch.Cancel(s.tag, false) })
-	if err != nil {
-		return nil, err
-	}
+// consume starts the next consumer.
+func (s *session) consume(prefetch int) (*amqp.Subscription, error) {
 	if err := s.ch.Qos(prefetch, 0, false); err != nil {
 		return nil, err
 	}
@@ -60,27 +95,11 @@ func (s *session) succeed(prefetch int) (*amqp.Subscription, error) {
 	return s.conn.Consume(s.ch, s.queue, s.tag)
 }
 
-// whileQuiet calls do while nothing is settled and nothing is on its way to the present consumer.
-func (a *acks) whileQuiet(do func() error) error {
-	a.sending.Lock()
-	defer a.sending.Unlock()
-	begun, before := time.Now(), -1
-	for since := begun; time.Since(begun) < quietMost && time.Since(since) < quietAfter; time.Sleep(quietPause) {
-		sent, all := a.sent()
-		if all {
-			break
-		}
-		if sent != before {
-			since, before = time.Now(), sent
-		}
-	}
-	return do()
-}
-
-// sent is how many deliveries of the present consumer the broker counts as unsettled, and whether it may send no more.
-func (a *acks) sent() (n int, all bool) {
+// full reports whether the broker may send the present consumer no more.
+func (a *acks) full() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	n := 0
 	for d := a.tail; d != nil && d.Tag > a.before; d = d.Prev {
 		n++
 	}
@@ -91,7 +110,7 @@ func (a *acks) sent() (n int, all bool) {
 			}
 		}
 	}
-	return n, n >= a.prefetch
+	return n >= a.prefetch
 }
 
 // follow notes that the deliveries after a tag are those of a new consumer.
