@@ -17,8 +17,14 @@ type DeadMessage struct {
 	// LastError is what the convention's reason header says, wherever Reason comes from: the error of the last attempt that
 	// was published, which a message that the broker set aside after that still carries. Empty without one.
 	LastError string
-	// OriginalQueue is the queue that it failed in, OriginalExchange and OriginalRoutingKey what it had been published
-	// with when it came there, which after a hop through a hold queue are those of the hop. Empty where nothing says so.
+	// Cause is the rule by which a consumer published the message here: "rejected", "permanent error",
+	// "retries exhausted", "older than give_up_after", "delay too long", "unreadable" or "would outlive the queue's
+	// retention". It is empty if the broker dead-lettered the message: see the topic's dead_letter_via.
+	Cause string
+	// FailedAt is when the message was dead-lettered or parked, in whole seconds. It is zero if unknown.
+	FailedAt time.Time
+	// OriginalQueue is the queue that it failed in. OriginalExchange and OriginalRoutingKey are what it was first
+	// published with. They are empty if unknown.
 	OriginalQueue, OriginalExchange, OriginalRoutingKey string
 	// DeathCount is how often the message was dead-lettered for any reason, expired in a hold queue included, by the
 	// broker's history; 0 where a consumer published it here.

@@ -22,9 +22,12 @@ type Message struct {
 	// Exchange and RoutingKey are what the message was published with. After a hop through a hold queue or a replay they
 	// are those of the hop. On Amazon SQS the routing key is the message group, where there is one.
 	Exchange, RoutingKey string
+	// OriginalExchange and OriginalRoutingKey are what the message was first published with. They stay the same through
+	// hold queues, replays and migrations.
+	OriginalExchange, OriginalRoutingKey string
 
 	// The message's properties; the zero value where the publisher set none.
-	ID              string // the message id
+	ID              string // the message id, or else the header x-message-id
 	Type            string // the application's name for the type of message
 	ContentType     string // such as "application/json"
 	ContentEncoding string // such as "gzip"
@@ -46,7 +49,7 @@ type Message struct {
 	// dead-lettering, so it does not tell a first delivery.
 	Redelivered bool
 	// FirstSeen is when the message first came to a consumer or, where nobody recorded that, its Timestamp. It is zero
-	// when unknown. AMQP timestamps have whole seconds.
+	// when unknown. AMQP timestamps have whole seconds; one that counts a smaller unit is recognised by its size.
 	FirstSeen time.Time
 }
 

@@ -114,7 +114,23 @@ func consume(ctx context.Context, b *broker, consumerURL string, manifest redeli
 	if err := <-done; err != nil {
 		return err
 	}
-	return count(ctx, ch)
+	if err := count(ctx, ch); err != nil {
+		return err
+	}
+	return showDead(ctx, b, manifest)
+}
+
+// showDead prints what each dead letter records. A dry run leaves them in their queue.
+func showDead(ctx context.Context, b *broker, manifest redeliver.Manifest) error {
+	fmt.Println()
+	cfg := rabbitmq.Config{
+		URL: b.urlOf(url.UserPassword(b.username, b.password)), Manifest: manifest, Consumer: redeliver.Config{Logger: slog.New(slog.DiscardHandler)},
+	}
+	_, err := rabbitmq.Replay(ctx, cfg, redeliver.ReplayOptions{DryRun: true, Filter: func(d *redeliver.DeadMessage) bool {
+		fmt.Printf("dead letter %-9s %s, attempt %d: %s\n", d.ID, d.OriginalRoutingKey, d.Attempts, d.Reason)
+		return false
+	}})
+	return err
 }
 
 func publish(ctx context.Context, ch *amqp.Channel) error {

@@ -46,6 +46,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
   parked_queue      = redeliver_rabbitmq_parked_queue.orders.name
   hold_queues       = redeliver_rabbitmq_hold_ladder.orders.queues
   retry             = { max_retries = 3 }
+  dead_letter_via   = "publish" # dead letters say why they failed
   park              = "publish"
   bindings          = [{ exchange = redeliver_rabbitmq_exchange.shop.name, routing_key = "order.*" }]
 }

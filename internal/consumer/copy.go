@@ -24,6 +24,13 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 	if c.policy.republishes() {
 		c.setHistory(&made, t, a, now)
 	}
+	if c.policy.Routes {
+		topology.Route{Exchange: t.Message.OriginalExchange, RoutingKey: t.Message.OriginalRoutingKey}.Record(made.Set)
+	}
+	if !a.Fate.waits() {
+		h = h.OfDeadLetter()
+		made.Set[topology.HeaderCause] = string(a.Cause)
+	}
 	switch a.Fate {
 	case FateDeferred:
 		made.raisePriority(&c.policy.MaxPriority)
@@ -109,8 +116,8 @@ func setReason(set map[string]any, h topology.Headers, t *task, a Action, queue 
 		putFirst(h.FirstFailedAt, at)
 		put(h.LastFailedAt, at)
 	}
-	putFirst(h.OriginalExchange, t.Message.Exchange)
-	putFirst(h.OriginalRoutingKey, t.Message.RoutingKey)
+	putFirst(h.OriginalExchange, t.Message.OriginalExchange)
+	putFirst(h.OriginalRoutingKey, t.Message.OriginalRoutingKey)
 	putFirst(h.OriginalQueue, queue)
 	put(h.Attempts, int64(t.retries()+1))
 }

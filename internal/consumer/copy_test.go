@@ -26,7 +26,7 @@ func TestReasonHeaders(t *testing.T) {
 	text := "unreadable: " + a.Reason.Error()
 	x := &task{}
 	x.setRetries(2)
-	x.Message = redeliver.Message{Exchange: "shop", RoutingKey: "order.new"}
+	x.Message = redeliver.Message{OriginalExchange: "shop", OriginalRoutingKey: "order.new"}
 	tests := map[topology.Convention]map[string]any{
 		topology.Redeliver: {"x-redeliver-error": text},
 		topology.Shove:     {},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"strings"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
@@ -26,6 +27,7 @@ const deathMoved = "max_receives"
 // where a consumer published it. It takes nothing on trust: publishers can send
 // headers of these names with anything in them.
 func ParseDead(m redeliver.Message, h topology.Headers) redeliver.DeadMessage {
+	m.ID, h = idOf(&m), h.OfDeadLetter()
 	d := redeliver.DeadMessage{Message: m}
 	for _, death := range rmqtopology.Deaths(m.Headers) {
 		d.Deaths = append(d.Deaths, redeliver.Death(death))
@@ -39,7 +41,10 @@ func ParseDead(m redeliver.Message, h topology.Headers) redeliver.DeadMessage {
 	if len(d.Deaths) > 0 && (d.Reason == "" || d.Deaths[0].Reason != rmqtopology.DeathExpired) {
 		// A copy carries no history, so the newest death is what brought the message here; unless it expired in a hold
 		// queue, after which a library that keeps the history published it.
-		d.Reason = d.Deaths[0].Reason
+		d.Reason, d.FailedAt = d.Deaths[0].Reason, d.Deaths[0].Time
+	} else if m.Headers[HeaderDeadLetterSource] == nil {
+		d.Cause = topology.HeaderText(m.Headers[topology.HeaderCause])
+		d.FailedAt, _ = time.Parse(time.RFC3339, topology.HeaderText(m.Headers[h.LastFailedAt]))
 	}
 	origin := rmqtopology.OriginOf(m.Headers, h)
 	d.OriginalQueue, d.OriginalExchange, d.OriginalRoutingKey = origin.Queue, origin.Exchange, origin.RoutingKey
@@ -49,6 +54,7 @@ func ParseDead(m redeliver.Message, h topology.Headers) redeliver.DeadMessage {
 			d.Reason = deathMoved
 		}
 	}
+	d.Message.OriginalExchange, d.Message.OriginalRoutingKey = d.OriginalExchange, d.OriginalRoutingKey
 	if d.Attempts = attemptsOf(m.Headers, h); d.Attempts > 0 {
 		d.RetryCount = d.Attempts - 1
 	}

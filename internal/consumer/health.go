@@ -29,6 +29,8 @@ type vitals struct {
 	missing map[string]time.Time
 	// setAside are targets that did not take a message, with the failures and the last of them.
 	setAside map[string]*setAsideTrouble
+	// stale says what the work queue does unlike the manifest; "" if this session has seen nothing.
+	stale string
 	// toldFull is when the log said last that max_held is reached.
 	toldFull time.Time
 }
@@ -53,7 +55,7 @@ func newVitals() *vitals {
 func (v *vitals) connect(now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.connected, v.since, v.lost, v.attempts = true, now, nil, 0
+	v.connected, v.since, v.lost, v.attempts, v.stale = true, now, nil, 0, ""
 	if v.phase == phaseNew {
 		v.phase = phaseOpened
 	}
@@ -69,6 +71,12 @@ func (v *vitals) fail(attempt int, why error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.attempts, v.lost = attempt, why
+}
+
+func (v *vitals) markStale(finding string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.stale = finding
 }
 
 // enter begins a phase; "" is the one in which messages are taken.
@@ -176,6 +184,9 @@ func (c *Consumer) Health() redeliver.Health {
 		if now.Sub(t.last) < troubleLasts {
 			degraded("messages could not be set aside in queue %q (%d so far): %v", target, t.count, t.err)
 		}
+	}
+	if v.stale != "" {
+		degraded("the manifest is out of date: queue %q %s; deploy the consumer with the current manifest", c.queue.Name, v.stale)
 	}
 	if c.ready.isPaused() {
 		degraded("it is paused: no message is handled until Resume is called")

@@ -198,20 +198,6 @@ func (p *Policy) FirstSeen(m *redeliver.Message) time.Time {
 	return firstSeen(m, "")
 }
 
-// firstSeen is the time in a header that carries milliseconds since 1970, where
-// the convention has one, else a message's timestamp.
-func firstSeen(m *redeliver.Message, header string) time.Time {
-	if header != "" {
-		if ms, ok := topology.HeaderInteger(m.Headers[header]); ok && ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {
-			return time.UnixMilli(ms)
-		}
-	}
-	if m.Timestamp.Unix() > 0 {
-		return m.Timestamp
-	}
-	return time.Time{}
-}
-
 // Remaining is how much longer a message waits that asked for a delay longer
 // than every hold queue's; 0 where it may be handed out.
 func (p *Policy) Remaining(m *redeliver.Message, now time.Time) time.Duration {

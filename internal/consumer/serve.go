@@ -64,9 +64,14 @@ func (c *Consumer) received(s *session, err error) {
 // admit makes a delivery ready for a worker.
 func (c *Consumer) admit(t *task) {
 	c.counters.delivered.Add(1)
-	t.Message.Topic = c.manifest.Topic
-	t.Message.FirstSeen = c.policy.FirstSeen(&t.Message)
+	c.complete(&t.Message)
 	t.setRetries(c.policy.RetryCount(&t.Delivery))
+	if t.Message.Redelivered && c.policy.trustsBroker() {
+		if remaining := c.checkRedelivery(t); remaining > 0 {
+			c.hold(t, c.policy.hold(c.facts(t), Action{Fate: FateHopped, Verb: VerbAgain, RetryCount: t.retries()}, remaining), true)
+			return
+		}
+	}
 	if c.policy.republishes() {
 		if remaining := c.policy.Remaining(&t.Message, c.clock.Now()); remaining > 0 {
 			c.carryOut(t, c.policy.Hop(c.facts(t), remaining), true)

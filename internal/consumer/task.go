@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"hash/maphash"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -83,6 +84,10 @@ type session struct {
 	number int
 	since  time.Time
 
+	// policy replaces the consumer's once stale has found the manifest out of date.
+	stale  staleCheck
+	policy atomic.Pointer[Policy]
+
 	// received is closed when nothing more is received from it; lost then says why, and is nil after Stop.
 	received chan struct{}
 	lost     error
@@ -109,7 +114,7 @@ func newSession(s Session, number int, now time.Time) *session {
 	leaser, _ := s.(Leaser)
 	holder, _ := s.(Holder)
 	return &session{
-		Session: s, leaser: leaser, holder: holder, number: number, since: now,
+		Session: s, leaser: leaser, holder: holder, number: number, since: now, stale: staleCheck{seed: maphash.MakeSeed()},
 		received: make(chan struct{}), renewing: make(chan struct{}), ended: make(chan struct{}),
 	}
 }

@@ -201,7 +201,7 @@ func (c *Consumer) settle(t *task, o redeliver.Outcome) (spent bool) {
 		c.drop(t, errSessionEnded)
 		return false
 	}
-	c.carryOut(t, c.policy.Decide(c.facts(t), o), false)
+	c.carryOut(t, c.policyOf(t).Decide(c.facts(t), o), false)
 	return false
 }
 
@@ -270,6 +270,9 @@ func (c *Consumer) finish(t *task, a Action) {
 		t.setRetries(max(t.retries(), a.RetryCount))
 		c.renew(t.session)
 		c.drop(t, errSessionEnded)
+	case VerbRequeue, VerbHandBack:
+		c.expect(t, a)
+		c.conclude(t, a)
 	default:
 		c.conclude(t, a)
 	}
@@ -373,7 +376,7 @@ func (c *Consumer) published(t *task, a Action, err error) {
 
 // unpublished goes on with a task whose copy was not taken.
 func (c *Consumer) unpublished(t *task, a Action, err error) {
-	next := c.policy.DecideUnpublished(c.facts(t), a, err)
+	next := c.policyOf(t).DecideUnpublished(c.facts(t), a, err)
 	c.noteUnpublished(t, a, next, err)
 	if next.Hold > 0 {
 		c.hold(t, next, true)

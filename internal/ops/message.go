@@ -20,36 +20,22 @@ type Message struct {
 	redeliver.DeadMessage
 	// Group is its message group, on a broker that has groups.
 	Group string
-	// FailedAt is when it came into the queue, as far as it says so; zero if nothing does.
-	FailedAt time.Time
 }
 
-// NewMessage is a message of the manifest's topic.
+// NewMessage is a message of the manifest's topic. If it does not say when it failed, the time it was first seen stands in.
 func NewMessage(m topology.Manifest, dead redeliver.DeadMessage) Message {
 	dead.Topic = m.Topic
-	return Message{DeadMessage: dead, FailedAt: failedAt(m, &dead)}
-}
-
-// failedAt is when a message came into the queue, as far as it says so: its last death, when a consumer wrote that it
-// failed last, or when it was made. Zero where nothing says so.
-func failedAt(m topology.Manifest, msg *redeliver.DeadMessage) time.Time {
-	for _, death := range msg.Deaths {
-		if !death.Time.IsZero() {
-			return death.Time
-		}
+	if dead.FailedAt.IsZero() {
+		dead.FailedAt = dead.FirstSeen
 	}
-	if name := m.Headers.LastFailedAt; name != "" {
-		if at, err := time.Parse(time.RFC3339, topology.HeaderText(msg.Headers[name])); err == nil {
-			return at
-		}
-	}
-	return msg.Timestamp
+	return Message{DeadMessage: dead}
 }
 
 // MessageView is a message as JSON. Its body is in one of the fields that begin so.
 type MessageView struct {
 	ID                 string          `json:"id"`
 	Reason             string          `json:"reason"`
+	Cause              string          `json:"cause,omitempty"`
 	Error              string          `json:"error,omitempty"`
 	Attempts           int             `json:"attempts,omitempty"`
 	Deaths             int64           `json:"deaths,omitempty"`
@@ -86,7 +72,7 @@ func timeOrNil(t time.Time) *time.Time {
 // NewMessageView is a message as JSON, with the beginning of its body unless full.
 func NewMessageView(msg *Message, full bool) MessageView {
 	v := MessageView{
-		ID: msg.ID, Reason: msg.Reason, Attempts: msg.Attempts, Deaths: msg.DeathCount, OriginalQueue: msg.OriginalQueue,
+		ID: msg.ID, Reason: msg.Reason, Cause: msg.Cause, Attempts: msg.Attempts, Deaths: msg.DeathCount, OriginalQueue: msg.OriginalQueue,
 		OriginalExchange: msg.OriginalExchange, OriginalRoutingKey: msg.OriginalRoutingKey, Group: msg.Group,
 		SetAsideAt: timeOrNil(msg.FailedAt), FirstSeen: timeOrNil(msg.FirstSeen), Timestamp: timeOrNil(msg.Timestamp),
 		Type: msg.Type, ContentType: msg.ContentType, ContentEncoding: msg.ContentEncoding, CorrelationID: msg.CorrelationID, AppID: msg.AppID,

@@ -69,7 +69,8 @@ resource "redeliver_rabbitmq_topic" "orders" {
   dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.orders.name
   parked_queue      = redeliver_rabbitmq_parked_queue.orders.name
   hold_queues       = redeliver_rabbitmq_hold_ladder.orders.queues
-  park              = %q
+  park              = %[1]q
+  dead_letter_via   = %[1]q
   bindings          = [{ exchange = redeliver_rabbitmq_exchange.shop.name, routing_key = "order.*" }]
 }
 locals {

@@ -13,6 +13,8 @@ type Capabilities struct {
 	NativeDeadLetter bool
 	// DiscardByAck: without a dead-letter queue the broker drops no rejected message, so a consumer discards it by an ack.
 	DiscardByAck bool
+	// Routes: a message has an exchange and a routing key, and a copy gets new ones.
+	Routes bool
 	// NativeOrderKey: a message's routing key says which messages of a sequenced topic belong together.
 	NativeOrderKey bool
 	// StopKeepsOrder: after a consumer has stopped receiving, no other one gets the successors of what it still has.

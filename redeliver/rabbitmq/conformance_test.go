@@ -95,6 +95,18 @@ func (c *conforming) Depth(queue string) int {
 	return brokertest.Depth(c.t, c.broker, c.vhost, queue)
 }
 
+func (c *conforming) Outdate(old rmqtopology.Spec) {
+	c.t.Helper()
+	old.VHost = c.vhost
+	doc, err := old.Manifest()
+	if err == nil {
+		c.manifest, err = redeliver.ParseManifest(doc.Encode())
+	}
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
 func (c *conforming) Restore(string) { c.declare() }
 
 func (c *conforming) Until(condition func() (bool, string)) {

@@ -109,7 +109,7 @@ func TestHandleDeadKnowsWhy(t *testing.T) {
 		},
 		"published": {
 			held(topology.Republish), twice,
-			redeliver.DeadMessage{Reason: "rejected: boom", LastError: "rejected: boom", OriginalQueue: "orders", Attempts: 2},
+			redeliver.DeadMessage{Reason: "rejected: boom", LastError: "rejected: boom", OriginalQueue: "orders", OriginalRoutingKey: "orders", Attempts: 2},
 		},
 		"rejected after a hop": {
 			held(topology.Hybrid), twice,

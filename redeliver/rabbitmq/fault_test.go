@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/url"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,6 +22,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
 // consumerTimeout is short enough for a test. Before 4.3 the broker looks for
@@ -303,4 +306,27 @@ func (p *proxy) close() {
 	for _, c := range p.conns {
 		_ = c.Close()
 	}
+}
+
+// The publishing connection fails at the start. The consumer opens anyway, and publishes later.
+func TestFailedProbeDoesNotPreventConsuming(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, parking)
+	cfg := w.config(redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Park(errBoom) }),
+		redeliver.Config{Logger: slog.New(slog.DiscardHandler)})
+	var connections atomic.Int32
+	cfg.Credentials = func(context.Context) (rabbitmq.Credentials, error) {
+		if connections.Add(1) == 1 {
+			return rabbitmq.Credentials{}, errBoom
+		}
+		return rabbitmq.Credentials{User: w.user, Password: w.pass}, nil
+	}
+	c, err := rabbitmq.Open(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	go func() { _ = c.Run(t.Context()) }()
+	w.publish("a")
+	w.drained("orders-parked", "a")
 }

@@ -125,6 +125,8 @@ func TestParkedCopy(t *testing.T) {
 		return key == "x-delivery-count" || key == "x-acquired-count" || key == "CC" || key == "BCC" || strings.Contains(key, "death")
 	})
 	want["x-redeliver-error"], want["x-redeliver-failed-in"] = "unreadable: boom", "orders"
+	want["x-redeliver-cause"], want["x-redeliver-attempts"], want["x-redeliver-failed-at"] = "unreadable", 1, got.Headers["x-redeliver-failed-at"]
+	want["x-redeliver-exchange"], want["x-redeliver-routing-key"] = "", "orders"
 	want["x-redeliver-expiration"], want["x-redeliver-user-id"] = "600000", w.broker.Username()
 	if fmt.Sprint(got.Headers) != fmt.Sprint(want) {
 		t.Errorf("headers\n got %v\nwant %v", got.Headers, want)

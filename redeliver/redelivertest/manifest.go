@@ -51,11 +51,13 @@ type Topic struct {
 	Sequenced bool
 	Shards    int
 
+	// DeadLetterVia is how a message that failed permanently is dead-lettered: "reject" or "publish" on RabbitMQ,
+	// "redrive" or "send" on Amazon SQS. Defaults to the first.
+	DeadLetterVia string
+
 	// The others are about Amazon SQS, where of those above QueueType, MaxPriority and Shards mean nothing, and other
 	// strategies than "in_place" are refused.
 
-	// DeadLetterVia is how what failed for good is dead-lettered: "redrive" or "send". Defaults to "redrive".
-	DeadLetterVia string
 	// VisibilityTimeout is how long a message stays invisible whose consumer is gone. Defaults to 30s.
 	VisibilityTimeout time.Duration
 	// Retention is how long the work queue keeps a message. Defaults to four days.
@@ -115,6 +117,7 @@ func (topic Topic) spec() rmqtopology.Spec {
 	s := rmqtopology.Spec{
 		Identity:       rmqtopology.Identity{Topic: topic.Name, Convention: topology.Convention(topic.Convention)},
 		QueueType:      topology.QueueType(topic.QueueType),
+		DeadLetterVia:  rmqtopology.DeadLetterVia(topic.DeadLetterVia),
 		Sequenced:      topic.Sequenced,
 		SequenceShards: topic.Shards,
 		Retry: topology.RetryPolicy{

@@ -61,7 +61,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	t := sqstransfer.Options{
 		Client: client, Source: sqstransfer.Queue{Name: source.Name, URL: source.URL, ARN: source.ARN}, Target: target,
 		FIFO: doc.WorkQueue.Type == sqstopology.FIFO, Limit: o.Limit, DryRun: o.DryRun, Rate: o.Rate, System: transport.SystemAttributes(),
-		Without: append([]string{doc.Headers.RetryCount, doc.Headers.Attempts, doc.Headers.FirstSeen}, doc.Headers.RetryCountAlso...),
+		Without: append(doc.Headers.Counts(), doc.Headers.FirstSeen),
 	}
 	if o.Filter != nil {
 		t.Filter = func(m *types.Message) bool {

@@ -35,6 +35,11 @@ func SQSInMemory(t *testing.T, spec sqstopology.Spec) Broker {
 
 func newMemory(t *testing.T, doc topology.Manifest, err error, options ...redelivertest.Option) Broker {
 	t.Helper()
+	return &memoryBroker{redelivertest.New(t, parsed(t, doc, err), options...), t}
+}
+
+func parsed(t *testing.T, doc topology.Manifest, err error) redeliver.Manifest {
+	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +47,7 @@ func newMemory(t *testing.T, doc topology.Manifest, err error, options ...redeli
 	if err != nil {
 		t.Fatal(err)
 	}
-	return memoryBroker{redelivertest.New(t, m, options...), t}
+	return m
 }
 
 // memoryBroker implements Broker.
@@ -51,15 +56,15 @@ type memoryBroker struct {
 	t *testing.T
 }
 
-func (b memoryBroker) Exact() bool            { return true }
-func (b memoryBroker) Depth(queue string) int { return len(b.Messages(queue)) }
+func (b *memoryBroker) Exact() bool            { return true }
+func (b *memoryBroker) Depth(queue string) int { return len(b.Messages(queue)) }
 
-func (b memoryBroker) Consume(cfg redeliver.Config, handler redeliver.Handler) Consumer {
+func (b *memoryBroker) Consume(cfg redeliver.Config, handler redeliver.Handler) Consumer {
 	b.t.Helper()
 	return b.Broker.Consume(cfg, handler)
 }
 
-func (b memoryBroker) Until(condition func() (bool, string)) {
+func (b *memoryBroker) Until(condition func() (bool, string)) {
 	b.t.Helper()
 	b.Wait()
 	for begun := b.Now(); ; b.Advance(steps) {
@@ -71,4 +76,10 @@ func (b memoryBroker) Until(condition func() (bool, string)) {
 			b.t.Fatalf("after %s: %s", longest, state)
 		}
 	}
+}
+
+func (b *memoryBroker) Outdate(old rmqtopology.Spec) {
+	b.t.Helper()
+	doc, err := old.Manifest()
+	b.Broker = b.With(parsed(b.t, doc, err)) // queues that exist stay as they are
 }

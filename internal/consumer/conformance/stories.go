@@ -35,6 +35,8 @@ type story struct {
 	// old messages are older than give_up_after by the publisher's timestamp, those that were seen by the convention's header
 	// and without a timestamp. Oversized ones no handler sees.
 	old, seen, oversized bool
+	// millis: the publisher's timestamp counts milliseconds.
+	millis bool
 	// firstCount is the retry count of the first call where a publisher forged it.
 	firstCount func(v variant) int
 	// hops: on a real broker the number of hold queues that it waits in depends on how busy that is.
@@ -59,6 +61,9 @@ func (s story) message(v variant, now time.Time) redeliver.Message {
 	}
 	if s.old {
 		m.Timestamp = now.Add(-giveUpAfter - time.Hour)
+	}
+	if s.millis {
+		m.Timestamp = time.Unix(m.Timestamp.UnixMilli(), 0)
 	}
 	if s.oversized {
 		m.Body = append(m.Body, strings.Repeat("x", maxSize+1)...)
@@ -110,7 +115,7 @@ func stories(v variant, doc topology.Manifest) []story {
 // aged are messages that say how old they are.
 func aged(doc topology.Manifest) []story {
 	retry, ack := redeliver.Retry(errBoom), redeliver.Ack()
-	all := []story{{id: "too old", outcomes: says(retry), old: true}}
+	all := []story{{id: "too old", outcomes: says(retry), old: true}, {id: "too old, in milliseconds", outcomes: says(retry), old: true, millis: true}}
 	if doc.Headers.FirstSeen != "" {
 		long := map[string]any{doc.Headers.FirstSeen: int64(1_600_000_000_000)} // in 2020
 		all = append(all, story{id: "first seen long ago", seen: true, headers: long, outcomes: says(retry, ack)})

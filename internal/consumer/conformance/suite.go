@@ -36,6 +36,7 @@ type Broker interface {
 // Consumer is a consumer that runs.
 type Consumer interface {
 	Stats() redeliver.Stats
+	Health() redeliver.Health
 	// Close shuts it down.
 	Close() error
 }
@@ -61,7 +62,7 @@ func Run(t *testing.T, since43 bool, open, twin Open) {
 			continue
 		}
 		v.own = func(doc topology.Manifest) []story { return append(aged(doc), forgeries(doc)...) }
-		v.run(t, slices.Concat(outcomes(), faults(), production(), ordered()), func(t *testing.T, spec rmqtopology.Spec) stage {
+		v.run(t, slices.Concat(outcomes(), faults(), production(), causes(), stale(), ordered()), func(t *testing.T, spec rmqtopology.Spec) stage {
 			t.Helper()
 			doc, err := spec.Manifest()
 			return newStage(t, spec, doc, err, open, twin)
@@ -73,7 +74,7 @@ func Run(t *testing.T, since43 bool, open, twin Open) {
 func RunSQS(t *testing.T, open, twin OpenSQS) {
 	for _, v := range sqsVariants() {
 		v.own, v.newIDs = attributes, true
-		v.run(t, slices.Concat(outcomes(), production(), ordered()), func(t *testing.T, common rmqtopology.Spec) stage {
+		v.run(t, slices.Concat(outcomes(), production(), causes(), ordered()), func(t *testing.T, common rmqtopology.Spec) stage {
 			t.Helper()
 			spec := v.sqsSpec(common)
 			doc, err := spec.Manifest()

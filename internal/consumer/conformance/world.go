@@ -250,6 +250,11 @@ func (w *world) check(s story, want ending) {
 	if w.ended[s.id] != want.fate {
 		w.t.Errorf("%q was %s, want %s", s.id, w.ended[s.id], want.fate)
 	}
+	for i, c := range calls {
+		if first := calls[0].msg; c.msg.OriginalExchange != first.Exchange || c.msg.OriginalRoutingKey != first.RoutingKey {
+			w.t.Errorf("%q, call %d: the original route is %q, %q; want %q, %q", s.id, i, c.msg.OriginalExchange, c.msg.OriginalRoutingKey, first.Exchange, first.RoutingKey)
+		}
+	}
 	for i, pause := range want.waits {
 		waited := calls[i+1].at.Sub(calls[i].at)
 		asked := s.says(i).Delay()
@@ -320,7 +325,7 @@ func (s *seen) comparable(m redeliver.Message) redeliver.Message {
 	}
 	h := s.doc.Headers
 	headers := maps.Clone(m.Headers)
-	for _, name := range []string{h.FirstSeen, h.FirstFailedAt, h.LastFailedAt, topology.HeaderNotBefore} {
+	for _, name := range []string{h.FirstSeen, h.FirstFailedAt, h.LastFailedAt, topology.HeaderFailedAt, topology.HeaderNotBefore} {
 		delete(headers, name)
 	}
 	deaths, _ := headers[topology.HeaderDeath].([]any)

@@ -74,11 +74,11 @@ func New(emulated string, start time.Time) (*Broker, error) {
 // Provision makes what a topic's manifest describes. What is there already stays
 // as it is.
 func (b *Broker) Provision(m topology.Manifest) error {
-	if m.Retry.Strategy == topology.BrokerDelayed && b.version < v43 {
-		return fmt.Errorf("topic %q has the strategy %s, which needs RabbitMQ %s: emulate that version", m.Topic, topology.BrokerDelayed, rmqtopology.BrokerDelayedSince)
-	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if m.Retry.Strategy == topology.BrokerDelayed && b.version < v43 && b.declared[m.WorkQueue.Name] == nil {
+		return fmt.Errorf("topic %q has the strategy %s, which needs RabbitMQ %s: emulate that version", m.Topic, topology.BrokerDelayed, rmqtopology.BrokerDelayedSince)
+	}
 	for _, q := range m.WorkQueues() {
 		b.declare(m.Broker, q)
 	}

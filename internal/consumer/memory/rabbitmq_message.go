@@ -23,6 +23,7 @@ func (r *rabbitMQ) accept(m redeliver.Message) (*message, error) {
 	}
 	m.Body, m.Headers = bytes.Clone(m.Body), headers
 	m.Topic, m.RetryCount, m.Redelivered, m.FirstSeen = "", 0, false, time.Time{} // no part of a message
+	m.OriginalExchange, m.OriginalRoutingKey = "", ""
 	m.Timestamp = m.Timestamp.Truncate(time.Second)
 	return &message{Message: m}, nil
 }

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -86,7 +86,7 @@ func attributesOf(c consumer.Copy) map[string]any {
 		delete(own, name)
 	}
 	for _, headers := range []map[string]any{own, c.Set} {
-		for _, name := range slices.Sorted(maps.Keys(headers)) {
+		for _, name := range topology.DetailsLast(headers) {
 			_, replaces := made[name]
 			if _, ok := attribute(headers[name]); ok && (replaces || len(made) < maxAttributes) {
 				made[name] = headers[name]

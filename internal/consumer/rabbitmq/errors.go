@@ -114,25 +114,20 @@ func (b *Broker) subscribeError(address string, err error) error {
 	}
 }
 
-// publishError says why messages could not be published to a target.
+// publishError says that a target's exchange is missing, or the permission to write to it.
 func (b *Broker) publishError(target *topology.ManifestTarget, err error) error {
 	name := target.Exchange
 	if name == "" {
 		name = "amq.default"
 	}
 	var e *redeliver.BindError
-	switch {
-	case errors.Is(err, amqp.ErrNoExchange):
+	if errors.Is(err, amqp.ErrNoExchange) {
 		e = b.bindError(redeliver.ErrExchangeNotFound, b.nodes.Address(), fmt.Sprintf(
 			"the consumer declares nothing: apply the Terraform configuration that has queue %q and its exchange", target.Name), err)
-	case errors.Is(err, amqp.ErrForbidden):
+	} else {
 		e = b.bindError(redeliver.ErrPermission, b.nodes.Address(), fmt.Sprintf(
 			"grant the user write permission on the exchange, because messages are published to %q through it "+
 				"(the provider function build_permissions gives the expressions for the role consumer)", target.Name), err)
-	case serverReply(err) != nil, errors.Is(err, amqp.ErrNacked):
-		e = b.bindError(redeliver.ErrRefused, b.nodes.Address(), "", err)
-	default:
-		e = b.bindError(redeliver.ErrUnreachable, b.nodes.Address(), "", err)
 	}
 	e.Exchange = name
 	return e
@@ -149,6 +144,8 @@ func lostError(reply *amqp091.Error) error {
 		// Before RabbitMQ 4.3: "delivery acknowledgement on channel 1 timed out". The text tells it from an unknown delivery
 		// tag, which has the same code; only the log entry depends on it.
 		return &consumer.LostError{Reason: consumer.LostConsumerTimeout, Err: amqp.Said(reply)}
+	case reply.Code == amqp091.NotFound: // the queue was deleted while the consumer was being replaced
+		return &consumer.LostError{Reason: consumer.LostQueueDeleted, Err: amqp.Said(reply)}
 	case reply.Server && reply.Recover:
 		return &consumer.LostError{Reason: consumer.LostChannel, Err: amqp.Said(reply)}
 	default:

@@ -12,7 +12,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 var _ consumer.Publisher = (*Publisher)(nil)
@@ -40,8 +39,8 @@ func NewPublisher(b *Broker) *Publisher {
 	return &Publisher{broker: b, out: amqp.NewPublisher(amqp.Options{Dial: dial, PerKey: true, Channels: targetChannels, OnBlocked: b.cfg.OnBlocked})}
 }
 
-// Check implements consumer.Publisher. A broker that blocks publishers does not
-// answer: that is no reason not to consume.
+// Check implements consumer.Publisher. It fails only for a missing exchange or permission. A broker that blocks
+// publishers, refuses a further connection or does not answer can still be consumed from, and copies are tried later.
 func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarget) error {
 	checked := make(map[string]bool)
 	for _, target := range targets {
@@ -52,13 +51,11 @@ func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarge
 		limited, cancel := context.WithTimeout(ctx, checkTimeout)
 		err := p.out.Probe(limited, target.Exchange)
 		cancel()
-		var bind *redeliver.BindError
-		switch blocked := errors.Is(err, amqp.ErrUnconfirmed) && errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil; {
-		case err == nil, blocked:
-		case errors.As(err, &bind):
-			return bind
-		default:
+		switch {
+		case errors.Is(err, amqp.ErrNoExchange), errors.Is(err, amqp.ErrForbidden):
 			return p.broker.publishError(target, err)
+		case err != nil:
+			return nil // subscribing reports what keeps the consumer from working too
 		}
 	}
 	return nil
@@ -77,7 +74,7 @@ func (p *Publisher) publish(target *topology.ManifestTarget, msg amqp091.Publish
 		}
 		var large *amqp.TooLargeError
 		if errors.As(err, &large) {
-			if msg := large.Message(); shorten(msg.Headers, p.broker.cfg.Headers, large.Size-large.Max) {
+			if msg := large.Message(); shorten(msg.Headers, p.broker.cfg.Headers.OfDeadLetter(), large.Size-large.Max) {
 				p.publish(target, msg, done)
 				return
 			}

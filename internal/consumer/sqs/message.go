@@ -3,7 +3,6 @@ package sqs
 import (
 	"maps"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -166,13 +165,15 @@ func attributesOf(c consumer.Copy) (attributes map[string]types.MessageAttribute
 		delete(own, name)
 	}
 	for _, headers := range []map[string]any{own, c.Set} {
-		for _, name := range slices.Sorted(maps.Keys(headers)) { // which is left out is not by chance
+		for _, name := range topology.DetailsLast(headers) {
 			attribute, ok := attributeOf(headers[name])
 			if !ok || strings.HasPrefix(name, "AWS.") || name == headerTrace {
 				continue
 			}
 			if _, replaces := attributes[name]; !replaces && len(attributes) >= maxAttributes {
-				left = append(left, name)
+				if !topology.IsDetail(name) {
+					left = append(left, name)
+				}
 				continue
 			}
 			attributes[name] = attribute

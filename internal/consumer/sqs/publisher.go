@@ -79,7 +79,10 @@ func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
 func (p *Publisher) pack(c consumer.Copy) (*parcel, error) {
 	attributes, left := attributesOf(c)
 	body := string(c.Message.Body)
-	for _, name := range []string{p.b.cfg.Headers.Error, p.b.cfg.Headers.ErrorType} {
+	if size(body, attributes) > sqsapi.BytesMax {
+		topology.DropDetails(attributes)
+	}
+	for _, name := range []string{p.b.cfg.Headers.OfDeadLetter().Error, p.b.cfg.Headers.ErrorType} {
 		if over := size(body, attributes) - sqsapi.BytesMax; over > 0 && name != "" {
 			if _, set := c.Set[name]; set {
 				delete(attributes, name)

@@ -131,7 +131,7 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 		DryRun: o.DryRun, System: transport.SystemAttributes(), Own: t.own(o.OtherTopics),
 	}
 	if o.Replay { // what counts the retries begins again
-		options.Without = append([]string{t.m.Headers.RetryCount, t.m.Headers.Attempts, t.m.Headers.FirstSeen}, t.m.Headers.RetryCountAlso...)
+		options.Without = append(t.m.Headers.Counts(), t.m.Headers.FirstSeen)
 	}
 	if o.Filter != nil {
 		options.Filter = func(from *types.Message) bool {

@@ -23,6 +23,7 @@ type topicModel struct {
 	Name                types.String `tfsdk:"name"`
 	QueueType           types.String `tfsdk:"queue_type"`
 	DeadLetterQueue     types.String `tfsdk:"dead_letter_queue"`
+	DeadLetterVia       types.String `tfsdk:"dead_letter_via"`
 	ParkedQueue         types.String `tfsdk:"parked_queue"`
 	HoldQueues          types.List   `tfsdk:"hold_queues"`
 	Retry               types.Object `tfsdk:"retry"`
@@ -237,7 +238,7 @@ func (m *topicModel) defaultVia(ctx context.Context) types.String {
 // known.
 func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rmqtopology.Spec, known bool) {
 	extra, known := m.extra(diags)
-	for _, value := range []attr.Value{m.QueueType, m.DeadLetterQueue, m.ParkedQueue, m.HoldQueues, m.Retry, m.Sequenced, m.SequenceShards, m.Park, m.DeliveryLimit, m.MaxPriority, m.AllowMessageLoss, m.Bindings} {
+	for _, value := range []attr.Value{m.QueueType, m.DeadLetterQueue, m.ParkedQueue, m.HoldQueues, m.Retry, m.Sequenced, m.SequenceShards, m.Park, m.DeadLetterVia, m.DeliveryLimit, m.MaxPriority, m.AllowMessageLoss, m.Bindings} {
 		known = known && !value.IsUnknown()
 	}
 	for _, element := range append(m.HoldQueues.Elements(), m.Bindings.Elements()...) {
@@ -251,7 +252,7 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rm
 		DeadLetterQueue: m.DeadLetterQueue.ValueString(), ParkedQueue: m.ParkedQueue.ValueString(),
 		AllowMessageLoss: m.AllowMessageLoss.ValueBool(), DeliveryLimit: int(m.DeliveryLimit.ValueInt64()),
 		Sequenced: m.Sequenced.ValueBool(), SequenceShards: int(m.SequenceShards.ValueInt64()),
-		Park: topology.ParkMode(m.Park.ValueString()), Bindings: m.bindings(ctx),
+		Park: topology.ParkMode(m.Park.ValueString()), DeadLetterVia: rmqtopology.DeadLetterVia(m.DeadLetterVia.ValueString()), Bindings: m.bindings(ctx),
 		MaxPriority: m.maxPriority(), Extra: map[topology.Role]topology.Arguments{topology.RoleWork: extra},
 	}
 	var refs []rmqtopology.HoldRef

@@ -112,6 +112,12 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 					"There is no queue of the topic's own name then. What applications declare has as many (`routing_shards`, 8 unless they say otherwise). " +
 					"Needs RabbitMQ's plugin `" + rmqtopology.ConsistentHashPlugin + "`. Changing it replaces the queues, since keys would move from one to another.",
 			},
+			"dead_letter_via": schema.StringAttribute{
+				Optional: true, Validators: tfutil.OneOf([]rmqtopology.DeadLetterVia{rmqtopology.ViaReject, rmqtopology.ViaPublish}),
+				MarkdownDescription: "How a message that failed permanently reaches the dead-letter queue: `reject` (the broker moves it, and the error is only logged) or " +
+					"`publish` (the consumer publishes it with cause, error, attempts and time, which needs write permission). " +
+					"Defaults to `reject`; the strategy `republish` and the convention `queuey` always publish.",
+			},
 			"park": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.OneOf([]topology.ParkMode{topology.ParkReject, topology.ParkPublish}),
 				MarkdownDescription: "How a consumer that settles in place parks a message: `reject` (dead-letter it, which needs no write permission; the default) or `publish` (publish it to the parked queue). Consumers that `republish` publish where there is a parked queue.",

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // outgoing is a message on its way. It is in the queue of its lane or in the
@@ -171,7 +173,11 @@ func (l *lane) next() (*link, *outgoing) {
 			l.wake.Wait()
 		default:
 			o := l.queue.pop()
-			if limit := k.conn.Config.FrameSize; limit > 0 && o.size > limit {
+			limit := k.conn.Config.FrameSize
+			if limit > 0 && o.size > limit && topology.DropDetails(o.msg.Headers) {
+				o.size, _ = headerSize(l.exchange, o.key, &o.msg) // Publish has checked the rest
+			}
+			if limit > 0 && o.size > limit {
 				refused := o.finish(nil, &TooLargeError{msg: &o.msg, Size: o.size, Max: limit})
 				l.p.mu.Unlock()
 				tell(refused)

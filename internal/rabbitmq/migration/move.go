@@ -218,7 +218,7 @@ func (m *run) moveSome(ctx context.Context, queue string, meanwhile func(context
 			Dial: m.broker.Dial, Source: queue, Exchange: m.names.Branch,
 			Target: target, Capacity: m.capacity.Messages, Bytes: bytes,
 			Route: func(d *amqp091.Delivery) string { return d.RoutingKey },
-			Edit:  keep,
+			Edit:  m.keep,
 			Progress: func(r transfer.Report) {
 				_ = meanwhile(ctx) // it is called again, and what fails then ends the run
 				if err := m.branchLeads(moving, queue); errors.As(err, &astray) {
@@ -267,7 +267,7 @@ func (m *run) counter() *int {
 // So it keeps its dead-letter history, which copies elsewhere do not, and its time to live, which begins again. The
 // branch is a fanout: further routing keys (CC) take a message nowhere else. How often it was delivered the broker counts
 // by itself, from 0; and it lets nobody publish with another's user id, which stays as a header.
-func keep(of *amqp091.Delivery, made *amqp091.Publishing) {
+func (m *run) keep(of *amqp091.Delivery, made *amqp091.Publishing) {
 	headers := maps.Clone(of.Headers)
 	if headers == nil {
 		headers = amqp091.Table{}
@@ -276,6 +276,9 @@ func keep(of *amqp091.Delivery, made *amqp091.Publishing) {
 	delete(headers, topology.HeaderAcquiredCount)
 	if of.UserId != "" {
 		headers[topology.HeaderOriginalUserID] = of.UserId
+	}
+	if _, ok := (topology.Headers{}).RecordedRoute(headers); !ok && m.Queue.Role == topology.RoleWork {
+		topology.Route{Exchange: of.Exchange, RoutingKey: of.RoutingKey}.Record(headers) // the copy comes from the branch
 	}
 	made.Headers, made.Expiration = headers, of.Expiration
 }

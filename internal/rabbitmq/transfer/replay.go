@@ -27,8 +27,13 @@ func Replay(m topology.Manifest, o Options, keepCount bool) Options {
 	default:
 		o.RoutingKey = m.WorkQueue.Name
 	}
-	if !keepCount {
-		o.Edit = func(_ *amqp091.Delivery, made *amqp091.Publishing) { startAgain(m, made, time.Now()) }
+	o.Edit = func(of *amqp091.Delivery, made *amqp091.Publishing) {
+		if origin := rmqtopology.OriginOf(amqp.PlainHeaders(of.Headers), m.Headers); origin.KeyKnown {
+			origin.Record(made.Headers)
+		}
+		if !keepCount {
+			startAgain(m, made, time.Now())
+		}
 	}
 	return o
 }
@@ -61,7 +66,7 @@ func KeepHistory(of *amqp091.Delivery, made *amqp091.Publishing) {
 // startAgain takes what counts a message's retries and its age from a copy.
 func startAgain(m topology.Manifest, made *amqp091.Publishing, now time.Time) {
 	h := m.Headers
-	for _, name := range append([]string{h.RetryCount, h.Attempts, topology.HeaderNotBefore}, h.RetryCountAlso...) {
+	for _, name := range h.Counts() {
 		delete(made.Headers, name)
 	}
 	if _, seen := made.Headers[h.FirstSeen]; seen { // headers that fill a frame have no room for another one

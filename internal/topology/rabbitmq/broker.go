@@ -21,9 +21,9 @@ var Broker = topology.Broker{
 // queues, and their messages are not requeued to be counted.
 func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {
 	if role != topology.RoleWork {
-		return topology.Capabilities{MaxUnacked: topology.InPlaceBound(topology.DefaultConsumerTimeout)}
+		return topology.Capabilities{Routes: true, MaxUnacked: topology.InPlaceBound(topology.DefaultConsumerTimeout)}
 	}
-	c := topology.Capabilities{MaxUnacked: topology.InPlaceBound(time.Duration(m.Retry.ConsumerTimeout))}
+	c := topology.Capabilities{Routes: true, MaxUnacked: topology.InPlaceBound(time.Duration(m.Retry.ConsumerTimeout))}
 	if m.WorkQueue.Type == Quorum {
 		c.Counts = topology.CountsRequeues
 	}

@@ -86,9 +86,9 @@ func death(table map[string]any) Death {
 
 // Origin is where a message of a dead-letter or parked queue failed.
 type Origin struct {
-	// Queue is the queue that it failed in, Exchange and RoutingKey what it had been published with when it came there.
-	// Empty where nothing says so.
-	Queue, Exchange, RoutingKey string
+	// Queue is the queue that it failed in, and Route what it was first published with. Both are empty if unknown.
+	Queue string
+	topology.Route
 	// KeyKnown tells an empty routing key from an unknown one.
 	KeyKnown bool
 }
@@ -97,7 +97,7 @@ type Origin struct {
 // convention's own headers where a consumer published it.
 func OriginOf(headers map[string]any, h topology.Headers) Origin {
 	var o Origin
-	if failed, ok := failedIn(Deaths(headers), h.Error != "" && topology.HeaderText(headers[h.Error]) != ""); ok {
+	if failed, ok := failedIn(Deaths(headers), topology.HeaderText(headers[h.OfDeadLetter().Error]) != ""); ok {
 		o.Queue, o.Exchange = failed.Queue, failed.Exchange
 		if len(failed.RoutingKeys) > 0 {
 			o.RoutingKey, o.KeyKnown = failed.RoutingKeys[0], true
@@ -106,11 +106,11 @@ func OriginOf(headers map[string]any, h topology.Headers) Origin {
 	if o.Queue == "" {
 		o.Queue = topology.HeaderText(headers[topology.HeaderFailedIn])
 	}
-	for name, value := range map[string]*string{h.OriginalQueue: &o.Queue, h.OriginalExchange: &o.Exchange, h.OriginalRoutingKey: &o.RoutingKey} {
-		if header, ok := headers[name]; ok && name != "" {
-			*value = topology.HeaderText(header)
-			o.KeyKnown = o.KeyKnown || name == h.OriginalRoutingKey
-		}
+	if queue, ok := headers[h.OriginalQueue]; ok && h.OriginalQueue != "" {
+		o.Queue = topology.HeaderText(queue)
+	}
+	if route, ok := h.RecordedRoute(headers); ok {
+		o.Route, o.KeyKnown = route, true
 	}
 	return o
 }

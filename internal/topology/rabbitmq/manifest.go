@@ -21,7 +21,7 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 			DelayMin: topology.Duration(s.Retry.DelayMin), DelayMax: topology.Duration(s.Retry.DelayMax),
 			GiveUpAfter: topology.Duration(s.Retry.GiveUpAfter), Jitter: s.Retry.Jitter, ConsumerTimeout: topology.Duration(s.ConsumerTimeout()),
 		},
-		Final: topology.FinalBroker, Park: s.parkMode(), Headers: s.Convention.Headers(),
+		Final: s.final(), Park: s.parkMode(), Headers: s.Convention.Headers(),
 	}
 	if m.Retry.Strategy == topology.Hybrid {
 		m.Retry.HoldFrom = topology.Duration(s.Retry.HoldFromOrDefault())
@@ -31,9 +31,6 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 	}
 	if scheme.holdRoutedBy != nil && len(s.HoldDelays) > 0 {
 		m.RetryExchange = scheme.holdRoutedBy(s.base())
-	}
-	if s.DeadLetterQueue != "" && (scheme.deadExchange == nil || m.Retry.Strategy == topology.Republish) {
-		m.Final = topology.FinalPublish
 	}
 	if s.Sequenced {
 		m.Sequence = &topology.ManifestSequence{Shards: []topology.ManifestQueue{}}

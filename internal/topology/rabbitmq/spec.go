@@ -44,6 +44,9 @@ type Spec struct {
 	// Park says how Park is carried out where messages settle in place; "" is [ParkReject]. [Republish] publishes to the
 	// parked queue wherever there is one.
 	Park topology.ParkMode
+	// DeadLetterVia says how a message that failed permanently reaches the dead-letter queue; "" leaves it to the
+	// strategy and the convention.
+	DeadLetterVia DeadLetterVia
 	// Bindings are the topic's own: where its messages come from. Destination and its type are filled in, which with
 	// shards are those of the exchange that spreads messages over them; order and repetitions do not matter.
 	Bindings []Binding

@@ -1,0 +1,55 @@
+package consumer
+
+import (
+	"math"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// complete fills in the fields of a delivered message that the manifest and the headers decide.
+func (c *Consumer) complete(m *redeliver.Message) {
+	m.Topic, m.ID, m.FirstSeen = c.manifest.Topic, idOf(m), c.policy.FirstSeen(m)
+	m.OriginalExchange, m.OriginalRoutingKey = m.Exchange, m.RoutingKey
+	if route, ok := c.policy.Headers.RecordedRoute(m.Headers); ok {
+		m.OriginalExchange, m.OriginalRoutingKey = route.Exchange, route.RoutingKey
+	}
+}
+
+// idOf returns a message's id: the property, or else shove's header.
+func idOf(m *redeliver.Message) string {
+	const longest = 255 // a copy has the id as a property
+	if m.ID == "" {
+		if id := topology.HeaderText(m.Headers[topology.HeaderMessageID]); len(id) <= longest {
+			return id
+		}
+	}
+	return m.ID
+}
+
+// firstSeen returns the time in a header that counts milliseconds since 1970, or else the time of publishing.
+func firstSeen(m *redeliver.Message, header string) time.Time {
+	if ms, ok := topology.HeaderInteger(named(m.Headers, header)); ok && ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {
+		return time.UnixMilli(ms)
+	}
+	return publishedAt(m)
+}
+
+// publishedAt returns a message's timestamp, or zero. AMQP counts seconds, but many publishers write a smaller unit,
+// which gives a year after 5000. Such a timestamp is read in the unit that fits.
+func publishedAt(m *redeliver.Message) time.Time {
+	const year5000 = 100_000_000_000 // as milliseconds: 1973
+	switch n := m.Timestamp.Unix(); {
+	case n <= 0:
+		return time.Time{}
+	case n < year5000:
+		return m.Timestamp
+	case n < year5000*1e3:
+		return time.UnixMilli(n)
+	case n < year5000*1e6:
+		return time.UnixMicro(n)
+	default:
+		return time.Unix(0, n)
+	}
+}

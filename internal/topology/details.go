@@ -1,0 +1,82 @@
+package topology
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// Detail headers tell more about a copy than its convention does. They are the same under every convention, and no
+// manifest names them. A copy that has no space for them is published without them.
+const (
+	// HeaderCause is the rule that dead-lettered or parked a message, such as "retries exhausted".
+	HeaderCause = "x-redeliver-cause"
+	// HeaderAttempts is the number of its last attempt, from 1.
+	HeaderAttempts = "x-redeliver-attempts"
+	// HeaderFailedAt is when that attempt failed, in RFC 3339.
+	HeaderFailedAt = "x-redeliver-failed-at"
+	// HeaderOriginalExchange and HeaderOriginalRoutingKey are what the message was first published with.
+	HeaderOriginalExchange   = "x-redeliver-exchange"
+	HeaderOriginalRoutingKey = "x-redeliver-routing-key"
+)
+
+// HeaderMessageID is where shove keeps a message's id.
+const HeaderMessageID = "x-message-id"
+
+// IsDetail reports whether a header is a detail header.
+func IsDetail(name string) bool {
+	switch name {
+	case HeaderCause, HeaderAttempts, HeaderFailedAt, HeaderOriginalExchange, HeaderOriginalRoutingKey:
+		return true
+	default:
+		return false
+	}
+}
+
+// DropDetails deletes the detail headers, and reports whether there were any.
+func DropDetails[V any](headers map[string]V) bool {
+	before := len(headers)
+	maps.DeleteFunc(headers, func(name string, _ V) bool { return IsDetail(name) })
+	return len(headers) < before
+}
+
+// DetailsLast lists the names of headers in alphabetical order, with the detail headers at the end.
+func DetailsLast(headers map[string]any) []string {
+	names := slices.Sorted(maps.Keys(headers))
+	details := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !IsDetail(name) })
+	return append(slices.DeleteFunc(names, IsDetail), details...)
+}
+
+// OfDeadLetter returns the headers of a copy in a dead-letter or parked queue: the convention's, and ours for what the
+// convention does not record.
+func (h Headers) OfDeadLetter() Headers {
+	h.Error = cmp.Or(h.Error, Redeliver.Headers().Error)
+	h.Attempts = cmp.Or(h.Attempts, HeaderAttempts)
+	h.LastFailedAt = cmp.Or(h.LastFailedAt, HeaderFailedAt)
+	return h
+}
+
+// Counts lists the headers that a replay removes, so that a message starts again with its first attempt.
+func (h Headers) Counts() []string {
+	return append([]string{h.RetryCount, h.Attempts, HeaderAttempts, HeaderCause, HeaderFailedAt, HeaderNotBefore}, h.RetryCountAlso...)
+}
+
+// Route is the exchange and routing key of a publish.
+type Route struct{ Exchange, RoutingKey string }
+
+// RecordedRoute returns the route that a message was first published with, if an earlier copy recorded it.
+func (h Headers) RecordedRoute(headers map[string]any) (Route, bool) {
+	if key, ok := headers[h.OriginalRoutingKey]; ok && h.OriginalRoutingKey != "" {
+		return Route{HeaderText(headers[h.OriginalExchange]), HeaderText(key)}, true
+	}
+	key, ok := headers[HeaderOriginalRoutingKey]
+	if !ok {
+		return Route{}, false
+	}
+	return Route{HeaderText(headers[HeaderOriginalExchange]), HeaderText(key)}, true
+}
+
+// Record writes the route to the headers of a copy.
+func (r Route) Record(headers map[string]any) {
+	headers[HeaderOriginalExchange], headers[HeaderOriginalRoutingKey] = r.Exchange, r.RoutingKey
+}
