@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	runtimedebug "runtime/debug"
 	"sync/atomic"
 	"time"
 
@@ -12,11 +13,18 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6/tf6server"
 )
 
+// gcPercent trades memory for time. The plugin framework allocates much for each request and keeps little, so collecting
+// at Go's default rate takes a quarter of a plan's CPU time.
+const gcPercent = 400
+
 // Serve serves the provider to Terraform until Terraform ends it. With debug it waits for a debugger, and prints how Terraform
 // attaches to this process.
 func Serve(version string, debug bool) error {
 	if err := quietLogs(); err != nil {
 		return err
+	}
+	if os.Getenv("GOGC") == "" {
+		runtimedebug.SetGCPercent(gcPercent)
 	}
 	inner, err := NewServer(version)
 	if err != nil {
