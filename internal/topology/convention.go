@@ -80,6 +80,8 @@ type naming struct {
 	hold func(base string, tier int, delay time.Duration) string
 	// wholeSeconds: a hold queue's name can only say whole seconds.
 	wholeSeconds bool
+	// numbered: a hold queue is named after its tier and not its delay, so delays may repeat or fall.
+	numbered bool
 	// doubledDelay: the application gives its hold queues twice their delay to live.
 	doubledDelay bool
 	// groups: derived names may carry a consumer group.
@@ -139,6 +141,7 @@ var namings = map[Convention]naming{
 		hold: func(base string, tier int, _ time.Duration) string {
 			return fmt.Sprintf("%s.retry.%d", base, tier+1)
 		},
+		numbered: true,
 		headers: Headers{
 			RetryCount: "x-rabbitkit-retry-count",
 			Error:      "x-rabbitkit-error-message", ErrorType: "x-rabbitkit-error-type", ErrorMax: 512,

@@ -72,26 +72,26 @@ func Tiers(schedule []time.Duration) []time.Duration {
 // same rule picks the attempt's own.
 func TierFor(retryCount, tiers int) int { return max(0, min(retryCount, tiers-1)) }
 
-// ExplicitTier is the first tier whose delay is not shorter than delay: a delay
+// ExplicitTier is the shortest tier whose delay is not shorter than delay: a delay
 // that was asked for is never released early. ok is false where delay is
 // longer than every tier; then no single tier will do (see [NextHop]).
 func ExplicitTier(delays []time.Duration, delay time.Duration) (tier int, ok bool) {
-	for tier, d := range delays {
-		if d >= delay {
-			return tier, true
+	for i, d := range delays {
+		if d >= delay && (!ok || d < delays[tier]) {
+			tier, ok = i, true
 		}
 	}
-	return 0, false
+	return tier, ok
 }
 
 // NextHop is the tier in which a message waits next that still has to wait
-// remaining: the first tier that covers it, else the longest one, after which
+// remaining: the shortest tier that covers it, else the longest one, after which
 // it hops again.
 func NextHop(delays []time.Duration, remaining time.Duration) int {
-	if tier, ok := ExplicitTier(delays, remaining); ok {
+	if tier, ok := ExplicitTier(delays, remaining); ok || len(delays) == 0 {
 		return tier
 	}
-	return max(0, len(delays)-1)
+	return slices.Index(delays, slices.Max(delays))
 }
 
 // GivesUp reports whether a message of the given age is retried no more: from
@@ -125,8 +125,8 @@ func RoundUp(delay, granularity time.Duration) time.Duration {
 	return rounded + granularity
 }
 
-// ValidateDelays refuses delays that are not positive, not strictly ascending,
-// longer than a hold queue can hold, or that the convention cannot name.
+// ValidateDelays refuses delays that are not positive or longer than a hold queue can hold. They must be strictly
+// ascending unless the convention numbers its hold queues.
 func (c Convention) ValidateDelays(delays []time.Duration) error {
 	names := c.naming()
 	longest, why := MaxDelay, "RabbitMQ refuses a queue with a longer one"
@@ -145,6 +145,7 @@ func (c Convention) ValidateDelays(delays []time.Duration) error {
 		case names.wholeSeconds && delay%time.Second != 0:
 			return fmt.Errorf("delay %d is %s: the %s convention names hold queues by whole seconds; use %s",
 				i+1, text, c.OrDefault(), FormatDuration(RoundUp(delay, time.Second)))
+		case names.numbered: // any order
 		case i > 0 && delay == delays[i-1]:
 			return fmt.Errorf("delay %d repeats %s: one hold queue has one delay; leave the duplicate out, the last tier repeats by itself", i+1, text)
 		case i > 0 && delay < delays[i-1]:

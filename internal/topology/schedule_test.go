@@ -122,6 +122,9 @@ func TestExplicitDelays(t *testing.T) {
 		{ladder, "2m1ms", 0, false, 2},
 		{ladder, "24h", 0, false, 2},
 		{"", "1s", 0, false, 0},
+		{"2m 30s 5s", "6s", 1, true, 1},
+		{"5s 2m 30s", "1h", 0, false, 1},
+		{"5s 5s 5s", "1s", 0, true, 0},
 	} {
 		delays, delay := topologytest.Durations(t, tc.ladder), topologytest.Durations(t, tc.delay)[0]
 		if tier, ok := ExplicitTier(delays, delay); tier != tc.tier || ok != tc.ok {

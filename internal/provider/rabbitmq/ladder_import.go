@@ -46,15 +46,15 @@ func warnOfGap(m *holdLadderModel, queues []rmqtopology.Queue, refs []rmqtopolog
 			known = append(known, ref.Delay)
 		}
 	}
-	for _, q := range queues {
-		if ttl, ok := q.Arguments[rmqtopology.ArgMessageTTL].(int64); ok && slices.Contains(left, q.Name) {
+	for _, name := range left {
+		q := queues[slices.IndexFunc(queues, func(q rmqtopology.Queue) bool { return q.Name == name })]
+		if ttl, ok := q.Arguments[rmqtopology.ArgMessageTTL].(int64); ok {
 			behind = append(behind, time.Duration(ttl)*time.Millisecond)
 		}
 	}
-	slices.Sort(behind)
 	diags.AddWarning(fmt.Sprintf("Hold queue %q is not imported", left[0]),
-		fmt.Sprintf("In vhost %q topic %q also has these hold queues, and the ladder has a gap before them, or they are out of order: %s. The delay of what is missing cannot be told from the broker. "+
-			"Say all delays in the import id, shortest first, what is missing in the place of %s, and the next apply makes that:\n  %s", id.VHost, id.Topic, quoted(left), missingDelay,
+		fmt.Sprintf("In vhost %q topic %q also has these hold queues, and the ladder has a gap before them: %s. The delay of what is missing cannot be told from the broker. "+
+			"Say all delays in the import id, in tier order, what is missing in the place of %s, and the next apply makes that:\n  %s", id.VHost, id.Topic, quoted(left), missingDelay,
 			tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: m.params()}.WithParam("delays", strings.Join(slices.Concat(delayTexts(known), []string{missingDelay}, delayTexts(behind)), ","))))
 }
 

@@ -57,7 +57,7 @@ func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 			"delays": schema.ListAttribute{
 				Required: true, ElementType: types.StringType,
 				Validators:          []validator.List{listvalidator.SizeAtLeast(1), listvalidator.ValueStringsAre(tfutil.Duration)},
-				MarkdownDescription: "The tiers' delays, shortest first, such as `[\"5s\", \"30s\", \"2m\"]`.",
+				MarkdownDescription: "The tiers' delays, shortest first, such as `[\"5s\", \"30s\", \"2m\"]`. Under `rabbitkit`, list one delay per retry; they may repeat or fall.",
 			},
 			"jitter_shards": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{int64validator.Between(1, 100)},

@@ -122,11 +122,13 @@ func recogniseHolds(queues []Queue, home string, name func(tier int, delay time.
 		return cmp.Or(cmp.Compare(byName[a], byName[b]), cmp.Compare(a, b))
 	})
 	var refs []HoldRef
-	tier := 0
-	for _, first := range candidates {
-		if name(tier, byName[first], 0) != first {
-			continue
+	for tier := 0; ; tier++ {
+		at := slices.IndexFunc(candidates, func(c string) bool { return name(tier, byName[c], 0) == c })
+		if at < 0 {
+			return refs
 		}
+		first := candidates[at]
+		candidates = slices.Delete(candidates, at, at+1)
 		refs = append(refs, HoldRef{Name: first, Delay: byName[first]})
 		for shard := 1; ; shard++ {
 			split := name(tier, byName[first], shard)
@@ -136,7 +138,5 @@ func recogniseHolds(queues []Queue, home string, name func(tier int, delay time.
 			}
 			refs = append(refs, HoldRef{Name: split, Delay: delay, Shard: shard})
 		}
-		tier++
 	}
-	return refs
 }

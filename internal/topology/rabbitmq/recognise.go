@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -118,7 +119,7 @@ func (id Identity) Unrecognised(queues []Queue, refs []HoldRef) []string {
 			out = append(out, q.Name)
 		}
 	}
-	slices.Sort(out)
+	slices.SortFunc(out, func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) }) // by number
 	return out
 }
 
