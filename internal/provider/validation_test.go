@@ -112,12 +112,6 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
   convention = "queuey"
   delays     = ["5s"]
 }`, "its applications declare hold queues that expire by themselves, on demand"},
-		"shove's whole seconds": {`
-resource "redeliver_rabbitmq_hold_ladder" "orders" {
-  topic      = "orders"
-  convention = "shove"
-  delays     = ["500ms"]
-}`, "whole seconds"},
 		"shards without a factor": {`
 resource "redeliver_rabbitmq_hold_ladder" "orders" {
   topic         = "orders"

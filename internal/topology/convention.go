@@ -78,8 +78,6 @@ type naming struct {
 	deadLetter, parked func(base string) string
 	// hold names the hold queue of tier (from 0).
 	hold func(base string, tier int, delay time.Duration) string
-	// wholeSeconds: a hold queue's name can only say whole seconds.
-	wholeSeconds bool
 	// numbered: a hold queue is named after its tier and not its delay, so delays may repeat or fall.
 	numbered bool
 	// doubledDelay: the application gives its hold queues twice their delay to live.
@@ -99,28 +97,28 @@ func Suffix(s string) func(string) string { return func(base string) string { re
 // arguments change; reserved under every convention.
 const MigratingSuffix = "-migrating"
 
+// holdByDelay names a hold queue in whole seconds if it can, else in milliseconds.
+func holdByDelay(base string, _ int, d time.Duration) string {
+	if d%time.Second == 0 {
+		return fmt.Sprintf("%s-hold-%ds", base, d/time.Second)
+	}
+	return fmt.Sprintf("%s-hold-%dms", base, d/time.Millisecond)
+}
+
 var namings = map[Convention]naming{
 	Redeliver: {
 		deadLetter: Suffix("-dlq"),
 		parked:     Suffix("-parked"),
-		hold: func(base string, _ int, d time.Duration) string {
-			if d%time.Second == 0 {
-				return fmt.Sprintf("%s-hold-%ds", base, d/time.Second)
-			}
-			return fmt.Sprintf("%s-hold-%dms", base, d/time.Millisecond)
-		},
-		headers:  Headers{RetryCount: "x-redeliver-retry-count", FirstSeen: "x-redeliver-first-seen", Error: "x-redeliver-error"},
-		reserved: regexp.MustCompile(`(?s).(-dlq|-parked|-retry|-hold-[0-9]+m?s(\.s[0-9]+)?|-migrating)$`),
+		hold:       holdByDelay,
+		headers:    Headers{RetryCount: "x-redeliver-retry-count", FirstSeen: "x-redeliver-first-seen", Error: "x-redeliver-error"},
+		reserved:   regexp.MustCompile(`(?s).(-dlq|-parked|-retry|-hold-[0-9]+m?s(\.s[0-9]+)?|-migrating)$`),
 	},
 	Shove: {
 		deadLetter: Suffix("-dlq"),
-		hold: func(base string, _ int, d time.Duration) string {
-			return fmt.Sprintf("%s-hold-%ds", base, d/time.Second)
-		},
-		wholeSeconds: true,
-		groups:       true,
-		headers:      Headers{RetryCount: "x-retry-count", RetryCountAlso: []string{"x-shove-retry-count"}},
-		reserved:     regexp.MustCompile(`(?s).(-dlq|-hold-[0-9]+s|-seq-hash|-seq-[0-9]+(-hold-[0-9]+s)?|-migrating)$`),
+		hold:       holdByDelay,
+		groups:     true,
+		headers:    Headers{RetryCount: "x-retry-count", RetryCountAlso: []string{"x-shove-retry-count"}},
+		reserved:   regexp.MustCompile(`(?s).(-dlq|-hold-[0-9]+m?s|-seq-hash|-seq-[0-9]+(-hold-[0-9]+m?s)?|-migrating)$`),
 	},
 	AceMQ: {
 		deadLetter: Suffix(".dlq"),
@@ -195,6 +193,15 @@ func (c Convention) DerivedFrom(name string) (base, ending string) {
 		return "", ""
 	}
 	return name[:match[2]], name[match[2]:]
+}
+
+// Reserved is [Convention.DerivedFrom] for names that users may not choose. The names of shove's millisecond tiers are
+// not reserved, because existing topics may have them.
+func (c Convention) Reserved(name string) (base, ending string) {
+	if c == Shove && strings.HasSuffix(name, "ms") {
+		return "", ""
+	}
+	return c.DerivedFrom(name)
 }
 
 // baseOf is the topic that a queue's name is derived from, or the name itself.

@@ -71,7 +71,7 @@ func (n Names) ValidateGroup() error {
 		return fmt.Errorf("consumer group %q: the %s convention has no consumer groups, only %s has; leave it out",
 			n.ConsumerGroup, n.Convention.OrDefault(), Shove)
 	}
-	if base, ending := n.Convention.DerivedFrom(n.Base()); base != "" {
+	if base, ending := n.Convention.Reserved(n.Base()); base != "" {
 		return fmt.Errorf("consumer group %q: the group's names would start with %q, and under the %s convention a name that ends in %q is derived from a topic itself; "+
 			"give the group another name", n.ConsumerGroup, n.Base(), n.Convention.OrDefault(), ending)
 	}
@@ -86,7 +86,7 @@ func (n Names) ValidateSetAside(role Role, name string) error {
 	}
 	topic := n
 	topic.ConsumerGroup = "" // the topic's own dead-letter queue may be shared by its groups
-	base, _ := n.Convention.DerivedFrom(name)
+	base, _ := n.Convention.Reserved(name)
 	own := base != "" && (base == n.Base() || base == n.Topic) && name != n.DeadLetterQueue() && name != n.ParkedQueue() &&
 		name != topic.DeadLetterQueue()
 	if own || name == n.Topic || name == n.MigratingQueue() {

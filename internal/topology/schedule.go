@@ -142,9 +142,6 @@ func (c Convention) ValidateDelays(delays []time.Duration) error {
 			return fmt.Errorf("delay %d is %s: RabbitMQ counts in whole milliseconds; use %s", i+1, delay, FormatDuration(RoundUp(delay, time.Millisecond)))
 		case delay > longest:
 			return fmt.Errorf("delay %d is %s: delays are at most %s, because %s; shorten it", i+1, text, FormatDuration(longest.Truncate(time.Second)), why)
-		case names.wholeSeconds && delay%time.Second != 0:
-			return fmt.Errorf("delay %d is %s: the %s convention names hold queues by whole seconds; use %s",
-				i+1, text, c.OrDefault(), FormatDuration(RoundUp(delay, time.Second)))
 		case names.numbered: // any order
 		case i > 0 && delay == delays[i-1]:
 			return fmt.Errorf("delay %d repeats %s: one hold queue has one delay; leave the duplicate out, the last tier repeats by itself", i+1, text)

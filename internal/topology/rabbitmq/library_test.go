@@ -27,3 +27,38 @@ func TestRabbitKitDelaysInAnyOrder(t *testing.T) {
 		}
 	}
 }
+
+func TestShoveMillisecondTiers(t *testing.T) {
+	t.Parallel()
+	s := plain(t, topology.Shove)
+	s.HoldDelays = topologytest.Durations(t, "500ms 1500ms 2s")
+	m := manifestOf(t, s)
+	var names []string
+	for _, q := range m.HoldQueues {
+		names = append(names, q.Name)
+	}
+	if got, want := strings.Join(names, " "), "orders-hold-500ms orders-hold-1500ms orders-hold-2s"; got != want {
+		t.Errorf("hold queues are %s, want %s", got, want)
+	}
+	for _, removed := range []string{"orders-hold-200ms", "orders-seq-0-hold-200ms"} {
+		if !m.Owns(removed) {
+			t.Errorf("the topic does not own its removed tier %s", removed)
+		}
+	}
+}
+
+// Names that were valid before shove had millisecond tiers stay valid.
+func TestShoveMillisecondNamesAreNotReserved(t *testing.T) {
+	t.Parallel()
+	for _, change := range []func(*Spec){
+		func(s *Spec) { s.Topic = "orders-hold-500ms" },
+		func(s *Spec) { s.ConsumerGroup = "hold-500ms" },
+		func(s *Spec) { s.DeadLetterQueue = "orders-hold-500ms" },
+	} {
+		s := plain(t, topology.Shove)
+		change(&s)
+		if err := s.Validate(); err != nil {
+			t.Error(err)
+		}
+	}
+}

@@ -82,7 +82,7 @@ func (id Identity) Validate() error {
 	if err := ValidateName("topic", id.Topic); err != nil {
 		return err
 	}
-	if base, ending := convention.DerivedFrom(id.Topic); base != "" {
+	if base, ending := convention.Reserved(id.Topic); base != "" {
 		return fmt.Errorf("topic %q: under the %s convention a name that ends in %q belongs to what is derived from another topic, %q; "+
 			"give the topic another name", id.Topic, convention, ending, base)
 	}

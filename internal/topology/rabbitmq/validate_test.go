@@ -49,7 +49,6 @@ func TestValidateRefuses(t *testing.T) {
 		"microseconds":          {topology.Redeliver, func(s *Spec) { s.HoldDelays[0] = 1500 * time.Microsecond }, []string{"delay 1 is 1.5ms", "whole milliseconds", "use 2ms"}},
 		"too long":              {topology.Redeliver, func(s *Spec) { s.HoldDelays[2] = topology.MaxDelay + time.Millisecond }, []string{"delay 3 is 3650d1ms", "RabbitMQ refuses", "at most 3650d,"}},
 		"too long when doubled": {topology.Queuey, func(s *Spec) { s.Retry.Delays[2] = topology.MaxDelay/2 + second }, []string{"delay 3 is 1825d1s", "queuey", "twice the delay", "at most 1825d,"}},
-		"not whole seconds":     {topology.Shove, func(s *Spec) { s.HoldDelays[0] = 1500 * time.Millisecond }, []string{"delay 1 is 1s500ms", "shove", "whole seconds", "use 2s"}},
 		"repeated delay":        {topology.Redeliver, func(s *Spec) { s.HoldDelays[1] = 5 * second }, []string{"delay 2 repeats 5s", "leave the duplicate out"}},
 		"descending delays":     {topology.Redeliver, func(s *Spec) { s.HoldDelays[1] = second }, []string{"delay 2 (1s)", "before it (5s)", "shortest first"}},
 		"long hold name": {

@@ -83,7 +83,7 @@ func Conventions() []topology.Convention {
 func TopicOf(c topology.Convention, group, queue string) (topic string, role topology.Role, fifo, ok bool) {
 	name, fifo := strings.CutSuffix(queue, fifoSuffix)
 	topic, role = name, topology.RoleWork
-	if base, _ := c.DerivedFrom(name); base != "" {
+	if base, _ := c.Reserved(name); base != "" {
 		topic = base
 		if group != "" {
 			topic, _ = strings.CutSuffix(base, "-"+group)
@@ -121,7 +121,7 @@ func (id Identity) Validate(role topology.Role) error {
 	if derived := (topology.Names{Topic: id.Topic, Convention: convention}).DeadLetterQueue(); strings.Contains(derived, ".") {
 		return fmt.Errorf("convention %q: it calls the dead-letter queue %q, and names on SQS have no dots; use one of %s", convention, derived, topology.QuotedList(Conventions()))
 	}
-	if base, ending := convention.DerivedFrom(id.Topic); base != "" {
+	if base, ending := convention.Reserved(id.Topic); base != "" {
 		return fmt.Errorf("topic %q: under the %s convention a name that ends in %q belongs to what is derived from another topic, %q; "+
 			"give the topic another name", id.Topic, convention, ending, base)
 	}
