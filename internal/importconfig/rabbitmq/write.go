@@ -70,7 +70,7 @@ func (w *configWriter) deadEnd(t importedTopic, kind, label string, role topolog
 	s := rmqtopology.Spec{Identity: t.Identity}
 	// Where the convention leaves the type open, that of the queue is what was asked for.
 	live := w.v.queues[name]
-	if kinds := rmqtopology.QueueTypes(t.Convention); live.Type != kinds[0] && slices.Contains(kinds, live.Type) {
+	if rmqtopology.NeedsWorkQueueType(t.Convention, live.Type) {
 		body.SetAttributeValue("work_queue_type", importconfig.Text(string(live.Type)))
 		s.QueueType = live.Type
 	}

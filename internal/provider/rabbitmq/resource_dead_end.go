@@ -381,7 +381,7 @@ func (r *deadEndResource) recognise(ctx context.Context, admin broker, state *de
 		return err
 	}
 	// Where the convention leaves the type open, that of the queue is what was asked for.
-	if kinds := rmqtopology.QueueTypes(topology.Convention(state.Convention.ValueString())); live.Type != kinds[0] && slices.Contains(kinds, live.Type) {
+	if rmqtopology.NeedsWorkQueueType(topology.Convention(state.Convention.ValueString()), live.Type) {
 		state.WorkQueueType = types.StringValue(string(live.Type))
 	}
 	if objects, err := r.objects(state, nil); err == nil {

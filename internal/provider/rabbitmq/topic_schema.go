@@ -36,7 +36,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			},
 			"queue_type": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.OneOf([]topology.QueueType{rmqtopology.Quorum, rmqtopology.Classic}),
-				MarkdownDescription: "The work queue's type: `quorum` or `classic`. Defaults to the convention's; only `rabbitkit` leaves a choice. Changing it replaces the queue (with `on_argument_change = \"migrate\"`: in place).",
+				MarkdownDescription: "The work queue's type: `quorum` or `classic`. Defaults to the convention's; only `acemq` and `rabbitkit` leave a choice. Changing it replaces the queue (with `on_argument_change = \"migrate\"`: in place).",
 			},
 			"dead_letter_queue": schema.StringAttribute{
 				Optional: true, Validators: tfutil.NameOf("dead-letter queue"),

@@ -2,6 +2,7 @@ package rabbitmq
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -76,7 +77,7 @@ var schemes = map[topology.Convention]scheme{
 		deadType:      Classic,
 	},
 	topology.AceMQ: {
-		workTypes:       []topology.QueueType{Quorum},
+		workTypes:       []topology.QueueType{Quorum, Classic},
 		deadExchange:    constant(acemqDeadLetterExchange),
 		homeExchange:    acemqRetryExchange,
 		sharedExchanges: []string{acemqRetryExchange, acemqDeadLetterExchange},
@@ -108,3 +109,9 @@ func schemeOf(c topology.Convention) scheme { return schemes[c.OrDefault()] }
 
 // QueueTypes returns the work queue's possible types, the default first.
 func QueueTypes(c topology.Convention) []topology.QueueType { return schemeOf(c).workTypes }
+
+// NeedsWorkQueueType reports whether a dead-letter or parked queue has this type only if work_queue_type says so.
+func NeedsWorkQueueType(c topology.Convention, kind topology.QueueType) bool {
+	scheme := schemeOf(c)
+	return scheme.deadType == "" && slices.Index(scheme.workTypes, kind) > 0
+}

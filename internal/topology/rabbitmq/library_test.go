@@ -62,3 +62,15 @@ func TestShoveMillisecondNamesAreNotReserved(t *testing.T) {
 		}
 	}
 }
+
+func TestAceMQClassicWorkQueue(t *testing.T) {
+	t.Parallel()
+	s := plain(t, topology.AceMQ)
+	s.QueueType = Classic
+	if m := manifestOf(t, s); m.WorkQueue.Type != Classic || m.WorkQueue.Arguments[ArgDeadLetterExchange] != acemqDeadLetterExchange {
+		t.Errorf("the work queue is %+v", m.WorkQueue)
+	}
+	if found := RecogniseTopics(s.Identity, liveOf(t, s)); len(found) != 1 || !found[0].WorkQueue {
+		t.Errorf("recognised %+v", found)
+	}
+}
