@@ -239,3 +239,47 @@ resource "redeliver_rabbitmq_dead_letter_queue" "b" {
 	b.mustExist("queues/%s/a-dlq")
 	b.mustBeGone("queues/%s/a-eu-dlq")
 }
+
+// TestLibraryWarnings follows the advice of each warning about a convention's library.
+func TestLibraryWarnings(t *testing.T) {
+	b := setup(t)
+	config := b.provider + `
+resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
+  topic      = "orders"
+  convention = "rabbitkit"
+  # type
+}
+resource "redeliver_rabbitmq_hold_ladder" "orders" {
+  topic      = "orders"
+  convention = "rabbitkit"
+  delays     = ["5s", "30s"]
+}
+resource "redeliver_rabbitmq_topic" "orders" {
+  name              = "orders"
+  convention        = "rabbitkit"
+  queue_type        = "classic"
+  dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.orders.name
+  hold_queues       = redeliver_rabbitmq_hold_ladder.orders.queues
+  retry             = { strategy = "republish", max_retries = 4, last_delay_repeats = true }
+}
+resource "redeliver_rabbitmq_topic" "mails" {
+  name               = "mails"
+  convention         = "shove"
+  allow_message_loss = true
+  max_priority       = 5
+  retry              = { max_retries = 0 }
+  # acknowledge
+}
+`
+	c := b.commandLine(config)
+	out := c.plan()
+	expect(t, out, "library declares another queue type", `"orders.dlq" is a quorum queue`, `work_queue_type = "classic"`)
+	expect(t, out, "library uses more hold queues", `ends before "orders.retry.3"`, `Repeat "30s"`, "until there are 4")
+	expect(t, out, "library declares other arguments", `"mails" has x-max-priority, which shove does not declare`)
+
+	c.configure(strings.NewReplacer("# type", `work_queue_type = "classic"`, `"30s"`, `"30s", "30s", "30s"`,
+		"# acknowledge", `acknowledge_warnings = ["library_arguments"]`).Replace(config))
+	expectNot(t, c.apply(), "Warning: The convention's library")
+	b.mustHave("queue mails", "queue orders", "queue orders.dlq",
+		"queue orders.retry.1", "queue orders.retry.2", "queue orders.retry.3", "queue orders.retry.4")
+}

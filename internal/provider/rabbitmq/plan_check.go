@@ -54,6 +54,7 @@ type planned struct {
 // checkPlan holds what is planned against the live broker, and adds what is wrong: with errors what the broker cannot
 // carry, with warnings what would turn out otherwise than the configuration says. What cannot be asked is said once.
 func (rt *Runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnostics) (ok bool) {
+	p.warnOfLibraryArguments(diags)
 	client, err := rt.asker()
 	if err != nil {
 		rt.sayUnchecked(diags, err)
@@ -79,6 +80,7 @@ func (rt *Runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnos
 	view := client.View()
 	for _, check := range []func(context.Context, *Runtime, *rabbitmqadmin.View, *diag.Diagnostics) error{
 		p.checkReplicas, p.tryQueue, p.checkExisting, p.checkExchanges, p.checkOthers, p.checkPolicies, p.checkConsumers, p.checkCycle, p.checkDefaultType,
+		p.checkDeadLetterType,
 	} {
 		if err := check(ctx, rt, view, diags); err != nil {
 			rt.sayUnchecked(diags, err)

@@ -80,7 +80,7 @@ func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 				}},
 				MarkdownDescription: "The hold queues, to hand over to the topic's `hold_queues`.",
 			},
-			"acknowledge_warnings": tfutil.WarningsAttribute(warningPolicy, warningDefaultType, warningRoute),
+			"acknowledge_warnings": tfutil.WarningsAttribute(warningPolicy, warningDefaultType, warningRoute, warningLibraryArguments),
 			"allow_message_loss": schema.BoolAttribute{
 				Optional:            true,
 				MarkdownDescription: "Accept hold queues whose messages do not come home to the topic because of `ignore_arguments`: they are discarded after their delay. Defaults to `false`.",

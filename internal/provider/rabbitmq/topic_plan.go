@@ -209,6 +209,7 @@ func (r *topicResource) planArguments(ctx context.Context, plan, state *topicMod
 // warn adds the topic's standing warnings that are not acknowledged.
 func (m *topicModel) warn(ctx context.Context, spec rmqtopology.Spec, diags *diag.Diagnostics) {
 	acknowledged := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
+	warnOfMissingTiers(spec, acknowledged, diags)
 	if spec.ParkedQueue != "" && m.Park.ValueString() == string(topology.ParkReject) && !slices.Contains(acknowledged, warningUnusedParkedQueue) {
 		diags.AddAttributeWarning(path.Root("parked_queue"), "Nothing is parked",
 			fmt.Sprintf("Topic %q has the parked queue %q, and under park = %q a consumer dead-letters what it cannot read. Set park = %q, which takes write permission on the route to it, "+

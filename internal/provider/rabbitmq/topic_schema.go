@@ -85,7 +85,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 					},
 					"last_delay_repeats": schema.BoolAttribute{
 						Optional:            true,
-						MarkdownDescription: "Allow fewer delays than retries where each attempt has a hold queue of its own (`rabbitkit`). Defaults to `false`.",
+						MarkdownDescription: "Allow fewer delays than retries where each attempt has a hold queue of its own (`rabbitkit`). Go consumers then reuse the last hold queue. RabbitKit itself does not, so the plan warns: repeat the delay in the ladder to create its queues. Defaults to `false`.",
 					},
 					"hold_from": schema.StringAttribute{
 						Optional: true, Computed: true, Validators: tfutil.DurationText(),
@@ -140,7 +140,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				MarkdownDescription: "Where the topic's messages come from. Not authoritative: bindings made elsewhere stay. Bindings with arguments are `redeliver_rabbitmq_binding` resources. " +
 					"With `sequence_shards` they lead to the exchange that spreads messages over the shards, and a message's routing key is its key.",
 			},
-			"acknowledge_warnings": tfutil.WarningsAttribute(tfutil.WarningForeignDeadEnd, warningUnusedParkedQueue, warningUnusedHoldQueues, warningClassicInPlace, warningPolicy, warningDefaultType, warningCycle, warningRoute),
+			"acknowledge_warnings": tfutil.WarningsAttribute(tfutil.WarningForeignDeadEnd, warningUnusedParkedQueue, warningUnusedHoldQueues, warningClassicInPlace, warningPolicy, warningDefaultType, warningCycle, warningRoute, warningLibraryArguments, warningMissingHoldQueues),
 			"arguments":            argumentsAttribute("the work queue"),
 			"shard_arguments": schema.MapAttribute{
 				Computed: true, ElementType: queueArgumentsType,

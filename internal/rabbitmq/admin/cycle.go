@@ -37,7 +37,8 @@ func (p *Plan) Add(objects rmqtopology.Objects) {
 	}
 }
 
-func (p *Plan) queue(name string) (rmqtopology.Queue, bool) {
+// Queue returns the planned queue of this name.
+func (p *Plan) Queue(name string) (rmqtopology.Queue, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	q, ok := p.queues[name]
@@ -92,7 +93,7 @@ func (w *cycleWalk) from(ctx context.Context, way []string) ([]string, error) {
 
 // routeOf is where a queue sends what it dead-letters; dead is false where that is nowhere.
 func (w *cycleWalk) routeOf(ctx context.Context, name string) (route deadLetterRoute, dead bool, err error) {
-	q, isPlanned := w.plan.queue(name)
+	q, isPlanned := w.plan.Queue(name)
 	live := LiveQueue{Name: name, Arguments: q.Settings()}
 	if !isPlanned {
 		var found bool

@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -72,5 +73,55 @@ func TestAceMQClassicWorkQueue(t *testing.T) {
 	}
 	if found := RecogniseTopics(s.Identity, liveOf(t, s)); len(found) != 1 || !found[0].WorkQueue {
 		t.Errorf("recognised %+v", found)
+	}
+}
+
+func TestLibraryMismatch(t *testing.T) {
+	t.Parallel()
+	five := 5
+	extra := func(role topology.Role, key string, value int) func(*Spec) {
+		return func(s *Spec) { s.Extra = map[topology.Role]topology.Arguments{role: {key: value}} }
+	}
+	mismatches := func(c topology.Convention, change func(*Spec), via func(Objects) Objects) string {
+		s := plain(t, c)
+		change(&s)
+		objects, err := s.Build()
+		if err != nil {
+			t.Fatal(err)
+		}
+		var found []string
+		for _, q := range via(objects).Queues {
+			if extra, missing := q.LibraryMismatch(c); len(extra)+len(missing) > 0 {
+				found = append(found, fmt.Sprint(q.Name, " +", extra, " -", missing))
+			}
+		}
+		return strings.Join(found, ", ")
+	}
+	asArguments := func(o Objects) Objects { return o }
+	for _, c := range topology.Conventions() {
+		if got := mismatches(c, func(*Spec) {}, asArguments); got != "" {
+			t.Errorf("the defaults of %s: %s", c, got)
+		}
+	}
+	for name, test := range map[string]struct {
+		convention topology.Convention
+		change     func(*Spec)
+		want       string
+	}{
+		"shove priorities":  {topology.Shove, func(s *Spec) { s.MaxPriority = &five }, "orders +[x-max-priority] -[]"},
+		"shove shards":      {topology.Shove, func(s *Spec) { s.Sequenced, s.SequenceShards = true, 2 }, ""},
+		"queuey priorities": {topology.Queuey, func(s *Spec) { s.MaxPriority = &five }, ""},
+		"acemq limit":       {topology.AceMQ, func(s *Spec) { s.DeliveryLimit = 30 }, "orders +[x-delivery-limit] -[]"},
+		"acemq sequenced":   {topology.AceMQ, func(s *Spec) { s.Sequenced = true }, "orders +[x-single-active-consumer] -[]"},
+		"dead-letter TTL":   {topology.RabbitKit, extra(topology.RoleDeadLetter, ArgMessageTTL, 9), "orders.dlq +[x-message-ttl] -[]"},
+		"redeliver":         {topology.Redeliver, extra(topology.RoleWork, ArgMaxLength, 9), ""},
+	} {
+		if got := mismatches(test.convention, test.change, asArguments); got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+	got := mismatches(topology.Shove, extra(topology.RoleWork, ArgMaxLength, 9), Objects.ViaPolicy)
+	if want := "orders +[] -[x-dead-letter-exchange x-dead-letter-routing-key]"; !strings.HasSuffix(got, want) {
+		t.Errorf("with settings in policies: got %q, want the suffix %q", got, want)
 	}
 }
