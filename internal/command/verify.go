@@ -21,6 +21,9 @@ drifted and what that means for messages, what a policy overrides, hold queues t
 dead-letter target that is not there. Of a topic on Amazon SQS: queues that are missing, attributes that drifted, dead ends that keep
 messages out or delete them early.
 
+Verify warns about a dead-letter or parked queue that drops messages at its delivery limit.
+A warning does not change the exit code.
+
 It changes nothing and needs the user tag "management" and any permission in the vhost; on Amazon SQS, sqs:GetQueueAttributes. What the user may not see is unknown, never
 missing, and is listed with the reason. The exit code is 0 where everything was seen to be in order and 1 where not, so that it can
 be a step in CI or gate a deployment.`,
@@ -102,6 +105,9 @@ func (a *app) printReport(location string, r verify.Report, all bool) {
 		if i < len(lines) {
 			a.printf("%s", lines[i])
 		}
+	}
+	for _, text := range r.Warnings {
+		a.printf("  %s %s\n", a.styled(warned, "warning:"), shown(text))
 	}
 	for _, text := range r.Unseen {
 		a.printf("  %s %s\n", a.styled(warned, "not seen:"), shown(text))

@@ -104,6 +104,8 @@ type VerifyView struct {
 	Objects []objectView `json:"objects"`
 	Unseen  []string     `json:"unseen"`
 	Notes   []string     `json:"notes"`
+	// Warnings are absent if there are none.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 type objectView struct {
@@ -137,6 +139,7 @@ type effectView struct {
 // NewVerifyView is a report as JSON.
 func NewVerifyView(r verify.Report) VerifyView {
 	view := VerifyView{VHost: r.VHost, Topic: r.Topic, InOrder: r.InOrder(), Objects: make([]objectView, len(r.Objects)), Unseen: append([]string{}, r.Unseen...), Notes: append([]string{}, r.Notes...)}
+	view.Warnings = r.Warnings
 	for i, o := range r.Objects {
 		v := objectView{Kind: o.Kind, Name: o.Name, Role: o.Role, Status: o.Status, Differences: viewsOf(o.Differences), OverriddenBy: []effectView{}, Consumers: o.Consumers}
 		if o.Messages != nil {

@@ -76,6 +76,8 @@ type Report struct {
 	Unseen []string
 	// Notes say what the broker shows to nobody, one sentence each.
 	Notes []string
+	// Warnings describe risks that are not drift. They do not affect [Report.InOrder].
+	Warnings []string
 }
 
 // InOrder reports whether every object was seen to be there as the manifest says.

@@ -31,6 +31,7 @@ type topologyDataModel struct {
 	InOrder  types.Bool   `tfsdk:"in_order"`
 	Objects  types.List   `tfsdk:"objects"`
 	Unseen   types.List   `tfsdk:"unseen"`
+	Warnings types.List   `tfsdk:"warnings"`
 }
 
 var (
@@ -92,6 +93,10 @@ func (*topologyDataSource) Schema(_ context.Context, _ datasource.SchemaRequest,
 					"messages": messagesAttribute(),
 				}},
 			},
+			"warnings": schema.ListAttribute{
+				Computed: true, ElementType: types.StringType,
+				MarkdownDescription: "Risks that are not drift, such as a dead-letter queue that drops messages at its delivery limit. They do not affect `in_order`.",
+			},
 			"unseen": schema.ListAttribute{
 				Computed: true, ElementType: types.StringType,
 				MarkdownDescription: "What the broker does not show to this user, with the reason. Empty where everything was seen.",
@@ -127,12 +132,16 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 		objects[i] = verifiedObject(o)
 	}
 	m.Objects = types.ListValueMust(verifiedType, objects)
-	unseen := make([]attr.Value, len(report.Unseen))
-	for i, text := range report.Unseen {
-		unseen[i] = types.StringValue(text)
-	}
-	m.Unseen = types.ListValueMust(types.StringType, unseen)
+	m.Unseen, m.Warnings = stringList(report.Unseen), stringList(report.Warnings)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
+}
+
+func stringList(texts []string) types.List {
+	values := make([]attr.Value, len(texts))
+	for i, text := range texts {
+		values[i] = types.StringValue(text)
+	}
+	return types.ListValueMust(types.StringType, values)
 }
 
 func verifiedObject(o verify.Object) types.Object {

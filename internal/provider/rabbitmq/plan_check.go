@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,8 @@ const (
 	warningDefaultType = "default_queue_type"
 	// warningCycle: dead letters are meant to come back.
 	warningCycle = "dead_letter_cycle"
+	// warningDeliveryLimit: the queue may drop messages at its delivery limit.
+	warningDeliveryLimit = "delivery_limit"
 )
 
 // movedAdvice is for what exists because the state has it under another address.
@@ -80,7 +83,7 @@ func (rt *Runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnos
 	view := client.View()
 	for _, check := range []func(context.Context, *Runtime, *rabbitmqadmin.View, *diag.Diagnostics) error{
 		p.checkReplicas, p.tryQueue, p.checkExisting, p.checkExchanges, p.checkOthers, p.checkPolicies, p.checkConsumers, p.checkCycle, p.checkDefaultType,
-		p.checkDeadLetterType,
+		p.checkDeadLetterType, p.checkDeliveryLimit,
 	} {
 		if err := check(ctx, rt, view, diags); err != nil {
 			rt.sayUnchecked(diags, err)
@@ -266,6 +269,28 @@ func (p planned) checkPolicies(ctx context.Context, _ *Runtime, view *rabbitmqad
 		diags.AddWarning("A policy contradicts the configuration",
 			fmt.Sprintf("In vhost %q what applies is not what the configuration says:\n%s\nHave the policy not match these queues, or set it no lower than the configuration. "+
 				"If it is meant, say so with acknowledge_warnings = [%q].", p.vhost, strings.Join(texts, "\n"), warningPolicy))
+	}
+	return nil
+}
+
+// checkDeliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit.
+func (p planned) checkDeliveryLimit(ctx context.Context, _ *Runtime, view *rabbitmqadmin.View, diags *diag.Diagnostics) error {
+	q := p.objects.Queues[0]
+	if q.Role == topology.RoleWork || q.Role == topology.RoleHold || slices.Contains(p.acknowledged, warningDeliveryLimit) {
+		return nil
+	}
+	version, versionErr := view.Version(ctx)
+	policies, policiesErr := view.Policies(ctx, p.vhost)
+	live, found, err := view.FindQueue(ctx, p.vhost, q.Name)
+	if err := cmp.Or(versionErr, policiesErr, err); err != nil {
+		return err
+	}
+	if found {
+		q = q.Keeping(p.ignore, mirrored(q.Name, mirrorArguments(live)), version)
+	}
+	if text := (rmqtopology.Deliveries{Queue: q, Policies: policies, Policy: live.Policy}).Warning(version); text != "" {
+		diags.AddWarning("The queue drops messages at its delivery limit",
+			fmt.Sprintf("%s To accept the loss, set acknowledge_warnings = [%q].", text, warningDeliveryLimit))
 	}
 	return nil
 }

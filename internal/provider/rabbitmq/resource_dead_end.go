@@ -96,7 +96,7 @@ func (r *deadEndResource) Schema(ctx context.Context, _ resource.SchemaRequest, 
 				Optional: true, Validators: tfutil.OneOf([]topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum}),
 				MarkdownDescription: "The type of the topic's work queue, where the convention leaves it open and this queue follows it (`rabbitkit`). Defaults to the convention's default.",
 			},
-			"acknowledge_warnings": tfutil.WarningsAttribute(warningBounded, warningPolicy, warningDefaultType, warningCycle, warningLibraryArguments),
+			"acknowledge_warnings": tfutil.WarningsAttribute(warningBounded, warningPolicy, warningDefaultType, warningCycle, warningLibraryArguments, warningDeliveryLimit),
 			"arguments":            argumentsAttribute("the queue"),
 			"policy":               policyAttribute("the queue"),
 			"bindings": schema.SetNestedAttribute{

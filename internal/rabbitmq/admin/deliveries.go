@@ -19,3 +19,9 @@ func (v *View) Deliveries(ctx context.Context, vhost string, q topology.Manifest
 	}
 	return rmqtopology.Deliveries{Queue: rmqtopology.Queue{Name: q.Name, Type: live.Type, Arguments: live.Arguments}, Policies: policies, Policy: live.Policy}, nil
 }
+
+// Version is RabbitMQ's, such as "3.10.8". The broker is asked once.
+func (v *View) Version(ctx context.Context) (string, error) {
+	broker, err := v.c.Ping(ctx)
+	return broker.Version, err
+}

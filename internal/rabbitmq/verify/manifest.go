@@ -157,6 +157,23 @@ func (v *verification) queue(o *verify.Object, want rmqtopology.Queue, policies 
 	if topology.Breaking(o.Differences) || len(o.OverriddenBy) > 0 {
 		o.Status = verify.Drifted
 	}
+	return v.deliveryLimit(rmqtopology.Deliveries{
+		Queue: rmqtopology.Queue{Role: want.Role, Name: live.Name, Type: live.Type, Arguments: live.Arguments}, Policies: policies, Policy: live.Policy,
+	})
+}
+
+// deliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit.
+func (v *verification) deliveryLimit(d rmqtopology.Deliveries) error {
+	if d.Policy != "" && len(d.Policies) == 0 {
+		return nil // the user cannot read the policy, which may raise the limit
+	}
+	version, err := v.view.Version(v.ctx)
+	if unseen, err := v.refused("the broker's version", err); unseen || err != nil {
+		return err
+	}
+	if text := d.Warning(version); text != "" {
+		v.report.Warnings = append(v.report.Warnings, text)
+	}
 	return nil
 }
 

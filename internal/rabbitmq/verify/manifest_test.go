@@ -310,3 +310,26 @@ func TestNobodyAnswers(t *testing.T) {
 		t.Errorf("a report without a broker: %q", statusesOf(r))
 	}
 }
+
+// TestLowDeliveryLimit uses the broker's default limit if it has one, and a policy otherwise.
+func TestLowDeliveryLimit(t *testing.T) {
+	b := setup(t)
+	m, err := spec(topology.RabbitKit, b.vhost).Manifest()
+	b.must(err)
+	b.make(rmqtopology.ObjectsOf(m))
+	setLimit := func(limit int) {
+		b.request(http.MethodPut, "policies", "limit", map[string]any{"pattern": `\.dlq$`, "definition": map[string]int{"delivery-limit": limit}})
+	}
+	hasDefault := brokertest.HasVersion(b.broker, "4.0")
+	if !hasDefault {
+		setLimit(20)
+	}
+	r := b.report(m)
+	if len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], `"orders.dlq" has a delivery limit of 20`) || hasDefault && !r.InOrder() {
+		t.Errorf("warnings %q, findings %q", r.Warnings, statusesOf(r))
+	}
+	setLimit(1_000_000)
+	if r := b.report(m); len(r.Warnings) > 0 || !r.InOrder() {
+		t.Errorf("with a high limit: warnings %q, findings %q", r.Warnings, statusesOf(r))
+	}
+}

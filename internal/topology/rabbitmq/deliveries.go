@@ -65,3 +65,30 @@ func (d Deliveries) Check(version string) error {
 		"and what was delivered by the topic's own queue counts too. Give the queue a limit that nobody reaches, which a policy can where no argument sets a lower one (definition {\"delivery-limit\":%d} for pattern %q)",
 		d.Queue.Name, ErrMayLose, version, limit, deadEndDeliveryLimit, "^"+regexp.QuoteMeta(d.Queue.Name)+"$")
 }
+
+// Warning describes how a dead-letter or parked queue drops messages at its delivery limit. It is "" for other queues,
+// if the limit is high enough, or if the queue has a dead-letter exchange of its own.
+func (d Deliveries) Warning(version string) string {
+	q := d.Queue
+	if !q.keepsFailures() || d.Check(version) == nil ||
+		q.Settings()[ArgDeadLetterExchange] != nil || has(q.Effects(d.Policies, d.Policy), ArgDeadLetterExchange) {
+		return ""
+	}
+	limit, _ := d.Limit(version)
+	return fmt.Sprintf("The %s %q has a delivery limit of %d on RabbitMQ %s. "+
+		"The broker drops a message that is requeued more often, and deliveries from the work queue can count too. "+
+		"One inspection or consumer restart can therefore lose messages. "+
+		"Raise the limit with a policy (definition {\"delivery-limit\":%d}, pattern %q), and remove any lower limit.",
+		q.Role.Text(), q.Name, limit, version, deadEndDeliveryLimit, exactly([]string{q.Name}))
+}
+
+// keepsFailures reports whether the queue is a dead-letter or parked queue.
+func (q Queue) keepsFailures() bool {
+	return q.Role == topology.RoleDeadLetter || q.Role == topology.RoleParked
+}
+
+// isHighLimit reports whether a delivery limit, in canonical JSON, is too high to be reached.
+func isHighLimit(limit string) bool {
+	n, err := strconv.ParseInt(limit, 10, 64)
+	return err == nil && n >= enoughDeliveries
+}

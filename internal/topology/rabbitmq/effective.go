@@ -242,6 +242,8 @@ func (q Queue) Contradictions(effects []Effect) []Effect {
 		case e.Key == ArgOverflow && e.Argument == "":
 			// To drop is the default, and a queue that refuses what it has no room for loses nothing.
 		case e.Key == ArgDeadLetterStrategy && e.Argument == "":
+		case e.Key == ArgDeliveryLimit && e.Argument == "" && q.keepsFailures() && isHighLimit(e.Effective):
+			// This is the fix that [Deliveries.Warning] recommends.
 		case e.Key == ArgDeadLetterKey && q.Settings()[ArgDeadLetterExchange] == nil && !has(effects, ArgDeadLetterExchange):
 			// A key without an exchange routes nothing.
 		default:
