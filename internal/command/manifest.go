@@ -174,7 +174,10 @@ func (a *app) diffCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "diff OLD NEW", Short: "Compare two manifests",
 		Long: `Diff says in what two manifests differ: objects that are only in one, arguments of queues that are in both with what the change means for
-messages, and everything else field by field. The exit code is 1 where they differ.`,
+messages, and everything else field by field. The exit code is 1 where they differ.
+
+If consumers need the new manifest, diff says when to redeploy them. In JSON this is the last entry:
+"what" is "redeploy", and "new" is "after_apply", "before_apply" or "stop_first".`,
 		Example: "  redeliver manifest diff before.json after.json",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 2 {
@@ -188,12 +191,23 @@ messages, and everything else field by field. The exit code is 1 where they diff
 				return err
 			}
 			changes := changesBetween(manifests[0], manifests[1])
+			redeploy := brokers.All.Redeploy(manifests[0], manifests[1])
+			needed := redeploy.Order != topology.RedeployNotNeeded
 			if a.json() {
+				if needed {
+					changes = append(changes, change{What: "redeploy", New: string(redeploy.Order), Meaning: redeploy.Advice})
+				}
 				if err := a.printJSON(changes); err != nil {
 					return err
 				}
 			} else {
 				a.printChanges(changes)
+				if needed {
+					a.printf("\n%s\n", a.styled(warned, "Consumers must be redeployed:"))
+					for line := range strings.SplitSeq(redeploy.Advice, "\n") {
+						a.printf("  %s\n", shown(line))
+					}
+				}
 			}
 			if len(changes) > 0 {
 				return errFindings

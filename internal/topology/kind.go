@@ -14,6 +14,8 @@ type Broker struct {
 	Validate func(Manifest) error
 	// Capabilities are what it does for a consumer of the queue that has a role.
 	Capabilities func(Manifest, Role) Capabilities
+	// Limits are those of the work queue.
+	Limits func(Manifest) Limits
 	// Schedule is a schedule as the broker can carry it out.
 	Schedule func([]time.Duration) ([]time.Duration, error)
 	// Grant is what a role needs on a topic.

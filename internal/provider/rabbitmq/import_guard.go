@@ -13,37 +13,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
-// What a run imports, or moves in from another provider, is somebody's live queue, and what was meant is that it stays.
-//
-// importedKey is where the refresh of an import notes that it was one, in the private state; the refresh of the next run
-// forgets it.
-const importedKey = "imported"
-
-var (
-	yes = []byte("true")
-	no  = []byte("false")
-)
-
-// noteImported is called by every Read.
-func noteImported(ctx context.Context, imported bool, resp *resource.ReadResponse) {
-	switch {
-	case resp.Private == nil: // a list, which keeps no state
-	case imported:
-		resp.Diagnostics.Append(resp.Private.SetKey(ctx, importedKey, yes)...)
-	case noted(ctx, resp.Private, importedKey):
-		resp.Diagnostics.Append(resp.Private.SetKey(ctx, importedKey, no)...)
-	}
-}
-
-func noted(ctx context.Context, private tfutil.PrivateState, key string) bool {
-	value, _ := private.GetKey(ctx, key)
-	return string(value) == string(yes)
-}
-
 // guardImport refuses a replacement in the very run that imports: a configuration of another convention, say, would delete the queue
 // where it is empty.
 func guardImport(ctx context.Context, vhost, queue string, adopt types.Bool, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	if noted(ctx, req.Private, importedKey) && !adopt.ValueBool() {
+	if tfutil.WasImported(ctx, req.Private) && !adopt.ValueBool() {
 		resp.Diagnostics.AddAttributeError(path.Root("arguments"), fmt.Sprintf("Queue %q is imported and would be replaced", queue),
 			fmt.Sprintf("Queue %q in vhost %q differs from the configuration that imports it, and RabbitMQ cannot change a queue's arguments. %s", queue, vhost, importAdvice))
 	}
@@ -55,7 +28,7 @@ const importAdvice = "Write the configuration as the queue is: import it under t
 // warnOfKeptBindings says that Update leaves the bindings which a run imports and its configuration lacks. Nobody knows whose
 // they are: a binding resource may have them, and a publisher rely on them.
 func (m *topicModel) warnOfKeptBindings(ctx context.Context, state *topicModel, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
-	if !noted(ctx, req.Private, importedKey) || m.Bindings.IsUnknown() {
+	if !tfutil.WasImported(ctx, req.Private) || m.Bindings.IsUnknown() {
 		return
 	}
 	kept := without(state.bindings(ctx), m.bindings(ctx))

@@ -330,7 +330,7 @@ func (r *deadEndResource) Read(ctx context.Context, req resource.ReadRequest, re
 	}
 	vhost := state.VHost.ValueString()
 	r.rt.See(tfutil.ObjectKey("queue", vhost, state.Name.ValueString()))
-	noteImported(ctx, state.Arguments.IsNull(), resp)
+	tfutil.NoteImported(ctx, state.Arguments.IsNull(), resp)
 	live, err := admin.Queue(ctx, vhost, state.Name.ValueString())
 	gone, migrating := errors.Is(err, rabbitmqadmin.ErrNotFound), false
 	if err == nil || gone {

@@ -267,7 +267,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	}
 	vhost, imported := state.VHost.ValueString(), state.Arguments.IsNull()
 	r.rt.See(queueKeys(vhost, state.workQueues())...)
-	noteImported(ctx, imported, resp)
+	tfutil.NoteImported(ctx, imported, resp)
 	if imported {
 		err := r.recogniseShards(ctx, admin, &state)
 		if AddBrokerError(&resp.Diagnostics, "Could not import the topic", err); err != nil {
@@ -362,7 +362,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	if err == nil {
 		err = r.rt.repairPolicies(ctx, vhost, plan.MergePolicy.ValueBool(), plan.DeleteNonEmpty.ValueBool(), objects.Queues)
 	}
-	if err == nil && !noted(ctx, req.Private, importedKey) { // see warnOfKeptBindings
+	if err == nil && !tfutil.WasImported(ctx, req.Private) { // see warnOfKeptBindings
 		// Bindings are not authoritative: only those that this resource made and makes no more are removed.
 		err = r.unbind(ctx, vhost, without(state.bindings(ctx), objects.Bindings))
 	}

@@ -108,6 +108,9 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		}
 		guardImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)
 	}
+	if state != nil {
+		tfutil.WarnOfRedeploy(ctx, req.Private, rmqtopology.Broker, state.Manifest, plan.Manifest, &resp.Diagnostics)
+	}
 	if state != nil && len(resp.RequiresReplace) == 0 {
 		plan.warnOfKeptBindings(ctx, state, req, &resp.Diagnostics)
 	}

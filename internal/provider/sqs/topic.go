@@ -89,6 +89,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		was, _ := state.spec(ctx, p.place, &diag.Diagnostics{})
 		configured, _ := was.Attributes()
 		p.end(ctx, attributes, configured)
+		tfutil.WarnOfRedeploy(ctx, req.Private, sqstopology.Broker, state.Manifest, plan.Manifest, &resp.Diagnostics)
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 }
@@ -208,6 +209,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		return
 	}
 	imported := state.Attributes.IsNull()
+	tfutil.NoteImported(ctx, imported, resp)
 	live, place, found, ok := r.rt.readSQS(ctx, &state.partModel, state.workQueue().ValueString(), &resp.Diagnostics)
 	if !ok {
 		return

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
@@ -49,4 +50,24 @@ func DeleteAnyway(ctx context.Context, private PrivateState, state types.Bool) b
 // ClearPassed makes a refused Delete forget what its plan passed.
 func ClearPassed(ctx context.Context, private PrivateState, diags *diag.Diagnostics) {
 	diags.Append(private.SetKey(ctx, passedKey, []byte("null"))...)
+}
+
+// importedKey marks a resource that this run imports, or moves in from another provider. The next refresh clears it.
+const importedKey = "imported"
+
+// NoteImported records in a Read whether the resource is being imported.
+func NoteImported(ctx context.Context, imported bool, resp *resource.ReadResponse) {
+	switch {
+	case resp.Private == nil: // a list, which keeps no state
+	case imported:
+		resp.Diagnostics.Append(resp.Private.SetKey(ctx, importedKey, []byte("true"))...)
+	case WasImported(ctx, resp.Private):
+		resp.Diagnostics.Append(resp.Private.SetKey(ctx, importedKey, []byte("false"))...)
+	}
+}
+
+// WasImported reports whether this run imports the resource.
+func WasImported(ctx context.Context, private PrivateState) bool {
+	value, _ := private.GetKey(ctx, importedKey)
+	return string(value) == "true"
 }

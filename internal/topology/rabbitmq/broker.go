@@ -10,6 +10,10 @@ import (
 // Broker is the broker's entry in the table of brokers.
 var Broker = topology.Broker{
 	Name: Name, Title: "RabbitMQ", Validate: validateManifest, Capabilities: capabilities, Draw: draw,
+	Limits: func(m topology.Manifest) topology.Limits {
+		limit, limited := DeliveriesOf(m.WorkQueue).Limit("4")
+		return topology.Limits{Redeliveries: limit, Limited: limited}
+	},
 	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
 	Grant: func(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
 		permissions, err := Permissions(m, role)

@@ -10,6 +10,10 @@ import (
 var Broker = topology.Broker{
 	Name: Name, Title: "Amazon SQS", Validate: validateManifest, Capabilities: capabilities, Draw: draw,
 	Schedule: WholeSeconds,
+	Limits: func(m topology.Manifest) topology.Limits {
+		receives := int64(MaxReceiveCount(m))
+		return topology.Limits{Redeliveries: receives - 1, Limited: receives > 0, Lease: Attributes(m.WorkQueue.Attributes).VisibilityTimeout()}
+	},
 	Grant: func(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
 		policy, notes, err := IAMPolicy(m, role)
 		return topology.Grant{PermissionSet: topology.PermissionSet{Notes: notes}, Policy: policy}, err

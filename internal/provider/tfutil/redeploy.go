@@ -1,0 +1,29 @@
+package tfutil
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// WarnOfRedeploy warns if consumers need the planned manifest, and gives the order. It is silent if a manifest is null
+// or unknown, and during an import, whose manifest no consumer has.
+func WarnOfRedeploy(ctx context.Context, private PrivateState, broker topology.Broker, state, plan types.String, diags *diag.Diagnostics) {
+	if state.Equal(plan) || WasImported(ctx, private) {
+		return
+	}
+	brokers := topology.Brokers{broker}
+	before, beforeErr := brokers.Decode([]byte(state.ValueString()))
+	after, afterErr := brokers.Decode([]byte(plan.ValueString()))
+	if beforeErr != nil || afterErr != nil {
+		return
+	}
+	if r := brokers.Redeploy(before, after); r.Order != topology.RedeployNotNeeded {
+		// The summary names the topic because Terraform shows only the first of several warnings with one summary.
+		diags.AddWarning(fmt.Sprintf("Consumers of topic %q must be redeployed", before.Topic), r.Advice)
+	}
+}

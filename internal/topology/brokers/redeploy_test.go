@@ -1,0 +1,96 @@
+package brokers
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+)
+
+func TestRedeploy(t *testing.T) {
+	t.Parallel()
+	type (
+		rmqSpec = rmqtopology.Spec
+		sqsSpec = sqstopology.Spec
+	)
+	must := func(m topology.Manifest, err error) topology.Manifest {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return m
+	}
+	retry := topology.RetryPolicy{MaxRetries: 2, Delays: []time.Duration{time.Second}}
+	rmq := func(change func(*rmqSpec)) topology.Manifest {
+		s := rmqSpec{Identity: rmqtopology.Identity{Topic: "orders"}, DeadLetterQueue: "dead", Retry: retry}
+		change(&s)
+		return must(s.Manifest())
+	}
+	sqs := func(change func(*sqsSpec)) topology.Manifest {
+		s := sqsSpec{Identity: sqstopology.Identity{Topic: "orders", Region: "eu-central-1", Account: "123456789012"}, DeadLetterQueue: "dead", Retry: retry}
+		change(&s)
+		return must(s.Manifest())
+	}
+	ladder := func(c topology.Convention, strategy topology.Strategy, delays ...time.Duration) topology.Manifest {
+		return rmq(func(s *rmqSpec) {
+			s.Convention, s.HoldDelays, s.Retry = c, delays, topology.RetryPolicy{Strategy: strategy, MaxRetries: 1}
+		})
+	}
+	typed := func(kind topology.QueueType) topology.Manifest {
+		return rmq(func(s *rmqSpec) { s.Convention, s.QueueType = topology.RabbitKit, kind })
+	}
+	argument := func(key string, value int) topology.Manifest {
+		return rmq(func(s *rmqSpec) { s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {key: value}} })
+	}
+	inPlace, queue := rmq(func(*rmqSpec) {}), sqs(func(*sqsSpec) {})
+	republish := ladder("", topology.Republish, time.Second)
+	const (
+		none   = topology.RedeployNotNeeded
+		after  = topology.RedeployAfterApply
+		before = topology.RedeployBeforeApply
+		stop   = topology.RedeployStopFirst
+	)
+	for name, test := range map[string]struct {
+		old, changed topology.Manifest
+		// order is for the change, and reverse for undoing it.
+		order, reverse topology.RedeployOrder
+		says           string
+	}{
+		"nothing":        {inPlace, inPlace, none, none, ""},
+		"binding":        {inPlace, rmq(func(s *rmqSpec) { s.Bindings = []rmqtopology.Binding{{Source: "shop"}} }), none, none, ""},
+		"length limit":   {inPlace, argument(rmqtopology.ArgMaxLength, 9), none, none, ""},
+		"delivery limit": {inPlace, rmq(func(s *rmqSpec) { s.DeliveryLimit = 70 }), none, none, ""},
+		"more retries":   {inPlace, rmq(func(s *rmqSpec) { s.Retry.MaxRetries = 5 }), after, after, "old settings"},
+		"many retries":   {inPlace, rmq(func(s *rmqSpec) { s.Retry.MaxRetries = 60 }), after, before, "expect 60 retries, and the queue allows 50"},
+		"broker delays": {inPlace, rmq(func(s *rmqSpec) {
+			s.Retry = topology.RetryPolicy{Strategy: topology.BrokerDelayed, MaxRetries: 2, DelayMin: time.Second, DelayMax: time.Minute}
+		}), after, before, "expect the broker to delay"},
+		"classic":         {typed(rmqtopology.Quorum), typed(rmqtopology.Classic), before, after, "expect the queue to count"},
+		"shorter timeout": {inPlace, argument(rmqtopology.ArgConsumerTimeout, 60_000), before, after, "consumer timeout of 1m"},
+		"republish":       {inPlace, republish, after, before, "write permissions"},
+		"added tier":      {republish, ladder("", topology.Republish, time.Second, time.Minute), after, before, `"orders-hold-60s"`},
+		"replaced tier":   {republish, ladder("", topology.Republish, time.Minute), stop, stop, `"orders-hold-1s"`},
+		"unused ladder":   {ladder("", topology.InPlace, time.Second), ladder("", topology.InPlace, time.Minute), after, after, "old settings"},
+		"longer tier":     {ladder(topology.RabbitKit, topology.Republish, time.Second), ladder(topology.RabbitKit, topology.Republish, time.Minute), after, before, "shorter delay"},
+		"parking":         {inPlace, rmq(func(s *rmqSpec) { s.ParkedQueue, s.Park = "parked", topology.ParkPublish }), after, before, `"parked"`},
+		"sequenced":       {inPlace, rmq(func(s *rmqSpec) { s.Sequenced = true }), after, after, "old settings"},
+		"renamed":         {inPlace, rmq(func(s *rmqSpec) { s.Topic = "sales" }), stop, stop, "wrong queues"},
+		"another broker":  {inPlace, queue, stop, stop, "wrong queues"},
+		"SQS delay":       {queue, sqs(func(s *sqsSpec) { s.Delay = time.Second }), none, none, ""},
+		"SQS visibility":  {queue, sqs(func(s *sqsSpec) { s.VisibilityTimeout = time.Hour }), after, after, "old settings"},
+		"SQS retries":     {queue, sqs(func(s *sqsSpec) { s.Retry.MaxRetries = 0 }), before, after, "expect 2 retries, and the queue allows 0"},
+		"SQS retention":   {queue, sqs(func(s *sqsSpec) { s.Retention = time.Hour }), before, after, "retention of 1h"},
+		"SQS sends":       {queue, sqs(func(s *sqsSpec) { s.DeadLetterVia = sqstopology.ViaSend }), after, after, "write permissions"},
+		"SQS without DLQ": {queue, sqs(func(s *sqsSpec) { s.DeadLetterQueue, s.AllowMessageLoss = "", true }), before, after, "expect the queue to dead-letter"},
+	} {
+		if got := All.Redeploy(test.old, test.changed); got.Order != test.order || !strings.Contains(got.Advice, test.says) {
+			t.Errorf("%s: got %+v, want %q with %q", name, got, test.order, test.says)
+		}
+		if got := All.Redeploy(test.changed, test.old); got.Order != test.reverse {
+			t.Errorf("%s, undone: got %+v, want %q", name, got, test.reverse)
+		}
+	}
+}

@@ -1,0 +1,187 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// RedeployOrder says when consumers must get a new manifest, relative to the apply that changes their topic.
+type RedeployOrder string
+
+// The orders.
+const (
+	// RedeployNotNeeded: consumers behave the same with either manifest.
+	RedeployNotNeeded RedeployOrder = ""
+	// RedeployAfterApply: running consumers keep working, with the old settings.
+	RedeployAfterApply RedeployOrder = "after_apply"
+	// RedeployBeforeApply: only the new manifest works both before and after the apply.
+	RedeployBeforeApply RedeployOrder = "before_apply"
+	// RedeployStopFirst: neither manifest works both before and after the apply.
+	RedeployStopFirst RedeployOrder = "stop_first"
+)
+
+// Redeploy is what a change of a manifest requires of the topic's consumers.
+type Redeploy struct {
+	Order RedeployOrder
+	// Advice gives the reasons and the steps, one sentence per line.
+	Advice string
+}
+
+// Redeploy compares a topic's manifests before and after a change. Both were decoded, or made by a spec.
+func (b Brokers) Redeploy(before, after Manifest) Redeploy {
+	old, changed := b.consumerView(before), b.consumerView(after)
+	late, early := old.problemsOn(changed), changed.problemsOn(old)
+	var lines []string
+	for _, problem := range late {
+		lines = append(lines, "After the apply, consumers with the old manifest "+problem+".")
+	}
+	for _, problem := range early {
+		lines = append(lines, "Before the apply, consumers with the new manifest "+problem+".")
+	}
+	var order RedeployOrder
+	switch {
+	case len(late) > 0 && len(early) > 0:
+		order = RedeployStopFirst
+		lines = append(lines, "Stop the consumers, apply, then start them with the new manifest.",
+			"To avoid the stop, split the change: first add, then redeploy, then remove.")
+	case len(late) > 0:
+		order = RedeployBeforeApply
+		lines = append(lines, "Redeploy the consumers with the new manifest first, then apply.")
+	case len(early) > 0 || old.settings() != changed.settings():
+		order = RedeployAfterApply
+		lines = append(lines, "Running consumers keep their old settings.", "Apply first, then redeploy the consumers with the new manifest.")
+	default:
+		return Redeploy{}
+	}
+	if !slices.Equal(old.writes(), changed.writes()) && len(changed.targets()) > 0 {
+		lines = append(lines, "Check the consumers' write permissions before you redeploy: see `redeliver permissions`.")
+	}
+	return Redeploy{order, strings.Join(lines, "\n")}
+}
+
+// Limits are the settings of a work queue that matter to consumers besides its [Capabilities].
+type Limits struct {
+	// Redeliveries is how often the queue redelivers a message, if Limited.
+	Redeliveries int64
+	Limited      bool
+	// Lease is how long a consumer asks the broker to hide a received message; 0 if the broker needs no lease.
+	Lease time.Duration
+}
+
+// consumerView is a manifest with what its broker does for consumers.
+type consumerView struct {
+	Manifest
+	Capabilities
+	Limits
+}
+
+func (b Brokers) consumerView(m Manifest) consumerView {
+	capabilities := b.Capabilities(m, RoleWork)
+	broker, _ := b.Find(m.Broker) // Capabilities found it
+	return consumerView{m, capabilities, broker.Limits(m)}
+}
+
+// problemsOn lists what goes wrong if consumers with this manifest run on the topology that live describes.
+func (v consumerView) problemsOn(live consumerView) []string {
+	if !slices.Equal(v.sources(), live.sources()) {
+		return []string{"consume from the wrong queues"}
+	}
+	var problems []string
+	add := func(applies bool, format string, args ...any) {
+		if applies {
+			problems = append(problems, fmt.Sprintf(format, args...))
+		}
+	}
+	var missing []string
+	for _, t := range v.targets() {
+		if !slices.ContainsFunc(live.queues(), func(q target) bool { return q.route == t.route && q.delay >= t.delay }) {
+			missing = append(missing, t.route.queue)
+		}
+	}
+	add(len(missing) > 0, "publish to queues that the topic lacks or that have a shorter delay: %s", QuotedList(missing))
+	add(v.Retry.Strategy == BrokerDelayed && live.Retry.Strategy != BrokerDelayed, "expect the broker to delay retries, and it does not")
+	brokerCounts := v.Counts == CountsDeliveries || v.Counts == CountsRequeues && v.Sequence == nil && v.Retry.Strategy != Republish
+	add(brokerCounts && live.Counts == CountsNothing, "expect the queue to count retries, and it does not")
+	add(brokerCounts && live.Limited && live.Redeliveries < int64(v.Retry.MaxRetries),
+		"expect %d retries, and the queue allows %d", v.Retry.MaxRetries, live.Redeliveries)
+	add(v.NativeDeadLetter && v.Final == FinalBroker && !live.NativeDeadLetter, "expect the queue to dead-letter failed messages, and it does not")
+	add(live.MaxUnacked < v.MaxUnacked, "can hold messages beyond the consumer timeout of %s", live.Retry.ConsumerTimeout)
+	add(live.Retention < v.Retention, "can delay messages beyond the retention of %s", FormatDuration(live.Retention))
+	return problems
+}
+
+// settings is everything that consumers act on, in a comparable form. It leaves out bindings and most arguments.
+func (v consumerView) settings() string {
+	var receives int64 // consumers act on the limit only if every delivery counts
+	if v.Counts == CountsDeliveries {
+		receives = v.Redeliveries
+	}
+	return fmt.Sprint(CanonicalJSON(v.Retry), v.Headers, v.Capabilities, receives, v.Lease, v.Sequence != nil, v.targets(), v.deadLetter())
+}
+
+// route is how a queue is reached.
+type route struct{ queue, url, exchange string }
+
+// target is a queue that consumers can publish to. Only hold queues have a delay.
+type target struct {
+	route route
+	delay time.Duration
+}
+
+// sources identifies the queues that are consumed.
+func (v consumerView) sources() []string {
+	sources := []string{v.Broker, v.VHost}
+	for _, q := range v.WorkQueues() {
+		sources = append(sources, q.Name, q.URL)
+	}
+	return sources
+}
+
+// queues are the topic's hold, dead-letter and parked queues.
+func (v consumerView) queues() []target {
+	return slices.Concat(v.holds(), v.deadLetter(), targetOf(v.Parked))
+}
+
+// targets are the queues that consumers publish to.
+func (v consumerView) targets() []target {
+	var targets []target
+	if v.Retry.Strategy == Republish || v.Retry.Strategy == Hybrid {
+		targets = v.holds()
+	}
+	if v.Final == FinalPublish {
+		targets = append(targets, v.deadLetter()...)
+	}
+	if v.Park == ParkPublish {
+		targets = append(targets, targetOf(v.Parked)...)
+	}
+	return targets
+}
+
+// writes identifies what consumers need write permission for: exchanges or, if the broker has none, queues.
+func (v consumerView) writes() []string {
+	var writes []string
+	for _, t := range v.targets() {
+		writes = append(writes, t.route.exchange+t.route.url)
+	}
+	slices.Sort(writes)
+	return slices.Compact(writes)
+}
+
+func (v consumerView) holds() []target {
+	holds := make([]target, len(v.HoldQueues))
+	for i, q := range v.HoldQueues {
+		holds[i] = target{route{queue: q.Name, exchange: v.RetryExchange}, time.Duration(q.Delay)}
+	}
+	return holds
+}
+
+func (v consumerView) deadLetter() []target { return targetOf(v.DeadLetter) }
+
+func targetOf(t *ManifestTarget) []target {
+	if t == nil {
+		return nil
+	}
+	return []target{{route: route{t.Name, t.URL, t.Exchange}}}
+}
