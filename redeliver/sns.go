@@ -6,8 +6,9 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
-	"reflect"
+	"strings"
 )
 
 // ErrSNSEnvelope is why [JSONCodec] refuses a notification of Amazon SNS that is still in its envelope. The message is
@@ -60,10 +61,14 @@ func envelopeOf(body []byte) (*envelope, bool) {
 // message.
 func missesEnvelope[T any](body []byte) bool {
 	e, ok := envelopeOf(body)
-	if !ok || reflect.TypeFor[T]().Size() == 0 {
+	if !ok {
 		return false
 	}
 	var empty, read T
 	core, err := json.Marshal(map[string]string{"TopicArn": e.TopicArn, "Message": *e.Message})
-	return errors.Join(err, json.Unmarshal([]byte("{}"), &empty), json.Unmarshal(core, &read)) == nil && reflect.DeepEqual(empty, read)
+	if errors.Join(err, json.Unmarshal([]byte("{}"), &empty), json.Unmarshal(core, &read)) != nil {
+		return false
+	}
+	value := fmt.Sprintf("%#v", read)
+	return value == fmt.Sprintf("%#v", empty) && !strings.HasSuffix(value, "{}") // a type without fields expects nothing
 }

@@ -55,7 +55,7 @@ func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarge
 		case errors.Is(err, amqp.ErrNoExchange), errors.Is(err, amqp.ErrForbidden):
 			return p.broker.publishError(target, err)
 		case err != nil:
-			return nil // subscribing reports what keeps the consumer from working too
+			return nil //nolint:nilerr // subscribing reports what keeps the consumer from working too
 		}
 	}
 	return nil

@@ -79,7 +79,7 @@ func (c *Client) VHostGone(ctx context.Context, vhost string) bool {
 	if known {
 		return true
 	}
-	_, err := c.Exchange(ctx, vhost, everyVHostHas)
+	_, err, _ := c.vhostChecks.Do("gone "+vhost, func() (any, error) { return c.Exchange(ctx, vhost, everyVHostHas) })
 	return errors.Is(err, ErrVHostGone)
 }
 
