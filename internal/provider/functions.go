@@ -331,7 +331,7 @@ func (buildPermissionsFunction) Definition(_ context.Context, _ function.Definit
 			"sentences on what the patterns cannot say. On Amazon SQS access is granted by IAM policies: see `build_iam_policy`.",
 		Parameters: []function.Parameter{
 			function.StringParameter{Name: "manifest", MarkdownDescription: "A topic's `manifest`."},
-			function.StringParameter{Name: "role", MarkdownDescription: "`consumer`, `publisher` or `operator`."},
+			function.StringParameter{Name: "role", MarkdownDescription: "`consumer`, `publisher`, `delayed_publisher` (a publisher that also delays messages) or `operator`."},
 		},
 		Return: function.ObjectReturn{AttributeTypes: permissionsAttrTypes},
 	}

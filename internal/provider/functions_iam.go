@@ -28,7 +28,7 @@ func (buildIAMPolicyFunction) Definition(_ context.Context, _ function.Definitio
 			"sentences on what it allows and leaves out. By default a consumer sends nowhere. Where a queue has a KMS key of its own, the policy allows the use of that key.",
 		Parameters: []function.Parameter{
 			function.StringParameter{Name: "manifest", MarkdownDescription: "The `manifest` of a topic on SQS."},
-			function.StringParameter{Name: "role", MarkdownDescription: "`consumer`, `publisher` or `operator`."},
+			function.StringParameter{Name: "role", MarkdownDescription: "`consumer`, `publisher`, `delayed_publisher` (a publisher that also delays messages) or `operator`."},
 		},
 		Return: function.ObjectReturn{AttributeTypes: iamPolicyAttrTypes},
 	}

@@ -9,12 +9,16 @@ const (
 	AccessConsumer AccessRole = "consumer"
 	// AccessPublisher sends messages to the topic.
 	AccessPublisher AccessRole = "publisher"
+	// AccessDelayedPublisher also sends messages with a delay. On RabbitMQ that needs write permission for the hold queues.
+	AccessDelayedPublisher AccessRole = "delayed_publisher"
 	// AccessOperator looks into the topic's queues and replays what was set aside.
 	AccessOperator AccessRole = "operator"
 )
 
 // AccessRoles lists every access role.
-func AccessRoles() []AccessRole { return []AccessRole{AccessConsumer, AccessPublisher, AccessOperator} }
+func AccessRoles() []AccessRole {
+	return []AccessRole{AccessConsumer, AccessPublisher, AccessOperator, AccessDelayedPublisher}
+}
 
 // PermissionSet is what RabbitMQ's permissions of one user in one vhost are
 // made of: three regular expressions over names of queues and exchanges. They

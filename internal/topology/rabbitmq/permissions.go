@@ -23,13 +23,19 @@ func Permissions(m topology.Manifest, role topology.AccessRole) (topology.Permis
 	switch role {
 	case topology.AccessConsumer:
 		read, write = workQueueNames(m), consumerWrites(m)
-	case topology.AccessPublisher:
+	case topology.AccessPublisher, topology.AccessDelayedPublisher:
 		for _, b := range m.Bindings {
 			write = append(write, b.Exchange)
 		}
 		if len(m.Bindings) == 0 {
 			write = []string{entryOf(m)}
 			notes = append(notes, fmt.Sprintf("Topic %q has no bindings: publishers reach its %s.", m.Topic, wayTo(m)))
+		}
+		if role == topology.AccessDelayedPublisher && len(m.HoldQueues) > 0 && m.Sequence == nil {
+			write = append(write, m.RetryExchange)
+			if m.RetryExchange != "" {
+				notes = append(notes, fmt.Sprintf("Write on %q reaches the hold queues, and also the topic's dead-letter and parked queues.", m.RetryExchange))
+			}
 		}
 	case topology.AccessOperator:
 		read, write = queueNames(m), []string{entryOf(m)}

@@ -59,6 +59,10 @@ func TestPermissions(t *testing.T) {
 		"publisher":              {change(topology.Redeliver, bound), topology.AccessPublisher, `^(amq\.topic|shop\.events)$`, "^$", nil},
 		"publisher, no bindings": {change(topology.Redeliver, nil), topology.AccessPublisher, `^amq\.default$`, "^$", []string{`Topic "orders" has no bindings`, reaches}},
 
+		"delayed publisher":         {change(topology.Redeliver, bound), topology.AccessDelayedPublisher, `^(amq\.topic|orders-retry|shop\.events)$`, "^$", []string{"dead-letter"}},
+		"delayed publisher, shove":  {change(topology.Shove, bound), topology.AccessDelayedPublisher, `^(amq\.default|amq\.topic|shop\.events)$`, "^$", []string{reaches}},
+		"delayed publisher, shards": {change(topology.Shove, sequenced), topology.AccessDelayedPublisher, "^orders-seq-hash$", "^$", []string{"2 shards"}},
+
 		"operator": {
 			change(topology.Redeliver, nil), topology.AccessOperator, `^(amq\.default|orders-retry)$`,
 			"^(orders|orders-dlq|orders-hold-120s|orders-hold-30s|orders-hold-5s|orders-parked)$",

@@ -64,7 +64,7 @@ func IAMPolicy(m topology.Manifest, role topology.AccessRole) (document string, 
 	case topology.AccessConsumer:
 		p.receive("Consume", m.WorkQueue)
 		p.consumerSends(m)
-	case topology.AccessPublisher:
+	case topology.AccessPublisher, topology.AccessDelayedPublisher:
 		p.send("Publish", m.WorkQueue)
 	case topology.AccessOperator:
 		p.operate(m)
