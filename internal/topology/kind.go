@@ -20,6 +20,8 @@ type Broker struct {
 	Schedule func([]time.Duration) ([]time.Duration, error)
 	// Grant is what a role needs on a topic.
 	Grant func(Manifest, AccessRole) (Grant, error)
+	// Route says how a new message is sent to a topic. Its error matches ErrUnroutable, ErrUnsupportedDelay or ErrInvalidMessage.
+	Route func(*Manifest, Publishing) (Destination, error)
 	// Draw adds a topic to a picture. details are lines for its clients.
 	Draw func(g *Graph, m Manifest, details []string)
 }

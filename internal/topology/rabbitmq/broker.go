@@ -9,7 +9,7 @@ import (
 
 // Broker is the broker's entry in the table of brokers.
 var Broker = topology.Broker{
-	Name: Name, Title: "RabbitMQ", Validate: validateManifest, Capabilities: capabilities, Draw: draw,
+	Name: Name, Title: "RabbitMQ", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw,
 	Limits: func(m topology.Manifest) topology.Limits {
 		limit, limited := DeliveriesOf(m.WorkQueue).Limit("4")
 		return topology.Limits{Redeliveries: limit, Limited: limited}

@@ -8,7 +8,7 @@ import (
 
 // Broker is the broker's entry in the table of brokers.
 var Broker = topology.Broker{
-	Name: Name, Title: "Amazon SQS", Validate: validateManifest, Capabilities: capabilities, Draw: draw,
+	Name: Name, Title: "Amazon SQS", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw,
 	Schedule: WholeSeconds,
 	Limits: func(m topology.Manifest) topology.Limits {
 		receives := int64(MaxReceiveCount(m))
