@@ -26,6 +26,9 @@
 // every broker shares: outcomes, [Message], handlers, [Config], [Stats], [Event]
 // and the errors.
 //
+// A [Publisher] sends [Outgoing] messages to the topic of the same manifest. Both
+// packages open one with OpenPublisher.
+//
 // # Delivery is at least once
 //
 // A message is acknowledged after its handler returned, so a crash or a lost

@@ -26,6 +26,8 @@
 // [Manifest] makes a manifest for tests without Terraform. The tests of this
 // package in guide_test.go show one feature each.
 //
+// [Broker.Publisher] returns a redeliver.Publisher for code that publishes.
+//
 // # Rest
 //
 // Everything happens at once: handlers run in goroutines of their own, as many

@@ -155,6 +155,27 @@ func (b *Broker) Publish(queue string, msgs ...redeliver.Message) error {
 	return nil
 }
 
+// Send puts a publisher's new message into its route's queue.
+func (b *Broker) Send(msg redeliver.Message, route topology.Destination) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	q, err := b.find(route.Queue)
+	if err != nil {
+		return fmt.Errorf("%w: %w", redeliver.ErrUnroutable, err)
+	}
+	msg.Exchange, msg.RoutingKey = route.Exchange, route.RoutingKey
+	if _, assignsID := q.model.(*sqs); assignsID {
+		msg.ID = ""
+	}
+	m, err := q.accept(msg)
+	if err != nil {
+		return fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, err)
+	}
+	m.delay = route.Delay
+	b.arrive(q, m)
+	return nil
+}
+
 // publish puts a copy into its queue.
 func (b *Broker) publish(c consumer.Copy) error {
 	b.mu.Lock()

@@ -18,6 +18,8 @@ type message struct {
 	// sent is when it was sent to SQS, and source the ARN of the queue that moved it to where it is.
 	sent   time.Time
 	source string
+	// delay is the delay that its publisher requested from SQS.
+	delay time.Duration
 
 	// delivered says that it was delivered before. count and acquired are how often this quorum queue counts it, and lost
 	// how many of those were lost with a session.

@@ -39,7 +39,7 @@ func newSQS(q *queue, from topology.ManifestQueue) model {
 }
 
 func (q *sqs) arrive(m *message) {
-	delay := q.delay
+	delay := max(q.delay, m.delay)
 	if m.count > 0 {
 		delay = 0
 	}

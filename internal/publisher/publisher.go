@@ -1,0 +1,142 @@
+package publisher
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+const (
+	defaultRetryTimeout = 30 * time.Second
+	closeTimeout        = 5 * time.Second
+)
+
+// Transport sends messages to one broker, and reconnects when it needs to.
+type Transport interface {
+	// Send starts one attempt and does not block. It calls done once, within a bounded time: with nil if the broker has the
+	// message, and with a [TemporaryError] if another attempt may succeed. The error matches redeliver.ErrUnconfirmed if
+	// the broker may have the message. Send must not modify msg.
+	Send(msg *redeliver.Message, route topology.Destination, done func(error))
+	// Close disconnects before ctx is done.
+	Close(ctx context.Context) error
+}
+
+// TemporaryError marks a failure after which a message is sent again.
+type TemporaryError struct{ Err error }
+
+// Error implements error.
+func (e TemporaryError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the failure.
+func (e TemporaryError) Unwrap() error { return e.Err }
+
+// Publisher implements redeliver.Publisher.
+type Publisher struct {
+	manifest  topology.Manifest
+	cfg       redeliver.PublisherConfig
+	transport Transport
+	route     func(*topology.Manifest, topology.Publishing) (topology.Destination, error)
+	now       func() time.Time
+	// history lists the headers that a new message must not inherit from a received one.
+	history []string
+
+	mu     sync.Mutex
+	closed bool
+	calls  sync.WaitGroup
+}
+
+var _ redeliver.Publisher = (*Publisher)(nil)
+
+// New makes a publisher for a validated manifest. now is the clock for timestamps.
+func New(m topology.Manifest, cfg redeliver.PublisherConfig, transport Transport, now func() time.Time) *Publisher {
+	broker, err := brokers.All.Find(m.Broker)
+	if err != nil {
+		panic(err) // validation refuses unknown brokers
+	}
+	cfg.RetryTimeout = cmp.Or(cfg.RetryTimeout, defaultRetryTimeout)
+	h := m.Headers.OfDeadLetter()
+	return &Publisher{
+		manifest: m, cfg: cfg, transport: transport, route: broker.Route, now: now,
+		history: append(h.Counts(),
+			h.FirstSeen, h.Error, h.ErrorType, h.FirstFailedAt, h.LastFailedAt, h.OriginalExchange, h.OriginalRoutingKey, h.OriginalQueue,
+			topology.HeaderOriginalExchange, topology.HeaderOriginalRoutingKey, topology.HeaderOriginalPriority, topology.HeaderFailedIn,
+			topology.HeaderOrderingKey, topology.HeaderMessageID,
+		),
+	}
+}
+
+// Publish implements redeliver.Publisher.
+func (p *Publisher) Publish(ctx context.Context, msgs ...redeliver.Outgoing) error {
+	c := newCall(p, msgs)
+	if !p.enter() {
+		return c.report(redeliver.ErrPublisherClosed)
+	}
+	defer p.calls.Done()
+	return c.report(c.run(ctx))
+}
+
+func (p *Publisher) enter() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.closed {
+		p.calls.Add(1)
+	}
+	return !p.closed
+}
+
+// Close implements redeliver.Publisher.
+func (p *Publisher) Close() error {
+	p.mu.Lock()
+	p.closed = true
+	p.mu.Unlock()
+	p.calls.Wait()
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	if err := p.transport.Close(ctx); err != nil {
+		return fmt.Errorf("closing the publisher of topic %q: %w", p.manifest.Topic, err)
+	}
+	return nil
+}
+
+// prepare builds and routes an entry's message.
+func (p *Publisher) prepare(ctx context.Context, e *entry) (err error) {
+	out, sequenced := e.out, p.manifest.Sequence != nil
+	delay := max(0, out.Delay)
+	// A delayed message is first seen when it is due. Otherwise the delay would use up give_up_after.
+	due := p.now().Add(delay)
+	// The body is copied because the transport may still send it after a cancelled call has returned.
+	e.msg = &redeliver.Message{
+		Topic: p.manifest.Topic, ID: e.id, Body: bytes.Clone(out.Body), Timestamp: due,
+		Headers: topology.CopyHeaders(out.Headers, "", "", nil, p.history),
+		Type:    out.Type, ContentType: out.ContentType, ContentEncoding: out.ContentEncoding,
+		CorrelationID: out.CorrelationID, ReplyTo: out.ReplyTo, Priority: out.Priority,
+	}
+	for name, value := range e.msg.Headers {
+		if n, ok := value.(int); ok { // amqp091-go would truncate it to 32 bits
+			e.msg.Headers[name] = int64(n)
+		}
+	}
+	if p.cfg.Telemetry != nil {
+		e.end = p.cfg.Telemetry.BeginPublish(ctx, p.manifest.Broker, e.msg)
+	}
+	switch {
+	case sequenced && out.OrderingKey == "":
+		return fmt.Errorf("%w: the topic is sequenced; set OrderingKey", redeliver.ErrInvalidMessage)
+	case !sequenced && out.OrderingKey != "":
+		return fmt.Errorf("%w: the topic does not keep order; leave OrderingKey empty, or make the topic sequenced (on SQS, FIFO)", redeliver.ErrInvalidMessage)
+	case sequenced && delay > 0:
+		return fmt.Errorf("%w of %s: it is sequenced, and later messages would overtake this one; leave Delay at 0", redeliver.ErrUnsupportedDelay, delay)
+	}
+	e.route, err = p.route(&p.manifest, topology.Publishing{
+		ID: e.id, Generated: out.ID == "", Exchange: out.Exchange, RoutingKey: out.RoutingKey, OrderingKey: out.OrderingKey,
+		Delay: delay, Due: due, Body: e.msg.Body, Headers: e.msg.Headers,
+	})
+	return err
+}

@@ -1,0 +1,149 @@
+package redeliver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Publisher publishes messages to the topic of one manifest. It declares nothing and is safe for concurrent use.
+// OpenPublisher in the packages rabbitmq and sqs returns one, and so does Broker.Publisher in redelivertest.
+type Publisher interface {
+	// Publish sends the messages and returns nil once the broker has all of them. Otherwise it returns a *[PublishError]
+	// that lists the failed messages; the others were published.
+	//
+	// It reconnects and resends after a temporary failure, until ctx is done or [PublisherConfig].RetryTimeout has passed.
+	// A resent message keeps its id and may arrive twice.
+	//
+	// The messages of one call are pipelined, and so are concurrent calls. Only messages with the same OrderingKey keep
+	// their order: each is sent after the previous one in the call is confirmed, and is not sent if that one failed.
+	Publish(ctx context.Context, msgs ...Outgoing) error
+
+	// Close waits for running Publish calls and then disconnects. Later calls fail with [ErrPublisherClosed]. It may be
+	// called more than once.
+	Close() error
+}
+
+// Outgoing is a message to publish. Publish does not modify it.
+type Outgoing struct {
+	// Body is the payload. Amazon SQS accepts only text that is not empty.
+	Body []byte
+
+	// Headers takes the types of [Message].Headers, and int. Headers that record earlier deliveries, such as x-death and the
+	// retry count, are dropped, and so are CC, BCC and the headers that the publisher sets. Amazon SQS allows ten, including
+	// the id and the trace context.
+	Headers map[string]any
+
+	// ID identifies the message. Amazon SQS assigns its own [Message].ID, so there it arrives in [MessageIDHeader]. A FIFO
+	// queue drops a message whose ID it has seen in the last five minutes.
+	//
+	// Defaults to a random id.
+	ID string
+
+	// OrderingKey groups the messages that must stay in order. It is required on a sequenced topic and refused on others.
+	// On RabbitMQ it arrives in [OrderingKeyHeader] and selects the shard. On Amazon SQS it is the message group.
+	OrderingKey string
+
+	// Delay is the shortest time before a handler gets the message. On RabbitMQ it is rounded up to the next delay of the
+	// ladder, and on Amazon SQS to whole seconds. A delay that the topic cannot keep fails with [ErrUnsupportedDelay].
+	//
+	// Defaults to none.
+	Delay time.Duration
+
+	// RoutingKey must match one of the topic's bindings. The message is published to that binding's exchange, so other
+	// queues that are bound there receive it too, unless it is delayed. Exchange chooses among bindings that match the same
+	// key. A topic without bindings ignores both.
+	//
+	// RoutingKey defaults to the key of the topic's only binding, and Exchange to that of the first binding that matches.
+	RoutingKey, Exchange string
+
+	// These are AMQP properties: see [Message]. Amazon SQS ignores them.
+	Type, ContentType, ContentEncoding, CorrelationID, ReplyTo string
+	Priority                                                   uint8
+}
+
+// Headers that a [Publisher] sets.
+const (
+	// OrderingKeyHeader has [Outgoing].OrderingKey on RabbitMQ. Set [Sequence].Key to KeyFromHeader(OrderingKeyHeader).
+	OrderingKeyHeader = topology.HeaderOrderingKey
+	// MessageIDHeader has [Outgoing].ID on Amazon SQS and under the shove convention.
+	MessageIDHeader = topology.HeaderMessageID
+)
+
+// PublisherConfig configures a [Publisher] on any broker.
+type PublisherConfig struct {
+	// RetryTimeout is how long a Publish call keeps resending while none of its messages is confirmed. A negative value
+	// turns resending off. An attempt that has started is not cut short; use the context for a deadline.
+	//
+	// Defaults to 30 seconds.
+	RetryTimeout time.Duration
+
+	// Telemetry traces published messages. Package redeliver/redeliverotel implements it.
+	//
+	// Defaults to none.
+	Telemetry PublishTelemetry
+}
+
+// PublishTelemetry traces the messages of publishers. It must be safe for concurrent use.
+type PublishTelemetry interface {
+	// BeginPublish is called once before a message is sent; system is the kind of broker, such as "rabbitmq". It may add to
+	// msg.Headers and must not keep msg. The publisher calls end once, with the message's result.
+	BeginPublish(ctx context.Context, system string, msg *Message) (end func(error))
+}
+
+// The reasons why a message was not published; match them with errors.Is. A failure can also match the context's error, or
+// a kind of [BindError] such as [ErrPermission], [ErrUnreachable] or [ErrRefused].
+var (
+	// ErrUnroutable means that no binding matches the message, or that its queue or exchange does not exist.
+	ErrUnroutable = topology.ErrUnroutable
+	// ErrUnsupportedDelay means that the topic cannot keep the message's delay.
+	ErrUnsupportedDelay = topology.ErrUnsupportedDelay
+	// ErrInvalidMessage means that the topic or the broker cannot accept the message as it is.
+	ErrInvalidMessage = topology.ErrInvalidMessage
+	// ErrUnconfirmed means that the message was sent and not confirmed. Publishing it again may duplicate it.
+	ErrUnconfirmed = errors.New("the message is unconfirmed and may have been published")
+	// ErrPublisherClosed means that Publish was called after Close.
+	ErrPublisherClosed = errors.New("the publisher is closed")
+)
+
+// PublishError lists the messages of one Publish call that failed.
+type PublishError struct {
+	// Topic is the manifest's topic.
+	Topic string
+	// Failed has at least one entry, in the order of the call's arguments.
+	Failed []PublishFailure
+}
+
+// PublishFailure is a message that failed.
+type PublishFailure struct {
+	// Index is the message's position among the call's messages, from 0.
+	Index int
+	// ID is the message's id. Reuse it to publish the message again.
+	ID string
+	// Err is the reason.
+	Err error
+}
+
+// Error implements error. It describes the first failure.
+func (e *PublishError) Error() string {
+	switch len(e.Failed) {
+	case 0:
+		return fmt.Sprintf("publishing to topic %q failed", e.Topic)
+	case 1:
+		return fmt.Sprintf("publishing message %q to topic %q: %v", e.Failed[0].ID, e.Topic, e.Failed[0].Err)
+	default:
+		return fmt.Sprintf("publishing to topic %q: %d messages failed; the first is %q: %v", e.Topic, len(e.Failed), e.Failed[0].ID, e.Failed[0].Err)
+	}
+}
+
+// Unwrap returns the reasons of all failures.
+func (e *PublishError) Unwrap() []error {
+	reasons := make([]error, len(e.Failed))
+	for i, f := range e.Failed {
+		reasons[i] = f.Err
+	}
+	return reasons
+}
