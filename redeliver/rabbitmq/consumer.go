@@ -61,6 +61,11 @@ type Config struct {
 	// Defaults to the defaults of redeliver.Config.
 	Consumer redeliver.Config
 
+	// Publisher configures [OpenPublisher]. Consumers do not use it.
+	//
+	// Defaults to the defaults of redeliver.PublisherConfig.
+	Publisher redeliver.PublisherConfig
+
 	// AcceptLoss lets [HandleDead] consume a dead-letter queue that may drop
 	// messages which it gives back: see there.
 	AcceptLoss bool

@@ -1,4 +1,4 @@
-// Package rabbitmq opens a consumer on RabbitMQ.
+// Package rabbitmq opens consumers and publishers on RabbitMQ.
 //
 //	manifest, err := redeliver.LoadManifest("orders.manifest.json") // the topic resource's manifest attribute
 //	...
@@ -14,7 +14,8 @@
 // handlers, outcomes and configuration.
 //
 // [HandleDead] opens a consumer of the topic's dead-letter queue, and [Replay]
-// moves messages from there back to the work queue.
+// moves messages from there back to the work queue. [OpenPublisher] publishes new
+// messages to the topic.
 //
 // # What the broker's user needs
 //

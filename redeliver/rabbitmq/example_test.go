@@ -66,3 +66,27 @@ func ExampleOpen_missingQueue() {
 	}
 	// Output: opening a consumer: there is no manifest: read one with redeliver.LoadManifest, ManifestFromEnv or ParseManifest
 }
+
+// One call publishes several messages, and its error lists those that failed.
+func ExampleOpenPublisher() {
+	ctx := context.Background()
+	manifest, err := redeliver.LoadManifest("orders.manifest.json")
+	if err != nil {
+		log.Fatal(err)
+	}
+	publisher, err := rabbitmq.OpenPublisher(ctx, rabbitmq.Config{URL: os.Getenv("AMQP_URL"), Manifest: manifest})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer publisher.Close()
+
+	err = publisher.Publish(ctx,
+		redeliver.Outgoing{RoutingKey: "order.created", Body: []byte(`{"id": "1"}`)},
+		redeliver.Outgoing{RoutingKey: "order.reminder", Body: []byte(`{"id": "1"}`), Delay: 2 * time.Minute},
+	)
+	if failed, ok := errors.AsType[*redeliver.PublishError](err); ok {
+		for _, f := range failed.Failed {
+			log.Printf("message %d (%s): %v", f.Index, f.ID, f.Err)
+		}
+	}
+}

@@ -301,6 +301,11 @@ func (p *proxy) recover() {
 
 func (p *proxy) close() {
 	_ = p.listen.Close()
+	p.cut()
+}
+
+// cut closes the current connections.
+func (p *proxy) cut() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, c := range p.conns {

@@ -111,7 +111,11 @@ func (w *world) declare() {
 		}
 	}
 	for _, b := range objects.Bindings {
-		if err := ch.QueueBind(b.Destination, b.RoutingKey, b.Source, false, amqp091.Table(b.Arguments)); err != nil {
+		bind := ch.QueueBind
+		if b.DestinationType == rmqtopology.BindingToExchange {
+			bind = ch.ExchangeBind
+		}
+		if err := bind(b.Destination, b.RoutingKey, b.Source, false, amqp091.Table(b.Arguments)); err != nil {
 			w.t.Fatal(err)
 		}
 	}

@@ -39,6 +39,17 @@ func Copy(d *amqp091.Delivery, set map[string]any, unset []string) amqp091.Publi
 	}
 }
 
+// Table is the reverse of PlainHeaders. It copies the headers only if they are nested.
+func Table(headers map[string]any) amqp091.Table {
+	for _, value := range headers {
+		switch value.(type) {
+		case map[string]any, []any:
+			return table(headers).(amqp091.Table)
+		}
+	}
+	return headers
+}
+
 // PlainHeaders is headers without the client library's types. The common case, no
 // nested table, costs nothing.
 func PlainHeaders(headers amqp091.Table) map[string]any {

@@ -125,6 +125,12 @@ func (p *Publisher) Publish(exchange, key string, msg amqp091.Publishing, done f
 	p.watchSoon()
 }
 
+// Connect connects now instead of at the first message.
+func (p *Publisher) Connect(ctx context.Context) error {
+	_, err := p.connection(ctx)
+	return err
+}
+
 // Blocked says whether the broker takes no messages for the moment, and why.
 func (p *Publisher) Blocked() (reason string, blocked bool) {
 	p.mu.Lock()
