@@ -40,6 +40,11 @@ type Config struct {
 	// Defaults to the defaults of redeliver.Config.
 	Consumer redeliver.Config
 
+	// Publisher configures [OpenPublisher]. Consumers do not use it.
+	//
+	// Defaults to the defaults of redeliver.PublisherConfig.
+	Publisher redeliver.PublisherConfig
+
 	// AWS is the configuration of the AWS SDK: credentials, HTTP client and the
 	// like. Its retries are not used: requests are made again by this package, which
 	// counts them.

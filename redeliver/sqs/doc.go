@@ -1,4 +1,4 @@
-// Package sqs opens a consumer on Amazon SQS.
+// Package sqs opens consumers and publishers on Amazon SQS.
 //
 //	manifest, err := redeliver.LoadManifest("orders.manifest.json") // the topic resource's manifest attribute
 //	...
@@ -14,7 +14,8 @@
 // default chain unless Config says otherwise.
 //
 // [HandleDead] opens a consumer of the topic's dead-letter queue, and [Replay]
-// moves messages from there back to the work queue.
+// moves messages from there back to the work queue. [OpenPublisher] publishes new
+// messages to the topic.
 //
 // # What the caller needs
 //

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -23,6 +24,7 @@ type Publisher struct {
 	b      *Broker
 	ctx    context.Context //nolint:containedctx // it ends with the publisher
 	cancel context.CancelFunc
+	linger time.Duration // how long a message waits for others to share its request
 
 	mu      sync.Mutex
 	targets map[string]*batcher[*parcel] // by the queue's name
@@ -42,7 +44,7 @@ type parcel struct {
 
 // NewPublisher makes a publisher. It makes no request.
 func NewPublisher(b *Broker) *Publisher {
-	p := &Publisher{b: b, targets: make(map[string]*batcher[*parcel])}
+	p := &Publisher{b: b, linger: flushAfter, targets: make(map[string]*batcher[*parcel])}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
 }
@@ -70,7 +72,7 @@ func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
 		go done(err)
 		return
 	}
-	made.done = done
+	made.done = func(err error) { done(p.failure(c.Target.ManifestQueue, err)) }
 	p.to(c.Target).add(made, false)
 }
 
@@ -122,7 +124,7 @@ func (p *Publisher) to(target *topology.ManifestTarget) *batcher[*parcel] {
 	b := p.targets[target.Name]
 	if b == nil {
 		queue := target.ManifestQueue
-		b = newBatcher(flushAfter, func(batch []*parcel) { p.send(queue, batch) })
+		b = newBatcher(p.linger, func(batch []*parcel) { p.send(queue, batch) })
 		p.targets[target.Name] = b
 	}
 	return b
@@ -188,7 +190,7 @@ func (p *Publisher) request(queue topology.ManifestQueue, batch []*parcel) {
 			bare = append(bare, made)
 			continue
 		}
-		made.done(p.failure(queue, results[i]))
+		made.done(results[i])
 	}
 	if len(bare) > 0 { // that the message gets there matters more than the reason
 		p.b.cfg.Log.Warn("copies were refused; sending them without the attributes that say why they failed", "target", queue.Name, "messages", len(bare))

@@ -1,0 +1,37 @@
+package sqs
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// OpenPublisher returns a publisher for the manifest's topic. It checks once that the work queue exists and that the caller
+// may send to it, and returns a *redeliver.BindError if not. The context bounds opening only.
+//
+// Up to ten messages share a request; a message waits at most 2 ms for others. The caller needs what build_iam_policy
+// returns for the role publisher.
+//
+// It does not use cfg.Handler or cfg.Consumer.
+func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error) {
+	doc, err := cfg.contract()
+	if err != nil {
+		return nil, fmt.Errorf("opening a publisher: %w", err)
+	}
+	client, err := cfg.client(ctx, doc)
+	if err != nil {
+		return nil, fmt.Errorf("opening a publisher: %w", err)
+	}
+	sender, err := transport.OpenSender(ctx, transport.NewBroker(transport.Config{
+		Client: client, Topic: doc.Topic, Queue: doc.WorkQueue, Log: slog.New(slog.DiscardHandler),
+	}))
+	if err != nil {
+		return nil, fmt.Errorf("opening a publisher: %w", err)
+	}
+	return publisher.New(doc, cfg.Publisher, sender, time.Now), nil
+}
