@@ -94,6 +94,11 @@
 // error. Attributes are set when the handler has returned, so a sampler sees the
 // span's name and kind only.
 //
+// A publisher whose redeliver.PublisherConfig has a [Telemetry] starts the span
+// "send <topic>", of kind producer, for each message and writes its context to the
+// headers. The span is a child of the caller's, and ends when the message is
+// confirmed or has failed. Publishers report no metrics.
+//
 // # What it costs
 //
 // With an SDK that samples every message: 4 allocations for one without a

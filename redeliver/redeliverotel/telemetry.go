@@ -50,10 +50,11 @@ type Config struct {
 	NewTrace bool
 }
 
-// Telemetry is a redeliver.Telemetry.
+// Telemetry is a redeliver.Telemetry and a redeliver.PublishTelemetry.
 type Telemetry struct {
 	cfg     Config
-	metrics *metrics // nil: off
+	metrics *metrics     // nil: off
+	sends   trace.Tracer // for publishers; nil: off
 }
 
 var _ redeliver.Telemetry = (*Telemetry)(nil)
@@ -64,6 +65,9 @@ func New(cfg Config) (*Telemetry, error) {
 		cfg.Propagator = propagation.NewCompositeTextMapPropagator(propagation.TraceContext{}, propagation.Baggage{})
 	}
 	t := &Telemetry{cfg: cfg}
+	if cfg.TracerProvider != nil {
+		t.sends = cfg.TracerProvider.Tracer(ScopeName, trace.WithSchemaURL(semconv.SchemaURL))
+	}
 	if cfg.MeterProvider != nil {
 		m, err := newMetrics(cfg.MeterProvider.Meter(ScopeName, metric.WithSchemaURL(semconv.SchemaURL)))
 		if err != nil {
