@@ -89,7 +89,7 @@ BENCHFLAGS ?=
 LONG ?=
 
 .PHONY: bench
-bench: withbroker ## the consumer beside bare amqp091-go loops, in 5 minutes; LONG=1: an hour, and bench/results.json
+bench: withbroker ## consumer and publisher beside bare amqp091-go loops, in 5 minutes; LONG=1: an hour, and bench/results.json
 	@go build -o bin/bench ./bench
 	bin/withbroker -- bin/bench $(if $(LONG),-runs 15 -messages 200000 -o bench/results.json) $(BENCHFLAGS)
 

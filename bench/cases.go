@@ -105,6 +105,8 @@ func comparisons() []comparison {
 			ours: retry, bare: settling(republished, retryPrefetch, publishThenAck(retryPrefetch)),
 			figures: []figure{rate("republish_retry_same_work", 0), cpu("cpu_per_message_republish")},
 		},
+		comparison{ours: publishingOurs(1), bare: publishingBare, figures: []figure{rate("publish_batch", 0.9)}},
+		comparison{ours: publishingOurs(window), bare: publishingBare, figures: []figure{rate("publish_concurrent", 0.9), cpu("cpu_per_message_publish")}},
 		comparison{ours: holding(holdOurs), bare: holding(holdBare), figures: []figure{
 			{
 				name: "held_10000_bytes", unit: "bytes above the bare loop", of: func(s sample) float64 { return s.memory },

@@ -1,4 +1,4 @@
-// Command bench compares a consumer of this module with bare amqp091-go loops
+// Command bench compares this module's consumer and publisher with bare amqp091-go loops
 // that do the same work, on one broker, in one run.
 //
 //	make bench
