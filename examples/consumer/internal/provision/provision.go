@@ -79,7 +79,18 @@ func (v *VHost) Topic(name string) (manifestPath string) {
 // else; the vhost is in the manifest.
 func (v *VHost) URL(queues string) string {
 	v.t.Helper()
-	user, password := brokertest.User(v.t, v.broker, v.name, "^$", "^$", queues)
+	return v.url("^$", queues)
+}
+
+// PublisherURL is the broker's URL for a user that may only publish to topics without bindings.
+func (v *VHost) PublisherURL() string {
+	v.t.Helper()
+	return v.url(`^amq\.default$`, "^$")
+}
+
+func (v *VHost) url(write, read string) string {
+	v.t.Helper()
+	user, password := brokertest.User(v.t, v.broker, v.name, "^$", write, read)
 	u, err := url.Parse(v.broker.AMQPURLAs(v.name, user, password))
 	if err != nil {
 		v.t.Fatal(err)
