@@ -95,16 +95,19 @@ func matches(pattern, key []string) bool {
 // makes. That needs a consumer that republishes and reads the not-before header. Other conventions' libraries do not read
 // it, and would handle the message early.
 func holdRoute(m *topology.Manifest, p topology.Publishing) (topology.Destination, error) {
-	var hold *topology.ManifestHoldQueue
+	var tiers []*topology.ManifestHoldQueue
+	var delays []time.Duration
 	for i, q := range m.HoldQueues {
-		if q.Shard == 0 && (hold == nil || time.Duration(hold.Delay) < p.Delay) { // other shards have jitter
-			hold = &m.HoldQueues[i]
+		if q.Shard == 0 { // other shards have jitter
+			tiers, delays = append(tiers, &m.HoldQueues[i]), append(delays, time.Duration(q.Delay))
 		}
 	}
+	if len(tiers) == 0 {
+		return topology.Destination{}, fmt.Errorf("%w of %s: it has no hold queues; add a hold ladder and set the topic's hold_queues", topology.ErrUnsupportedDelay, p.Delay)
+	}
+	hold := tiers[topology.NextHop(delays, p.Delay)]
 	hops := m.Convention == topology.Redeliver && (m.Retry.Strategy == topology.Republish || m.Retry.Strategy == topology.Hybrid)
 	switch {
-	case hold == nil:
-		return topology.Destination{}, fmt.Errorf("%w of %s: it has no hold queues; add a hold ladder and set the topic's hold_queues", topology.ErrUnsupportedDelay, p.Delay)
 	case time.Duration(hold.Delay) >= p.Delay:
 	case !hops:
 		return topology.Destination{}, fmt.Errorf("%w of %s: its longest hold queue, %q, delays by %s; add a longer delay to the ladder",
