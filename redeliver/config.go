@@ -43,6 +43,7 @@ type Config struct {
 	// Defaults to Prefetch - Workers if Prefetch is set. If neither is set, up to
 	// 10,000 messages (64 MiB of bodies) wait on RabbitMQ, and Prefetch grows with
 	// them, so that messages which fail do not keep others from being delivered.
+	// Once it has grown, 128 more than Prefetch are delivered beside those that wait.
 	// For a sequenced topic and a dead-letter queue it is 64.
 	MaxHeld int
 

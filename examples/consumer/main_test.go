@@ -32,7 +32,7 @@ func TestBuilds(t *testing.T) {
 		module + "internal/consumer": true, module + "internal/consumer/rabbitmq": true, module + "internal/topology": true,
 		module + "internal/topology/brokers": true, module + "internal/topology/rabbitmq": true, module + "internal/topology/sqs": true,
 		module + "internal/rabbitmq/amqp": true, module + "internal/rabbitmq/transfer": true, module + "internal/transfer": true,
-		module + "internal/sleep": true, module + "internal/tlsconfig": true,
+		module + "internal/publisher": true, module + "internal/sleep": true, module + "internal/tlsconfig": true,
 		"github.com/rabbitmq/amqp091-go": true, "github.com/hashicorp/go-version": true, "golang.org/x/time/rate": true,
 	}
 	for _, pkg := range strings.Fields(string(out)) {

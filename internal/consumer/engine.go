@@ -278,7 +278,7 @@ func (c *Consumer) Run(ctx context.Context) error {
 	stopHolds, holdsStopped := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(holdsStopped)
-		c.holds.run(stopHolds, c.finish)
+		c.holds.run(stopHolds, c.waited)
 	}()
 	c.activity.add(-1)
 	err := c.serve(ctx)

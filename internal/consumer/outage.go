@@ -10,12 +10,14 @@ import (
 )
 
 const (
-	// outageAfter is how many messages fail, one after the other and none with success between them, before that is an
+	// outageAfter is how many new messages fail, one after the other and none with success between them, before that is an
 	// outage of what the handler needs.
 	outageAfter = 64
 	// probeFirst and probeMax bound the pause after a message that failed in an outage. It doubles with each.
 	probeFirst = 100 * time.Millisecond
 	probeMax   = 5 * time.Second
+	// probeNewMax bounds the pause after a first attempt, so that healthy messages behind a burst of bad ones are reached.
+	probeNewMax = 500 * time.Millisecond
 )
 
 // outage notices that every message fails. One at a time is tried then, after pauses, so that the backlog keeps its retries.
@@ -59,7 +61,13 @@ func (c *Consumer) judge(t *task, o redeliver.Outcome) (pause time.Duration) {
 			return 0 // it began before the outage was noticed
 		}
 		pause, u.pause = u.pause, min(2*u.pause, probeMax)
+		if t.retries() == 0 {
+			return min(pause, probeNewMax)
+		}
 		return pause
+	}
+	if t.retries() > 0 {
+		return 0 // it failed before, and retries come due together
 	}
 	u.failing.Store(true)
 	if u.failed == nil {

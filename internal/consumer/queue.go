@@ -82,6 +82,12 @@ func (q *readyQueue) probe(on bool)  { q.change(func() { q.probing, q.trying = o
 func (q *readyQueue) probed()        { q.change(func() { q.trying = false }) }
 func (q *readyQueue) isPaused() bool { q.mu.Lock(); defer q.mu.Unlock(); return q.paused }
 
+func (q *readyQueue) len() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.tasks) - q.head
+}
+
 // fewestRetries puts the task first that has been tried least. q.mu is held.
 func (q *readyQueue) fewestRetries() {
 	least := q.head

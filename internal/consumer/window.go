@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -39,7 +40,7 @@ func (w *window) first(prefetch int) int {
 // suspect looks at a message before its handler is called, if it may be what an earlier process died of.
 func (c *Consumer) suspect(t *task) {
 	switch n := c.window.suspects.Add(1); {
-	case !t.Message.Redelivered, n > int64(c.cfg.Prefetch): // an earlier process had no more than that
+	case !t.Message.Redelivered, !c.window.grows && n > int64(c.cfg.Prefetch): // an earlier process had no more
 		c.prove(t.session)
 	case n == 1:
 		s := t.session
@@ -56,17 +57,36 @@ func (c *Consumer) prove(s *session) {
 
 // waits makes up for the place of a message that waits.
 func (c *Consumer) waits(s *session) {
-	if c.window.proving.Load() {
-		c.prove(s) // the next delivery would come after the wait
-	}
-	switch {
+	switch proving := c.window.proving.Load(); {
 	case !c.window.grows:
-		return
+		if proving {
+			c.prove(s) // the next delivery would come after the wait
+		}
 	case c.full():
 		c.tellFull()
-		return
+	case proving:
+		c.transport.(Widener).Widen(s.Session, 1, 1)
+	default:
+		c.transport.(Widener).Widen(s.Session, c.cfg.Prefetch, c.cfg.Prefetch+widenBy)
 	}
-	c.transport.(Widener).Widen(s.Session, c.cfg.Prefetch, c.cfg.Prefetch+widenBy)
+}
+
+// waited goes on with a task whose wait is over. If the window had stopped growing at the bound, it grows again: the
+// slot of this task may belong to a consumer that was replaced.
+func (c *Consumer) waited(t *task, a Action) {
+	s := t.session
+	c.finish(t, a)
+	if c.window.grows && !c.window.proving.Load() && !c.full() {
+		c.transport.(Widener).Widen(s.Session, c.cfg.Workers, c.cfg.Prefetch+widenBy)
+	}
+}
+
+// seekNew asks for more deliveries in an outage, when all that are ready have failed before. Retries return to the head
+// of the queue and fill the window, and a new message behind them may well succeed.
+func (c *Consumer) seekNew(s *session) {
+	if c.window.grows && !c.full() && c.ready.len() < redeliver.DefaultMaxWaiting {
+		c.transport.(Widener).Widen(s.Session, math.MaxInt, c.cfg.Prefetch)
+	}
 }
 
 // full says that as many messages wait as may, where the configuration does not bound them.

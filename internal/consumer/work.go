@@ -52,6 +52,9 @@ func (c *Consumer) process(t *task, w *slot) (pause time.Duration) {
 	w.set(t, c.clock.Now())
 	outcome := redeliver.Reject(redeliver.ErrSequenceFailed)
 	if c.lanes == nil || !c.lanes.failed(t) {
+		if t.probe && t.retries() > 0 {
+			c.seekNew(t.session)
+		}
 		if c.window.proving.Load() {
 			c.suspect(t)
 		}
@@ -229,12 +232,13 @@ func (c *Consumer) facts(t *task) Facts {
 // hold keeps a task until its action is due. Where as many are held as may be,
 // the calling worker waits with it, unless the caller is none (beyond).
 func (c *Consumer) hold(t *task, a Action, beyond bool) {
-	if t.session.holder != nil {
-		t.session.holder.Hold(&t.Delivery)
+	s := t.session // once it is held, the task may be settled and reused at any moment
+	if s.holder != nil {
+		s.holder.Hold(&t.Delivery)
 	}
-	switch c.holds.add(t, a, c.clock.Now().Add(a.Hold), beyond) {
+	switch c.holds.add(t, a, c.clock.Now().Add(a.Hold), beyond || c.window.grows) { // a window that stops growing bounds them
 	case holdTaken:
-		c.waits(t.session)
+		c.waits(s)
 	case holdClosed:
 		c.giveBack(t, redeliver.ErrDraining)
 	case holdEnded:

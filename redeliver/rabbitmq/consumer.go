@@ -131,8 +131,8 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 // A quorum queue with a low delivery limit drops messages that are given back
 // too often; 20 times is the default since RabbitMQ 4.0. Topics of this provider
 // have a high limit, except under conventions that declare no arguments for that
-// queue. HandleDead refuses such a queue on RabbitMQ 4.0 to 4.2, where every
-// shutdown counts, and logs an error on 4.3, where a lost connection does. Set a
+// queue. HandleDead refuses such a queue on RabbitMQ 4: one shutdown drops the
+// messages that came with a count above the limit. Set a
 // limit by a policy and then Config.AcceptLoss, since AMQP does not show policies.
 //
 // Of cfg, Handler is not used, and neither are Consumer.MaxRetries,
@@ -213,16 +213,10 @@ func (cfg Config) checkDead(m topology.Manifest, queue topology.ManifestQueue) f
 		return nil
 	}
 	return func(version string) error {
-		err := rmqtopology.DeliveriesOf(queue).Check(version)
-		if err == nil {
-			return nil
+		if err := rmqtopology.DeliveriesOf(queue).Check(version); err != nil {
+			return fmt.Errorf("%w; then set AcceptLoss, since AMQP does not show policies", err)
 		}
-		err = fmt.Errorf("%w; then set AcceptLoss, since AMQP does not show policies", err)
-		if rmqtopology.AtLeast(version, "4.3") {
-			cfg.Consumer.WithDefaults().Logger.Error("dead letters may be lost with the connection", "topic", m.Topic, "queue", queue.Name, "error", err)
-			return nil
-		}
-		return err
+		return nil
 	}
 }
 

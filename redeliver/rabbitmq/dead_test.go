@@ -259,8 +259,7 @@ func TestHandleDeadShutdown(t *testing.T) {
 	}
 }
 
-// TestHandleDeadOfALowLimit: a queue with the broker's own delivery limit is refused if shutdowns count, and keeps all
-// messages through more shutdowns than that if they do not.
+// TestHandleDeadOfALowLimit: a queue with the broker's own delivery limit is refused, and keeps its messages.
 func TestHandleDeadOfALowLimit(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, onClassic, func(s *rmqtopology.Spec) { s.QueueType = rmqtopology.Quorum })
@@ -270,28 +269,20 @@ func TestHandleDeadOfALowLimit(t *testing.T) {
 	all := ids(3)
 	w.dead(all...)
 	fail := func(context.Context, *redeliver.DeadMessage) error { return errBoom }
-	if !brokertest.HasVersion(w.broker, "4.3") {
-		w.user, w.pass = brokertest.User(t, w.broker, w.vhost, "^$", "^$", ".*")
-		cfg := w.config(nil, redeliver.Config{})
-		if c, err := rabbitmq.HandleDead(t.Context(), cfg, fail); !errors.Is(err, rmqtopology.ErrMayLose) {
-			t.Errorf("%v, %v", c, err)
-		}
-		cfg.AcceptLoss = true
-		c, err := rabbitmq.HandleDead(t.Context(), cfg, fail)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := c.Close(); err != nil {
-			t.Error(err)
-		}
-		return
-	}
-	for range 25 {
-		l := w.handleDead(redeliver.Config{}, fail)
-		l.await(redeliver.EventRetried, len(all))
-		l.mustStop()
+	w.user, w.pass = brokertest.User(t, w.broker, w.vhost, "^$", "^$", ".*")
+	cfg := w.config(nil, redeliver.Config{})
+	if c, err := rabbitmq.HandleDead(t.Context(), cfg, fail); !errors.Is(err, rmqtopology.ErrMayLose) {
+		t.Errorf("%v, %v", c, err)
 	}
 	w.drained(w.spec.DeadLetterQueue, all...)
+	cfg.AcceptLoss = true
+	c, err := rabbitmq.HandleDead(t.Context(), cfg, fail)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Close(); err != nil {
+		t.Error(err)
+	}
 }
 
 // TestHandleDeadLostConnection: after an operator closed the connection, every message is handled, and none is left.

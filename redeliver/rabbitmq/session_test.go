@@ -411,29 +411,3 @@ func TestDrainLosesNoAcks(t *testing.T) {
 		}
 	})
 }
-
-// Messages keep arriving while the window grows. None of them is requeued by that, which would cost it a retry.
-func TestWideningRequeuesNothing(t *testing.T) {
-	t.Parallel()
-	const messages = 1500
-	w := newWorld(t)
-	l := w.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
-		if m.Redelivered {
-			t.Errorf("%s was redelivered", m.ID)
-		}
-		if strings.HasSuffix(m.ID, "0") {
-			return redeliver.Ack()
-		}
-		return redeliver.RetryAfter(10*time.Minute, nil)
-	})
-	ch := brokertest.Channel(t, w.broker, w.vhost)
-	for _, id := range ids(messages) {
-		if err := ch.Publish("", "orders", false, false, amqp091.Publishing{MessageId: id}); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(time.Millisecond) // a trickle, so that the window is seldom full
-	}
-	l.await(redeliver.EventAcked, messages/10)
-	l.await(redeliver.EventRetried, messages-messages/10)
-	l.mustStop()
-}

@@ -86,7 +86,8 @@ var _ redeliver.Runner = (*Consumer)(nil)
 //
 // From then on up to Prefetch messages are received, which wait in this process
 // until [Consumer.Run] hands them to the handler; so call Run soon, or
-// [Consumer.Close].
+// [Consumer.Close]. Each of them has spent a receive. If the consumer is closed
+// without having run, SQS dead-letters those that had no retry left.
 //
 // The context bounds opening only.
 func Open(ctx context.Context, cfg Config) (*Consumer, error) {

@@ -126,7 +126,7 @@ func TestCounts(t *testing.T) {
 				dead := d.Count
 				settle(consumer.VerbRequeue)
 				d = receive(t, s)
-				if got := fmt.Sprint(last, dead, d.Count); got != want {
+				if got := fmt.Sprint(last, dead, d.Message.Headers["x-delivery-count"]); got != want {
 					t.Errorf("counts %s, want %s", got, want)
 				}
 			})

@@ -84,7 +84,7 @@ func (m *message) die(d redeliver.Death, v version, carries bool) {
 
 func (r *rabbitMQ) received(m *message) consumer.Delivery {
 	shown := r.show(m)
-	return consumer.Delivery{Message: shown, Count: rmqtopology.DeliveryCount(shown.Headers, shown.Redelivered)}
+	return consumer.Delivery{Message: shown, Count: rmqtopology.DeliveryCount(shown.Headers, shown.Redelivered, r.quorum && r.version >= v43)}
 }
 
 func (r *rabbitMQ) show(m *message) redeliver.Message {

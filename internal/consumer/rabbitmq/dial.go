@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -44,6 +45,8 @@ type Config struct {
 type Broker struct {
 	cfg   Config
 	nodes *amqp.Broker
+	// oneChannel: the broker has refused a further channel, by closing the connection.
+	oneChannel atomic.Bool
 }
 
 // NewBroker reads the configuration. It connects to nothing.

@@ -12,10 +12,10 @@ import (
 )
 
 // fillDelivery translates a delivery. Body and headers are not copied.
-func fillDelivery(d *consumer.Delivery, from *amqp091.Delivery, now time.Time) {
+func fillDelivery(d *consumer.Delivery, from *amqp091.Delivery, now time.Time, quorum43 bool) {
 	d.Tag = from.DeliveryTag
 	d.Received = now
-	d.Count = rmqtopology.DeliveryCount(from.Headers, from.Redelivered)
+	d.Count = rmqtopology.DeliveryCount(from.Headers, from.Redelivered, quorum43)
 	d.Message = MessageOf(from)
 }
 

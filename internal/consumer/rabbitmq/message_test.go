@@ -21,7 +21,7 @@ func TestFillDelivery(t *testing.T) {
 		Timestamp: now, Type: "t", UserId: "u", AppId: "a", DeliveryTag: 7, Redelivered: true, Exchange: "x", RoutingKey: "k", Body: []byte("b"),
 	}
 	var got consumer.Delivery
-	fillDelivery(&got, &from, now)
+	fillDelivery(&got, &from, now, false)
 	want := consumer.Delivery{
 		Count: 2, Tag: 7, Received: now,
 		Message: redeliver.Message{
@@ -34,7 +34,7 @@ func TestFillDelivery(t *testing.T) {
 		t.Errorf("\n got %+v\nwant %+v", got, want)
 	}
 	from.Headers = nil
-	fillDelivery(&got, &from, now)
+	fillDelivery(&got, &from, now, false)
 	if got.Message.Headers != nil || got.Count != 0 {
 		t.Errorf("without headers: %+v", got)
 	}

@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,18 +31,24 @@ const (
 	subscribeTimeout = 30 * time.Second
 )
 
-// session is one subscription with a connection and a channel of its own.
+// session is one subscription with a connection of its own.
 type session struct {
-	conn    *amqp.Conn
-	ch      *amqp091.Channel
-	queue   string
-	closes  <-chan *amqp091.Error
-	cancels <-chan string
+	broker *Broker
+	conn   *amqp.Conn
+	queue  string
 
-	// deliveries are those of the present consumer, with this tag. consuming is held to change it: see Widen.
+	// active is the channel that deliveries come from. channels are all that are open, oldest first.
+	active   atomic.Pointer[channel]
+	mu       sync.Mutex
+	channels []*channel
+	// retiredLost is why the broker closed a retired channel.
+	retiredLost atomic.Pointer[amqp091.Error]
+
+	// deliveries are those of the consumer that Receive reads.
 	deliveries *amqp.Subscription
-	tag        string
-	consuming  sync.Mutex
+	// cancel cancels the newest consumer. consuming is held to replace that: see Widen.
+	cancel    func() error
+	consuming sync.Mutex
 	// successors counts the consumers that followed on another, and received those that Receive knows. next has the others.
 	successors atomic.Int64
 	received   int64
@@ -51,8 +58,7 @@ type session struct {
 	wanted    atomic.Pointer[width]
 	widening  atomic.Bool
 	fillAgain atomic.Int64
-	// acks knows what is not settled. It coalesces acknowledgements, unless each is to be sent by itself.
-	acks *acks
+	// each: every ack is sent by itself.
 	each bool
 	// over: the broker has taken back what it delivered, whether or not the channel still takes settlements.
 	over atomic.Bool
@@ -61,10 +67,11 @@ type session struct {
 	// lastSettled is when something was settled last, in nanoseconds since 1970; grace is how long Close waits after that.
 	lastSettled atomic.Int64
 	grace       atomic.Int64
-	// unsent is how many acknowledgements were taken and did not reach the broker; Close sets it.
+	// unsent is how many acknowledgements were taken and did not reach the broker; it is complete after Close.
 	unsent atomic.Int64
-	// timesOut says that a cancelled consumer whose queue is still there had exceeded the consumer timeout.
-	timesOut bool
+	// quorum43: the queue is a quorum queue of RabbitMQ 4.3 or later. It cancels a consumer that exceeds the consumer
+	// timeout, and counts all deliveries beside the failed ones.
+	quorum43 bool
 
 	// delivered is the tag of the last delivery, and settled how many deliveries were settled: see watch.
 	delivered, settled atomic.Uint64
@@ -104,32 +111,33 @@ func (b *Broker) subscribe(conn *amqp.Conn, prefetch int) (*session, error) {
 	if _, err := conn.FindQueue(b.cfg.Queue); err != nil && amqp.ReplyCode(err) != amqp091.AccessRefused {
 		return nil, err
 	}
-	ch, err := conn.Channel()
-	if err != nil {
-		return nil, err
-	}
-	if err := ch.Qos(prefetch, 0, false); err != nil {
-		return nil, err
-	}
 	version, _ := conn.Properties["version"].(string)
 	since43 := rmqtopology.AtLeast(version, "4.3")
-	s := &session{
-		conn: conn, ch: ch, queue: b.cfg.Queue, tag: consumerTag, next: make(chan successor, 1), each: b.cfg.AckEach,
-		closes: ch.NotifyClose(make(chan *amqp091.Error, 1)), cancels: ch.NotifyCancel(make(chan string, 1)),
-		// Since 4.3 a quorum queue cancels a consumer that exceeds the consumer timeout, instead of closing its channel.
-		timesOut: b.cfg.Quorum && since43,
-	}
+	s := &session{broker: b, conn: conn, queue: b.cfg.Queue, next: make(chan successor, 1), each: b.cfg.AckEach, quorum43: b.cfg.Quorum && since43}
 	if b.cfg.Quorum {
 		s.grace.Store(int64(amqp.SettleGrace))
 	}
-	s.acks = newAcks(ch, conn.Flush, prefetch, &s.lastSettled)
-	if s.deliveries, err = conn.Consume(ch, b.cfg.Queue, s.tag); err != nil {
+	c, err := s.openChannel(prefetch)
+	if err != nil {
+		return nil, err
+	}
+	s.activate(c)
+	if s.deliveries, err = s.consume(c, consumerTag, prefetch); err != nil {
 		return nil, err
 	}
 	if b.cfg.Quorum && !since43 && !b.cfg.SingleActive {
 		go s.watch()
 	}
 	return s, nil
+}
+
+// consume starts a consumer.
+func (s *session) consume(c *channel, tag string, prefetch int) (*amqp.Subscription, error) {
+	if err := c.ch.Qos(prefetch, 0, false); err != nil {
+		return nil, err
+	}
+	s.cancel = func() error { return c.ch.Cancel(tag, false) }
+	return s.conn.Consume(c.ch, s.queue, tag)
 }
 
 // Receive implements consumer.Session. A cancelled consumer's buffered
@@ -140,32 +148,56 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	for delivery == nil && s.received < s.successors.Load() {
 		s.received++
 		next := <-s.next
-		if next.deliveries == nil {
-			break
+		if next.err != nil {
+			s.end()
+			return lostError(cmp.Or(replyOf(next.err), s.reply()))
 		}
-		s.acks.follow(s.delivered.Load(), next.prefetch)
+		if next.channel != s.active.Load() {
+			s.activate(next.channel)
+		}
+		next.channel.acks.follow(s.delivered.Load(), next.prefetch)
 		s.widening.Store(false)
 		s.deliveries = next.deliveries
 		delivery = s.deliveries.Next()
 	}
+	c := s.active.Load()
 	switch {
 	case s.detached.Load():
 		s.end()
 		return &consumer.LostError{Reason: consumer.LostDetached}
-	case len(s.cancels) > 0:
+	case len(c.cancels) > 0:
 		return s.ended(true)
 	case delivery == nil:
 		return s.ended(false)
 	}
-	fillDelivery(d, delivery, time.Now())
+	fillDelivery(d, delivery, time.Now(), s.quorum43)
+	d.Tag += c.base
 	s.delivered.Store(d.Tag)
-	s.acks.deliver(d)
+	c.acks.deliver(d)
 	s.widen(false)
 	return nil
 }
 
 // Hold implements consumer.Session.
-func (s *session) Hold(d *consumer.Delivery) { s.acks.hold(d) }
+func (s *session) Hold(d *consumer.Delivery) { s.channelOf(d.Tag).acks.hold(d) }
+
+// reply is the error that closed a channel, if there was one.
+func (s *session) reply() *amqp091.Error {
+	if reply := s.retiredLost.Load(); reply != nil {
+		return reply
+	}
+	select {
+	case reply := <-s.active.Load().closes:
+		return reply
+	default:
+		return nil
+	}
+}
+
+func replyOf(err error) *amqp091.Error {
+	reply, _ := errors.AsType[*amqp091.Error](err)
+	return reply
+}
 
 // ended says why nothing more is received. cancelled says that the broker
 // cancelled the consumer.
@@ -174,24 +206,19 @@ func (s *session) ended(cancelled bool) error {
 		s.end()
 		return &consumer.LostError{Reason: consumer.LostCancelled}
 	}
-	select {
-	case reply := <-s.closes:
-		s.end()
-		return lostError(reply)
-	default:
-	}
-	if s.stopped.Load() {
+	reply := s.reply()
+	if reply == nil && s.stopped.Load() {
 		return io.EOF
 	}
 	s.end()
-	return lostError(nil)
+	return lostError(reply)
 }
 
 // end notes that the broker has taken back what it delivered. Acknowledgements
 // that were not sent would reach nothing.
 func (s *session) end() {
 	s.over.Store(true)
-	s.acks.close(false)
+	s.closeAcks(false)
 }
 
 // Diagnose implements consumer.Session.
@@ -208,7 +235,7 @@ func (s *session) whyCancelled() error {
 	switch err := s.conn.AfterCancel(s.queue); {
 	case amqp.ReplyCode(err) == amqp091.NotFound:
 		return &consumer.LostError{Reason: consumer.LostQueueDeleted, Err: err}
-	case err == nil && s.timesOut:
+	case err == nil && s.quorum43:
 		return &consumer.LostError{
 			Reason: consumer.LostConsumerTimeout,
 			Err:    errors.New("the consumer was cancelled and its queue is still there: a message was held longer than the consumer timeout"),
@@ -227,23 +254,25 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Durati
 		return errOver
 	}
 	s.settled.Add(1)
+	c := s.channelOf(d.Tag)
+	defer s.closeIfDone(c)
 	if verb == consumer.VerbAck && !s.each {
-		return s.acks.ack(d)
+		return c.acks.ack(d)
 	}
 	s.lastSettled.Store(time.Now().UnixNano())
-	return s.acks.settle(d, func() error { return s.send(d.Tag, verb) })
+	return c.acks.settle(d, func() error { return send(c.ch, d.Tag-c.base, verb) })
 }
 
-func (s *session) send(tag uint64, verb consumer.Verb) error {
+func send(ch *amqp091.Channel, tag uint64, verb consumer.Verb) error {
 	switch verb {
 	case consumer.VerbAck:
-		return s.ch.Ack(tag, false)
+		return ch.Ack(tag, false)
 	case consumer.VerbRequeue:
-		return s.ch.Reject(tag, true)
+		return ch.Reject(tag, true)
 	case consumer.VerbHandBack:
-		return s.ch.Nack(tag, false, true)
+		return ch.Nack(tag, false, true)
 	case consumer.VerbDeadLetter:
-		return s.ch.Reject(tag, false)
+		return ch.Reject(tag, false)
 	default:
 		return fmt.Errorf("a delivery cannot be settled with %s", verb)
 	}
@@ -261,7 +290,7 @@ func (s *session) Stop(ctx context.Context) error {
 	go func() {
 		s.consuming.Lock()
 		defer s.consuming.Unlock()
-		answer <- s.ch.Cancel(s.tag, false)
+		answer <- s.cancel()
 	}()
 	select {
 	case err := <-answer:
@@ -279,7 +308,7 @@ func (s *session) Close(ctx context.Context) error {
 	// A write that the network does not take must not outlast ctx.
 	defer context.AfterFunc(ctx, s.conn.Abandon)()
 	alive := !s.over.Swap(true)
-	s.unsent.Store(int64(s.acks.close(alive)))
+	s.unsent.Add(int64(s.closeAcks(alive)))
 	if alive {
 		s.linger(ctx)
 	}

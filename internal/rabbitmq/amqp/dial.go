@@ -1,10 +1,12 @@
 package amqp
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/url"
 	"strconv"
@@ -127,7 +129,7 @@ func (b *Broker) Dial(ctx context.Context, purpose string) (*Conn, error) {
 	var failed []string
 	var first error
 	for i, u := range b.urls {
-		timeout := dialTimeout
+		timeout := time.Duration(math.MaxInt64)
 		if deadline, ok := ctx.Deadline(); ok { // a node that is silent leaves time for the others
 			timeout = min(timeout, time.Until(deadline)/time.Duration(len(b.urls)-i))
 		}
@@ -175,10 +177,7 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 	if err != nil {
 		return nil, errors.New("the URL with this address is not an AMQP URL")
 	}
-	if own := time.Duration(uri.ConnectionTimeout) * time.Millisecond; own > 0 {
-		timeout = min(timeout, own)
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, min(timeout, cmp.Or(max(0, time.Duration(uri.ConnectionTimeout)*time.Millisecond), dialTimeout)))
 	defer cancel()
 	secure := uri.Scheme == "amqps"
 	plain := *u

@@ -132,11 +132,15 @@ func failedIn(deaths []Death, published bool) (Death, bool) {
 // DeliveryCount is how often RabbitMQ says in a message's headers that it was
 // delivered before; anything that is no number is 0. A message that was not
 // delivered before has the count of an earlier queue, if any: a shovel copies it
-// from a dead letter, and a publisher can forge it.
-func DeliveryCount(headers map[string]any, redelivered bool) int64 {
+// from a dead letter, and a publisher can forge it. A quorum queue of 4.3
+// keeps that header after a nack, so its own count of all deliveries bounds it.
+func DeliveryCount(headers map[string]any, redelivered, quorum43 bool) int64 {
 	if !redelivered {
 		return 0
 	}
 	count, _ := topology.HeaderInteger(headers[topology.HeaderDeliveryCount])
+	if acquired, ok := topology.HeaderInteger(headers[topology.HeaderAcquiredCount]); quorum43 && ok {
+		return min(count, acquired)
+	}
 	return count
 }

@@ -29,11 +29,11 @@ func TestDeliveryCount(t *testing.T) {
 		{[]any{int64(3)}, 0},
 		{time.Unix(3, 0), 0},
 	} {
-		if got := DeliveryCount(map[string]any{"x-delivery-count": tt.header}, true); got != tt.want {
+		if got := DeliveryCount(map[string]any{"x-delivery-count": tt.header}, true, false); got != tt.want {
 			t.Errorf("%T %v reads as %d, want %d", tt.header, tt.header, got, tt.want)
 		}
 	}
-	if got := DeliveryCount(map[string]any{"x-delivery-count": int64(3)}, false); got != 0 {
+	if got := DeliveryCount(map[string]any{"x-delivery-count": int64(3)}, false, false); got != 0 {
 		t.Errorf("the count of an earlier queue reads as %d", got)
 	}
 }

@@ -1,0 +1,91 @@
+package rabbitmq
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
+)
+
+// closeRetiredAfter is how long an empty channel stays open. A quorum queue loses acks if their channel closes at once.
+const closeRetiredAfter = time.Second
+
+// channel is one of a session's AMQP channels. The newest has the consumer. Retired ones only have unacked messages.
+type channel struct {
+	ch      *amqp091.Channel
+	closes  <-chan *amqp091.Error
+	cancels <-chan string
+	// base is added to the broker's delivery tags, so that tags are unique in the session.
+	base uint64
+	// acks knows what is not settled, and coalesces acks.
+	acks *acks
+}
+
+// Ack implements acknowledger.
+func (c *channel) Ack(tag uint64, multiple bool) error { return c.ch.Ack(tag-c.base, multiple) }
+
+func (s *session) openChannel(prefetch int) (*channel, error) {
+	ch, err := s.conn.Channel()
+	if err != nil {
+		return nil, err
+	}
+	c := &channel{ch: ch, closes: ch.NotifyClose(make(chan *amqp091.Error, 1)), cancels: ch.NotifyCancel(make(chan string, 1))}
+	c.acks = newAcks(c, s.conn.Flush, prefetch, &s.lastSettled)
+	return c, nil
+}
+
+// channelOf returns the channel of an unsettled delivery.
+func (s *session) channelOf(tag uint64) *channel {
+	if c := s.active.Load(); tag > c.base {
+		return c
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	after, _ := slices.BinarySearchFunc(s.channels, tag, func(c *channel, tag uint64) int { return cmp.Compare(c.base, tag) })
+	return s.channels[max(0, after-1)]
+}
+
+// activate makes next the channel that deliveries come from, and retires the one before it.
+func (s *session) activate(next *channel) {
+	next.base = s.delivered.Load()
+	s.mu.Lock()
+	s.channels = append(s.channels, next)
+	s.mu.Unlock()
+	old := s.active.Swap(next)
+	if old == nil {
+		return
+	}
+	go func() { // the broker requeues the messages of a channel that it closes, so the session cannot go on
+		if reply := <-old.closes; reply != nil {
+			s.retiredLost.CompareAndSwap(nil, reply)
+			s.conn.Abandon()
+		}
+	}()
+	s.closeIfDone(old)
+}
+
+// closeIfDone closes a retired channel whose deliveries are all settled.
+func (s *session) closeIfDone(c *channel) {
+	if c == s.active.Load() || !c.acks.empty() {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if i := slices.Index(s.channels, c); i >= 0 {
+		s.channels = slices.Delete(s.channels, i, i+1)
+		s.unsent.Add(int64(c.acks.close(true)))
+		time.AfterFunc(closeRetiredAfter, func() { _ = c.ch.Close() }) // the connection may be gone by then
+	}
+}
+
+// closeAcks ends the coalescing on all channels, and returns how many acks did not reach the broker.
+func (s *session) closeAcks(flush bool) (unsent int) {
+	s.mu.Lock()
+	channels := slices.Clone(s.channels)
+	s.mu.Unlock()
+	for _, c := range channels {
+		unsent += c.acks.close(flush)
+	}
+	return unsent
+}

@@ -1,0 +1,141 @@
+package rabbitmq_test
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// waitLong keeps a message in the consumer for the rest of a test, and says nothing of an outage.
+var waitLong = redeliver.RetryAfter(10*time.Minute, nil)
+
+// Messages keep arriving while the window grows. None of them is requeued by that, which would cost it a retry.
+func TestWideningRequeuesNothing(t *testing.T) {
+	t.Parallel()
+	const messages = 1500
+	w := newWorld(t)
+	l := w.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		if m.Redelivered {
+			t.Errorf("%s was redelivered", m.ID)
+		}
+		if strings.HasSuffix(m.ID, "0") {
+			return redeliver.Ack()
+		}
+		return waitLong
+	})
+	ch := brokertest.Channel(t, w.broker, w.vhost)
+	for _, id := range ids(messages) {
+		if err := ch.Publish("", "orders", false, false, amqp091.Publishing{MessageId: id}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Millisecond) // a trickle, so that the window is seldom full
+	}
+	l.await(redeliver.EventAcked, messages/10)
+	l.await(redeliver.EventRetried, messages-messages/10)
+	l.mustStop()
+}
+
+// Messages wait on many channels. A lost connection costs each at most two deliveries, and none is lost.
+func TestLostConnectionWithManyChannels(t *testing.T) {
+	t.Parallel()
+	const messages = 1000
+	w := newWorld(t)
+	w.publish(ids(messages)...)
+	var cut atomic.Bool
+	l := w.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		if !cut.Load() {
+			return waitLong
+		}
+		if m.RetryCount > 2 {
+			t.Errorf("%s has the retry count %d", m.ID, m.RetryCount)
+		}
+		return redeliver.Ack()
+	})
+	l.await(redeliver.EventRetried, messages)
+	cut.Store(true)
+	w.closeConnections()
+	l.await(redeliver.EventConnected, 2)
+	brokertest.WaitFor(t, func() (bool, string) {
+		acked := map[string]bool{}
+		for _, e := range l.of(redeliver.EventAcked) {
+			acked[e.Message.ID] = true
+		}
+		return len(acked) == messages, "not all messages are acked"
+	})
+	l.mustStop()
+}
+
+// The user may open only three channels. The window grows all the same.
+func TestWideningUnderAChannelLimit(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	if status, answer := brokertest.Request(t, w.broker, http.MethodPut, "/api/user-limits/"+w.user+"/max-channels", map[string]int{"value": 3}); status != http.StatusNoContent {
+		t.Fatalf("limiting the channels: %d %s", status, answer)
+	}
+	w.publish(append(ids(1000), "good")...)
+	l := w.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		if m.ID == "good" {
+			return redeliver.Ack()
+		}
+		return waitLong
+	})
+	l.await(redeliver.EventAcked, 1)
+	if s := l.Stats(); s.SessionsLost > 1 {
+		t.Errorf("%d sessions were lost", s.SessionsLost)
+	}
+	l.mustStop()
+}
+
+// A message that fails while suspects come one at a time does not open the window.
+func TestSuspectsStaySingleBehindAFailure(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.publish(ids(10)...)
+	ch := brokertest.Channel(t, w.broker, w.vhost)
+	for range 10 { // as a process does that dies
+		if _, ok, err := ch.Get("orders", false); !ok || err != nil {
+			t.Fatal(ok, err)
+		}
+	}
+	if err := ch.Close(); err != nil {
+		t.Fatal(err)
+	}
+	w.waitDepth("orders", 10)
+	g := newGate()
+	l := w.consume(redeliver.Config{}, g.handle)
+	g.next(t).answer <- waitLong
+	second := g.next(t)
+	if s := l.Stats(); s.Delivered != 2 || brokertest.Depth(t, w.broker, w.vhost, "orders") != 8 {
+		t.Errorf("more than one suspect was delivered: %+v", s)
+	}
+	second.answer <- redeliver.Ack()
+	for range 8 {
+		g.next(t).answer <- redeliver.Ack()
+	}
+	l.mustStop()
+}
+
+// A shovel copies a dead letter's count. It is not believed after a restart of the consumer either.
+func TestForeignCountAfterARestart(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.send(amqp091.Publishing{MessageId: "a", Headers: amqp091.Table{"x-delivery-count": int64(10), "x-acquired-count": int64(11)}})
+	for restarts := range 2 {
+		l := w.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+			if m.RetryCount > restarts {
+				t.Errorf("after %d restarts the retry count is %d", restarts, m.RetryCount)
+			}
+			return redeliver.DeferFor(10 * time.Minute)
+		})
+		l.await(redeliver.EventDeferred, 1)
+		l.mustStop()
+	}
+}
