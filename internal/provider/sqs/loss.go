@@ -59,7 +59,7 @@ func (rt *runtime) depth(ctx context.Context, arn string, diags *diag.Diagnostic
 	if err != nil {
 		return depth, ""
 	}
-	live, err := place.client.Attributes(ctx, place.address(name))
+	live, err := place.client.KnownAttributes(ctx, place.address(name))
 	if err != nil {
 		if !errors.Is(err, sqsadmin.ErrNotFound) {
 			rt.saySQSUnchecked(diags, err)

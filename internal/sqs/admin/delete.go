@@ -128,11 +128,7 @@ func (c *Client) checkEmpty(ctx context.Context, q Address) error {
 				return fmt.Errorf("counting the messages of %s: %w; raise timeouts.delete", object(q.ARN), err)
 			}
 		}
-		var live LiveQueue
-		err := c.insist(ctx, func(ctx context.Context) (err error) {
-			live, err = c.Attributes(ctx, q)
-			return err
-		})
+		live, err := c.KnownAttributes(ctx, q)
 		if err != nil {
 			return err
 		}

@@ -39,8 +39,8 @@ func TestDelete(t *testing.T) {
 		"no longer redriven to": {reads: []answer{none, none, none, redriving("mails", "arn:aws:sqs:eu-west-1:123456789012:other"), missing()}, sources: sources, deleted: true},
 		"the source is gone":    {reads: []answer{none, none, none, missing()}, sources: sources, deleted: true},
 		// It is deleted beside this one.
-		"the source goes":    {reads: []answer{none, none, none, redriving("mails", orders), missing(), none, none, none, missing()}, sources: sources, deleted: true},
-		"redriven meanwhile": {reads: []answer{none, none, none, redriving("mails", orders), missing(), count("1", "0", "0")}, sources: sources, wantError: []string{"1 waiting"}},
+		"the source goes":    {reads: []answer{none, none, none, redriving("mails", orders), missing(), missing(), missing(), none, none, none, missing()}, sources: sources, deleted: true},
+		"redriven meanwhile": {reads: []answer{none, none, none, redriving("mails", orders), missing(), missing(), missing(), count("1", "0", "0")}, sources: sources, wantError: []string{"1 waiting"}},
 		"gone already":       {reads: []answer{missing()}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -63,6 +63,24 @@ func TestDelete(t *testing.T) {
 			if deleted := s.count("DeleteQueue") > 0; deleted != test.deleted {
 				t.Errorf("deleted: %v, want %v", deleted, test.deleted)
 			}
+		})
+	}
+}
+
+// TestDeleteDespiteOneMiss: one answer that a queue does not exist hides neither the queue nor its source.
+func TestDeleteDespiteOneMiss(t *testing.T) {
+	t.Parallel()
+	none, sources := count("0", "0", "0"), answer{body: map[string][]string{"queueUrls": {"http://x/123456789012/mails"}}}
+	mails := redriving("mails", "arn:aws:sqs:eu-west-1:123456789012:orders")
+	for name, scripts := range map[string]map[string][]answer{
+		"the queue":  {"GetQueueAttributes": {none, none, none, mails}, "ListDeadLetterSourceQueues": {missing(), sources}},
+		"its source": {"GetQueueAttributes": {none, none, none, missing(), mails}, "ListDeadLetterSourceQueues": {sources}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			scripts["DeleteQueue"] = []answer{{code: "MustNotBeCalled"}}
+			s := newService(t, scripts)
+			mentions(t, s.client(&lines{}).Delete(t.Context(), Deletion{Address: s.orders()}), "is the dead-letter queue of")
 		})
 	}
 }

@@ -65,6 +65,15 @@ func (c *Client) KnownQueue(ctx context.Context, q Address) (live LiveQueue, err
 	return live, err
 }
 
+// KnownAttributes is [Client.KnownQueue] without the tags.
+func (c *Client) KnownAttributes(ctx context.Context, q Address) (live LiveQueue, err error) {
+	err = c.insist(ctx, func(ctx context.Context) (err error) {
+		live, err = c.Attributes(ctx, q)
+		return err
+	})
+	return live, err
+}
+
 // Attributes reads a queue without its tags.
 func (c *Client) Attributes(ctx context.Context, q Address) (LiveQueue, error) {
 	attributes, err := c.attributes(ctx, q)
@@ -109,13 +118,21 @@ func (c *Client) PointingAt(ctx context.Context, q Address) ([]string, error) {
 	var arns []string
 	pages := sqs.NewListDeadLetterSourceQueuesPaginator(c.sqs, &sqs.ListDeadLetterSourceQueuesInput{QueueUrl: aws.String(q.URL)})
 	for pages.HasMorePages() {
-		page, err := pages.NextPage(ctx)
+		var page *sqs.ListDeadLetterSourceQueuesOutput
+		err := c.insist(ctx, func(ctx context.Context) (err error) {
+			page, err = pages.NextPage(ctx)
+			return err
+		})
 		if err != nil {
 			return nil, refused("list the queues that redrive to", q.ARN, sqstopology.ActionListSources, err)
 		}
 		for _, url := range page.QueueUrls {
 			// The list lags: what was deleted or led elsewhere may still be in it.
-			live, err := c.sqs.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: aws.String(url), AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll}})
+			var live *sqs.GetQueueAttributesOutput
+			err := c.insist(ctx, func(ctx context.Context) (err error) {
+				live, err = c.sqs.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: aws.String(url), AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll}})
+				return err
+			})
 			if isMissing(err) {
 				continue
 			}

@@ -14,18 +14,15 @@ import (
 
 // insist does something with a queue that was there before. Now and then SQS says of a live queue that it does not exist, so
 // the error is [ErrNotFound] only if several answers in a row say so.
-func (c *Client) insist(ctx context.Context, do func(context.Context) error) (err error) {
-	pause := c.pace.first
-	for range agreeing {
-		if err = do(ctx); !errors.Is(err, ErrNotFound) && !isMissing(err) {
+func (c *Client) insist(ctx context.Context, do func(context.Context) error) error {
+	for n, pause := 1, c.pace.first; ; n, pause = n+1, pause*2 {
+		if err := do(ctx); !isMissing(err) || n == agreeing {
 			return err
 		}
-		if stopped := sleep.For(ctx, pause); stopped != nil {
-			return stopped
+		if err := sleep.For(ctx, pause); err != nil {
+			return err
 		}
-		pause *= 2
 	}
-	return err
 }
 
 // settle writes attributes, and writes them again while SQS refuses them because it does not know yet what they name: a role
