@@ -31,6 +31,8 @@ type Client struct {
 	pace     pace
 	// answered: something has answered a request.
 	answered atomic.Bool
+	// unconfirmed: nothing has shown yet that the credentials belong to the configured account.
+	unconfirmed atomic.Bool
 
 	account struct {
 		sync.Mutex
@@ -134,13 +136,30 @@ func (c *Client) Account(ctx context.Context) (string, error) {
 	return c.account.id, c.account.err
 }
 
-// accountTimeout bounds the check of a configured account: where STS cannot be reached, that is taken as it is.
+// accountTimeout bounds the check of a configured account. Without an answer, [Client.checkAccount] asks SQS when it matters.
 const accountTimeout = 10 * time.Second
+
+// emulatorAccount is the usual account of emulators. No account of AWS has this id.
+const emulatorAccount = "000000000000"
+
+// accountError says that the credentials do not, or may not, belong to the configured account.
+type accountError string
+
+func (e accountError) Error() string { return string(e) }
+
+func (c *Client) wrongAccount(id string) error {
+	return accountError(fmt.Sprintf("the credentials are those of account %[1]s, and account_id is %[2]s, so that nothing was read or changed; "+
+		"use credentials of account %[2]s (profile, assume_role), or set account_id to %[1]s", id, c.cfg.Account))
+}
 
 func (c *Client) findAccount(ctx context.Context) (string, error) {
 	configured := c.cfg.Account
 	if configured == "" {
 		return c.askAccount(ctx)
+	}
+	if c.isEmulator() {
+		c.unconfirmed.Store(configured != emulatorAccount) // the endpoint may be a proxy for AWS
+		return configured, nil
 	}
 	limited, cancel := context.WithTimeout(ctx, accountTimeout)
 	defer cancel()
@@ -148,12 +167,38 @@ func (c *Client) findAccount(ctx context.Context) (string, error) {
 	case ctx.Err() != nil:
 		return "", ctx.Err()
 	case err != nil:
+		c.unconfirmed.Store(true)
 		c.cfg.Logf(ctx, "the account of the credentials is not known, and account_id is taken for it", map[string]any{"account_id": configured, "error": err.Error()})
 	case id != configured:
-		return "", fmt.Errorf("the credentials are those of account %s, and account_id is %s, so that nothing was read or changed; use credentials of account %s (profile, assume_role), or set account_id to %s",
-			id, configured, configured, id)
+		return "", c.wrongAccount(id)
 	}
 	return configured, nil
+}
+
+// checkAccount compares an unconfirmed account with the URL of any queue that the credentials own. If SQS lists none, that is an
+// error only if needsProof is true.
+func (c *Client) checkAccount(ctx context.Context, needsProof bool) error {
+	if !c.unconfirmed.Load() {
+		return nil
+	}
+	list, err := c.sqs.ListQueues(ctx, &sqs.ListQueuesInput{MaxResults: aws.Int32(1)})
+	switch {
+	case err == nil && len(list.QueueUrls) > 0:
+		if id, _, _ := strings.Cut(tail(list.QueueUrls[0]), "/"); id != c.cfg.Account {
+			return c.wrongAccount(id)
+		}
+		c.unconfirmed.Store(false)
+	case needsProof && c.unconfirmed.Load():
+		return accountError(fmt.Sprintf("SQS says that the queue does not exist, but it also says so to credentials of another account. "+
+			"Neither STS nor sqs:ListQueues confirmed that the credentials belong to account %s, so the queue does not count as deleted. "+
+			"Check the credentials and make STS reachable. If the queue is really gone, remove it from the state (terraform state rm)", c.cfg.Account))
+	}
+	return nil
+}
+
+// isEmulator reports whether the endpoint is outside AWS, and neither the credentials nor STS can be expected to know its account.
+func (c *Client) isEmulator() bool {
+	return c.endpoint != "" && !isAWS(c.endpoint) && (c.cfg.Account == emulatorAccount || sts.NewFromConfig(c.aws).Options().BaseEndpoint == nil)
 }
 
 func (c *Client) askAccount(ctx context.Context) (string, error) {
@@ -161,12 +206,11 @@ func (c *Client) askAccount(ctx context.Context) (string, error) {
 	if held, err := c.aws.Credentials.Retrieve(ctx); err == nil && held.AccountID != "" {
 		return held.AccountID, nil
 	}
-	client := sts.NewFromConfig(c.aws)
-	if client.Options().BaseEndpoint == nil && c.endpoint != "" && !isAWS(c.endpoint) {
+	if c.isEmulator() {
 		return "", fmt.Errorf("%w: %s is no endpoint of AWS, and STS cannot say in whose account its queues are; %s (emulators take 000000000000)", ErrNoAccount, c.endpoint, setIt)
 	}
 	start := time.Now()
-	answer, err := client.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
+	answer, err := sts.NewFromConfig(c.aws).GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 	c.cfg.Logf(ctx, "STS request", map[string]any{"operation": "GetCallerIdentity", "duration": time.Since(start).String()})
 	if err != nil {
 		return "", fmt.Errorf("%w: asking STS for it failed: %w; %s", ErrNoAccount, failure("", err), setIt)

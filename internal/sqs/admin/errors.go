@@ -141,7 +141,7 @@ func advice(action, arn string, err error) string {
 			request  *smithyhttp.RequestSendError
 		)
 		switch {
-		case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.As(err, new(accountError)):
 			return ""
 		case errors.As(err, &request):
 			return "are sqs.region and sqs.endpoint right, and can this machine reach them?"

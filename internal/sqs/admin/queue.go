@@ -108,6 +108,7 @@ func (c *Client) tags(ctx context.Context, q Address) (map[string]string, error)
 	if err != nil {
 		return nil, refused("read the tags of", q.ARN, sqstopology.ActionListTags, err)
 	}
+	c.unconfirmed.Store(false) // SQS shows tags to the queue's own account only
 	tags := maps.Clone(answer.Tags)
 	maps.DeleteFunc(tags, func(key, _ string) bool { return strings.HasPrefix(key, "aws:") || c.cfg.IgnoreTags.Match(key) })
 	return tags, nil
@@ -129,7 +130,7 @@ func (c *Client) PointingAt(ctx context.Context, q Address) ([]string, error) {
 		for _, url := range page.QueueUrls {
 			// The list lags: what was deleted or led elsewhere may still be in it.
 			var live *sqs.GetQueueAttributesOutput
-			err := c.insist(ctx, func(ctx context.Context) (err error) {
+			err := c.repeat(ctx, func(ctx context.Context) (err error) {
 				live, err = c.sqs.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: aws.String(url), AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll}})
 				return err
 			})

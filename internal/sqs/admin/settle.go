@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -12,9 +13,18 @@ import (
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
-// insist does something with a queue that was there before. Now and then SQS says of a live queue that it does not exist, so
-// the error is [ErrNotFound] only if several answers in a row say so.
+// insist does something with a queue that was there before. The error is [ErrNotFound] only if several answers in a row say
+// so, and if the credentials are not the reason.
 func (c *Client) insist(ctx context.Context, do func(context.Context) error) error {
+	err := c.repeat(ctx, do)
+	if isMissing(err) {
+		return cmp.Or(c.checkAccount(ctx, !c.isEmulator()), err)
+	}
+	return err
+}
+
+// repeat does something again while SQS says that the queue does not exist. SQS sometimes says so of a live queue.
+func (c *Client) repeat(ctx context.Context, do func(context.Context) error) error {
 	for n, pause := 1, c.pace.first; ; n, pause = n+1, pause*2 {
 		if err := do(ctx); !isMissing(err) || n == agreeing {
 			return err

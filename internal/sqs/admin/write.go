@@ -47,6 +47,9 @@ var errTaken = errors.New("it was made by somebody else at this very moment; app
 // that was deleted within the last minute is tried until ctx ends. SQS does not tell whether it made the queue or found
 // one with the same attributes: who must know looks first.
 func (c *Client) Create(ctx context.Context, q Queue) (made bool, err error) {
+	if err := c.checkAccount(ctx, false); err != nil {
+		return false, err
+	}
 	in := &sqs.CreateQueueInput{QueueName: aws.String(q.Name), Attributes: q.Attributes.Set(), Tags: q.Tags}
 	var recently *types.QueueDeletedRecently
 	for start := time.Now(); ; {
