@@ -74,7 +74,7 @@ resource "redeliver_sqs_topic" "orders" {
 }
 `))
 	expect(t, c.plan(), "Dead-letter queue", b.name("-dlq"), "does not exist", "Take the name from the resource of the queue")
-	expect(t, c.applyFails(), "Could not apply the topic", b.name("-dlq"), "does not exist", "nothing was changed")
+	expect(t, c.applyFails(), "Could not apply the topic", b.name("-dlq"), "does not exist", "was not applied")
 	if b.live(b.topic) != nil {
 		t.Error("the topic was made")
 	}

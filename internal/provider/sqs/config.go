@@ -36,6 +36,8 @@ type runtime struct {
 	// attributes are those of queues, by ARN, as this run read or plans them.
 	attributes map[string]sqstopology.Attributes
 
+	gone tfutil.Gone
+
 	// said: why SQS cannot be used was reported. unchecked: that a plan could not ask was said.
 	said, unchecked sync.Once
 }

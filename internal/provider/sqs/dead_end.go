@@ -184,7 +184,7 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 // finish computes, with everything known, what a plan may have left unknown.
 func (r *deadEndResource) finish(ctx context.Context, plan *sqsDeadEndModel, diags *diag.Diagnostics) (queue sqsadmin.Queue, place location, ok bool) {
 	place, err := r.rt.finishSQS(ctx, &plan.partModel)
-	if tfutil.AddError(diags, "Could not apply the "+r.noun(), err); err != nil {
+	if r.rt.addFailure(diags, "Could not apply the "+r.noun(), err); err != nil {
 		return queue, place, false
 	}
 	if plan.Name.IsUnknown() {
@@ -213,7 +213,7 @@ func (r *deadEndResource) Create(ctx context.Context, req resource.CreateRequest
 		return
 	}
 	made, err := r.rt.createSQS(ctx, place, &plan.partModel, queue, r.typeName())
-	tfutil.AddError(&resp.Diagnostics, "Could not create the "+r.noun(), err)
+	r.rt.addFailure(&resp.Diagnostics, "Could not create the "+r.noun(), err)
 	if made {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
@@ -267,7 +267,7 @@ func (r *deadEndResource) Update(ctx context.Context, req resource.UpdateRequest
 	}
 	disownPolicy(ctx, req, plan.AccessPolicy, queue.Attributes, &resp.Diagnostics)
 	err := r.rt.updateSQS(ctx, place, &plan.partModel, queue)
-	if tfutil.AddError(&resp.Diagnostics, "Could not update the "+r.noun(), err); err == nil {
+	if r.rt.addFailure(&resp.Diagnostics, "Could not update the "+r.noun(), err); err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
 }
@@ -279,7 +279,7 @@ func (r *deadEndResource) Delete(ctx context.Context, req resource.DeleteRequest
 	}
 	err := r.rt.deleteSQS(ctx, &state.partModel, state.Name.ValueString(), tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
 	if err != nil {
-		addSQSRefusal(&resp.Diagnostics, "Could not delete the "+r.noun(), err)
+		r.rt.addSQSRefusal(&resp.Diagnostics, "Could not delete the "+r.noun(), err)
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
 }

@@ -143,7 +143,7 @@ func (p *planning) settle(ctx context.Context, name string, attributes sqstopolo
 			"adopt_existing is true: apply takes it over, with the messages and consumers that are there, and sets what differs.\n"+comparedSQS(attributes, live.Attributes))
 	default:
 		p.resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q exists already", name),
-			fmt.Sprintf("Apply will refuse to create it, and change nothing.\n%s\n%s\nTo manage what exists from here on, import it:\n%s\nor set adopt_existing = true.",
+			fmt.Sprintf("Apply will refuse to create it.\n%s\n%s\nTo manage what exists from here on, import it:\n%s\nor set adopt_existing = true.",
 				comparedSQS(attributes, live.Attributes), tfutil.ExistsCause, tfutil.ImportBlock(p.resourceType, p.plan.ID.ValueString())))
 	}
 }

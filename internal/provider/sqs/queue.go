@@ -57,6 +57,7 @@ func (rt *runtime) createSQS(ctx context.Context, place location, m *partModel, 
 		made, err = place.client.Create(ctx, queue)
 		if made {
 			rt.NoteCreated(key)
+			rt.gone.Restored(queue.ARN)
 		}
 		return made, err
 	case err != nil:
@@ -68,14 +69,14 @@ func (rt *runtime) createSQS(ctx context.Context, place location, m *partModel, 
 		}
 		return err == nil, err
 	case m.AdoptExisting.ValueBool():
-		return false, fmt.Errorf("queue %q was made or adopted by this very apply for another resource, so it was not adopted and nothing was changed: two resources have one name, "+
+		return false, fmt.Errorf("queue %q was made or adopted by this very apply for another resource, so it was not adopted: two resources have one name, "+
 			"and would set each other's settings back. Give one of them another name, or remove it", queue.Name)
 	}
 	cause := tfutil.ExistsCause
 	if rt.WasCreated(key) {
 		cause = "This very apply made it for another resource: two resources have one name. Give one of them another name, or remove it."
 	}
-	return false, fmt.Errorf("queue %q exists already, so it was not created and nothing was changed.\n%s\n%s\n"+
+	return false, fmt.Errorf("queue %q exists already, so it was not created.\n%s\n%s\n"+
 		"To manage it from here on, import it:\n%s\nor set adopt_existing = true", queue.Name, comparedSQS(queue.Attributes, live.Attributes), cause, tfutil.ImportBlock(resourceType, m.ID.ValueString()))
 }
 
@@ -117,6 +118,7 @@ func (rt *runtime) deleteSQS(ctx context.Context, state *partModel, name string,
 		return err
 	}
 	rt.ForgetCreated(sqsKey(address.ARN))
+	rt.gone.Add(address.ARN)
 	return nil
 }
 
@@ -172,7 +174,7 @@ const ledElsewhere = "Where the queues that redrive to it are topics of this con
 	"and deletes the old one after that, if the new one has another name."
 
 // addSQSRefusal adds the error of a Delete, and what a refusal of it takes.
-func addSQSRefusal(diags *diag.Diagnostics, summary string, err error) {
+func (rt *runtime) addSQSRefusal(diags *diag.Diagnostics, summary string, err error) {
 	var notEmpty *sqsadmin.NotEmptyError
 	var pointedAt *sqsadmin.PointedAtError
 	if errors.As(err, &pointedAt) {
@@ -182,5 +184,10 @@ func addSQSRefusal(diags *diag.Diagnostics, summary string, err error) {
 		err = fmt.Errorf("%w.\ndelete_non_empty = true lets it through, with the loss: in the same apply where the resource is replaced; "+
 			"where it is destroyed, after an apply of its own (terraform apply -target=ADDRESS, then destroy again)", err)
 	}
-	tfutil.AddError(diags, summary, err)
+	rt.addFailure(diags, summary, err)
+}
+
+// addFailure adds the error of a write, and what the apply has deleted so far.
+func (rt *runtime) addFailure(diags *diag.Diagnostics, summary string, err error) {
+	tfutil.AddError(diags, summary, err, rt.gone.String())
 }

@@ -133,7 +133,7 @@ func (m *topicModel) warn(ctx context.Context, spec sqstopology.Spec, creating b
 // finish computes, with everything known, what a plan may have left unknown.
 func (r *topicResource) finish(ctx context.Context, plan *topicModel, diags *diag.Diagnostics) (queue sqsadmin.Queue, place location, ok bool) {
 	place, err := r.rt.finishSQS(ctx, &plan.partModel)
-	if tfutil.AddError(diags, "Could not apply the topic", err); err != nil {
+	if r.rt.addFailure(diags, "Could not apply the topic", err); err != nil {
 		return queue, place, false
 	}
 	spec, known := plan.spec(ctx, place, diags)
@@ -147,7 +147,7 @@ func (r *topicResource) finish(ctx context.Context, plan *topicModel, diags *dia
 	queue = plan.finished(ctx, place.address(spec.WorkQueueName()), attributes)
 	plan.ID = types.StringValue(r.importID(plan))
 	err = awaitSQSDeadEnds(ctx, place, spec)
-	tfutil.AddError(diags, "Could not apply the topic", err)
+	r.rt.addFailure(diags, "Could not apply the topic", err)
 	return queue, place, err == nil
 }
 
@@ -174,8 +174,8 @@ func awaitSQSDeadEnds(ctx context.Context, place location, spec sqstopology.Spec
 				if !errors.Is(err, sqsadmin.ErrNotFound) {
 					return err
 				}
-				return fmt.Errorf("queue %q does not exist in region %s of account %s, so that what topic %q sets aside there would be lost; nothing was changed. "+
-					"Take the name from the resource of the queue, so that it comes first", queue, place.where.Region, place.where.Account, spec.Topic)
+				return fmt.Errorf("queue %q does not exist in region %s of account %s, so topic %q was not applied: the messages that it sends there would be lost. "+
+					"Correct the name, or take it from the resource of the queue, so that the queue is created first", queue, place.where.Region, place.where.Account, spec.Topic)
 			}
 			if err := sleep.For(ctx, 250*time.Millisecond); err != nil {
 				return err
@@ -196,7 +196,7 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 		return
 	}
 	made, err := r.rt.createSQS(ctx, place, &plan.partModel, queue, topicTypeName)
-	tfutil.AddError(&resp.Diagnostics, "Could not create the topic", err)
+	r.rt.addFailure(&resp.Diagnostics, "Could not create the topic", err)
 	if made {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
@@ -255,7 +255,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	}
 	disownPolicy(ctx, req, plan.AccessPolicy, queue.Attributes, &resp.Diagnostics)
 	err := r.rt.updateSQS(ctx, place, &plan.partModel, queue)
-	if tfutil.AddError(&resp.Diagnostics, "Could not update the topic", err); err == nil {
+	if r.rt.addFailure(&resp.Diagnostics, "Could not update the topic", err); err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
 }
@@ -267,7 +267,7 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	}
 	err := r.rt.deleteSQS(ctx, &state.partModel, state.workQueue().ValueString(), tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
 	if err != nil {
-		addSQSRefusal(&resp.Diagnostics, "Could not delete the topic", err)
+		r.rt.addSQSRefusal(&resp.Diagnostics, "Could not delete the topic", err)
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
 }

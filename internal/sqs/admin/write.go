@@ -36,7 +36,7 @@ func (q Queue) checkRetention(live LiveQueue) error {
 	if q.DeleteNonEmpty || wanted >= had || live.Depth().Total() == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s holds %s, and nothing was changed: its retention would be lowered from %s to %s, and SQS deletes what is older, silently. Drain it first, or set delete_non_empty = true to lose the messages",
+	return fmt.Errorf("%s holds %s, and was not changed: its retention would be lowered from %s to %s, and SQS deletes what is older, silently. Drain it first, or set delete_non_empty = true to lose the messages",
 		object(q.ARN), live.Depth(), topology.FormatDuration(had), topology.FormatDuration(wanted))
 }
 
