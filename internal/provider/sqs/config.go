@@ -35,8 +35,11 @@ type runtime struct {
 	mu     sync.Mutex
 	// attributes are those of queues, by ARN, as this run read or plans them.
 	attributes map[string]sqstopology.Attributes
+	// serving are the names of the dead-letter and parked queues that this run plans.
+	serving map[served]string
 
-	gone tfutil.Gone
+	claims tfutil.Claims
+	gone   tfutil.Gone
 
 	// said: why SQS cannot be used was reported. unchecked: that a plan could not ask was said.
 	said, unchecked sync.Once

@@ -124,7 +124,10 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		return
 	}
 	if plan == nil {
-		r.rt.refuseLoss(ctx, &resp.Diagnostics, loss{arn: state.ARN.ValueString(), fate: destroys, accepted: state.DeleteNonEmpty.ValueBool()})
+		r.rt.planDestroy(ctx, &state.partModel, &resp.Diagnostics)
+		if r.role == topology.RoleDeadLetter {
+			r.rt.refuseRedriven(ctx, state, state.identityOf(state.Topic).WorkQueueName(), &resp.Diagnostics)
+		}
 		return
 	}
 	plan.Name = config.Name
@@ -148,6 +151,9 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 			return
 		}
 		plan.Name = types.StringValue(end.QueueName())
+		for _, source := range end.SourceQueueNames() {
+			r.rt.noteServing(served{source, r.role}, end.QueueName())
+		}
 		if settled && p.placed {
 			var err error
 			if attributes, err = end.Attributes(); err != nil {

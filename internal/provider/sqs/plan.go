@@ -90,8 +90,9 @@ func sameAccessPolicy(a, b types.String) bool {
 	return errOne == nil && errOther == nil && one == other
 }
 
-// nameKnown sets what follows from the queue's name: name is null while that is not known.
+// nameKnown sets what follows from the queue's name, and claims the queue: name is null while that is not known.
 func (p *planning) nameKnown(name types.String, id func() string) {
+	defer p.claim()
 	if !p.placed || name.IsNull() || name.IsUnknown() {
 		p.plan.ID, p.plan.ARN, p.plan.URL = types.StringUnknown(), types.StringUnknown(), types.StringUnknown()
 		return
@@ -105,6 +106,7 @@ func (p *planning) nameKnown(name types.String, id func() string) {
 // the live account.
 func (p *planning) settle(ctx context.Context, name string, attributes sqstopology.Attributes) {
 	if attributes == nil {
+		p.rt.noteSQS(p.plan.ARN.ValueString(), nil)
 		p.plan.Attributes = types.MapUnknown(types.StringType)
 		return
 	}
@@ -124,7 +126,7 @@ func (p *planning) settle(ctx context.Context, name string, attributes sqstopolo
 	if p.place.client == nil || p.before != nil || !p.rt.AsksLive(false) {
 		return
 	}
-	if p.rt.WasSeen(sqsKey(p.plan.ARN.ValueString())) { // -replace and a tainted resource are planned like a create
+	if p.recreates() {
 		p.rt.refuseLoss(ctx, &p.resp.Diagnostics, loss{
 			arn: p.plan.ARN.ValueString(), fate: replaces, accepted: p.plan.DeleteNonEmpty.ValueBool(), stays: p.plan.AdoptExisting.ValueBool(),
 		})
@@ -148,6 +150,15 @@ func (p *planning) settle(ctx context.Context, name string, attributes sqstopolo
 	}
 }
 
+// recreates reports whether this plan of a create replaces a queue of the same name, as for -replace or a tainted resource.
+func (p *planning) recreates() bool {
+	key := sqsKey(p.plan.ARN.ValueString())
+	if p.replacing {
+		return p.rt.claims.Has(key, tfutil.Keeps)
+	}
+	return p.before == nil && p.rt.WasSeen(key)
+}
+
 // end writes what there is to say about a queue that is there. attributes are planned, nil if they are not known yet, and
 // configured are those that the configuration of the last apply gave it.
 func (p *planning) end(ctx context.Context, attributes, configured sqstopology.Attributes) {
@@ -155,6 +166,7 @@ func (p *planning) end(ctx context.Context, attributes, configured sqstopology.A
 		p.rt.refuseLoss(ctx, &p.resp.Diagnostics, loss{
 			arn: p.before.ARN.ValueString(), fate: replaces, accepted: p.plan.DeleteNonEmpty.ValueBool(), stays: p.plan.AdoptExisting.ValueBool() && p.before.ARN.Equal(p.plan.ARN),
 		})
+		p.refuseTaken(ctx)
 		return
 	}
 	if attributes == nil {
@@ -232,6 +244,14 @@ func (rt *runtime) noteSQS(arn string, attributes sqstopology.Attributes) {
 	rt.attributes[arn] = attributes
 }
 
+// notedSQS is what noteSQS noted. The attributes are nil if the plan does not know them yet.
+func (rt *runtime) notedSQS(arn string) (attributes sqstopology.Attributes, ok bool) {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	attributes, ok = rt.attributes[arn]
+	return attributes, ok
+}
+
 // warnOfRetention says of a dead-letter queue that it is to keep messages for a shorter time than the live queue that redrives
 // to it. The topic may be changed by the same apply, which the plan of the dead-letter queue, made before, cannot know.
 func (p *planning) warnOfRetention(ctx context.Context, source string, retention time.Duration) {
@@ -255,10 +275,7 @@ func (p *planning) warnOfRetention(ctx context.Context, source string, retention
 // known. A queue that is not there is warned about.
 func (p *planning) deadLetterQueue(ctx context.Context, queue string) sqstopology.Attributes {
 	address := p.place.address(queue)
-	p.rt.mu.Lock()
-	noted, ok := p.rt.attributes[address.ARN]
-	p.rt.mu.Unlock()
-	if ok {
+	if noted, ok := p.rt.notedSQS(address.ARN); ok {
 		return noted
 	}
 	if p.place.client == nil || !p.rt.AsksLive(p.before != nil) {
@@ -269,7 +286,7 @@ func (p *planning) deadLetterQueue(ctx context.Context, queue string) sqstopolog
 	case errors.Is(err, sqsadmin.ErrNotFound):
 		p.resp.Diagnostics.AddAttributeWarning(path.Root("dead_letter_queue"), fmt.Sprintf("Dead-letter queue %q does not exist", queue),
 			fmt.Sprintf("There is no queue %q in region %s of account %s, and no resource that was planned before this one makes it: apply will refuse to have a queue redrive to it. "+
-				"Take the name from the resource of the queue, so that it comes first.", queue, p.place.where.Region, p.place.where.Account))
+				"If this plan replaces the topic, apply deletes the old queue first. Take the name from the resource of the queue, so that it comes first.", queue, p.place.where.Region, p.place.where.Account))
 	case err != nil:
 		p.rt.saySQSUnchecked(&p.resp.Diagnostics, err)
 	default:

@@ -15,7 +15,7 @@ func Service() tfutil.Service {
 	return tfutil.Service{
 		Name: "sqs", Schema: configSchema,
 		Configure: func(ctx context.Context, object types.Object, s tfutil.Setup) (any, diag.Diagnostics) {
-			rt := &runtime{Run: tfutil.NewRun(s.Convention, s.ConsumerGroup)}
+			rt := &runtime{Run: tfutil.NewRun(s.Convention, s.ConsumerGroup), serving: map[served]string{}}
 			return rt, rt.configureSQS(ctx, object, s.Version)
 		},
 		Resources:     []func() resource.Resource{newTopicResource, newDeadLetterQueueResource, newParkedQueueResource},

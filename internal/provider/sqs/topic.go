@@ -49,7 +49,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		return
 	}
 	if plan == nil {
-		r.rt.refuseLoss(ctx, &resp.Diagnostics, loss{arn: state.ARN.ValueString(), fate: destroys, accepted: state.DeleteNonEmpty.ValueBool()})
+		r.rt.planDestroy(ctx, &state.partModel, &resp.Diagnostics)
 		return
 	}
 	var before *partModel
@@ -83,6 +83,10 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 			return
 		}
 		plan.warn(ctx, spec, state == nil, &resp.Diagnostics)
+		if p.replacing || p.recreates() {
+			p.refuseMisnamed(ctx, "dead_letter_queue", spec.DeadLetterQueue, served{name.ValueString(), topology.RoleDeadLetter})
+			p.refuseMisnamed(ctx, "parked_queue", spec.ParkedQueue, served{name.ValueString(), topology.RoleParked})
+		}
 	}
 	p.settle(ctx, name.ValueString(), attributes)
 	if state != nil {

@@ -1,0 +1,179 @@
+package provider
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+)
+
+// sqsTopic is a topic without retries. Its queue is deleted without the wait for counts.
+func sqsTopic(label, name, more string) string {
+	return fmt.Sprintf(`
+resource "redeliver_sqs_topic" %q {
+  name                 = %q
+  retry                = { max_retries = 0 }
+  allow_message_loss   = true
+  acknowledge_warnings = ["few_receives", "foreign_dead_end"]
+  delete_non_empty     = true
+  %s
+}
+`, label, name, more)
+}
+
+const sqsRedriven = "dead_letter_queue = redeliver_sqs_dead_letter_queue.orders.name"
+
+// create makes a queue outside Terraform.
+func (b *sqsBundle) create(queue string, attributes map[string]string) {
+	b.t.Helper()
+	if _, err := b.client.CreateQueue(b.t.Context(), &sqs.CreateQueueInput{QueueName: aws.String(queue), Attributes: attributes}); err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// redriveTo makes a queue outside Terraform that redrives to another.
+func (b *sqsBundle) redriveTo(queue, target string) {
+	b.t.Helper()
+	b.create(queue, map[string]string{"RedrivePolicy": fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":3}`, b.service.QueueARN(target))})
+}
+
+// TestSQSAddressChanged: a new for_each key needs a moved block or adopt_existing.
+func TestSQSAddressChanged(t *testing.T) {
+	testtier.Full(t)
+	b := setupSQS(t)
+	keyed := func(key, more string) string {
+		return b.config(sqsTopic("orders", "TOPIC", fmt.Sprintf("for_each = toset([%q])\n%s", key, more)))
+	}
+	c := b.commandLine(keyed("old", ""))
+	c.apply()
+	c.configure(keyed("new", ""))
+	for _, refresh := range []string{"-refresh=true", "-refresh=false"} {
+		expect(t, c.planFails(refresh), "Two resources have", b.topic, "moved block")
+	}
+	c.configure(keyed("new", "adopt_existing = true"))
+	expect(t, c.plan(), "1 to add, 0 to change, 1 to destroy")
+	c.configure(keyed("new", "") + "moved {\n  from = redeliver_sqs_topic.orders[\"old\"]\n  to = redeliver_sqs_topic.orders[\"new\"]\n}\n")
+	expect(t, c.apply(), "0 added, 0 changed, 0 destroyed")
+}
+
+// TestSQSRenamedToTaken: a queue is not deleted for a name that is taken, unless the plan frees or adopts that name.
+func TestSQSRenamedToTaken(t *testing.T) {
+	testtier.Full(t)
+	b := setupSQS(t)
+	config := func(one, other, more string) string {
+		return b.config(sqsTopic("one", one, more) + sqsTopic("other", other, ""))
+	}
+	c := b.commandLine(config("TOPIC-a", "TOPIC-b", ""))
+	c.apply()
+	b.create(b.name("-taken"), nil)
+	c.configure(config("TOPIC-taken", "TOPIC-b", ""))
+	for _, refresh := range []string{"-refresh=true", "-refresh=false"} {
+		expect(t, c.planFails(refresh), b.name("-taken"), "exists already", b.name("-a"), "adopt_existing = true")
+	}
+	c.configure(config("TOPIC-c", "TOPIC-c", ""))
+	expect(t, c.planFails(), "Two resources have")
+	c.configure(config("TOPIC-b", "TOPIC-a", ""))
+	expect(t, c.plan(), "2 to add, 0 to change, 2 to destroy")
+	c.configure(b.config(sqsTopic("one", "TOPIC-b", "")))
+	expect(t, c.plan(), "1 to add, 0 to change, 2 to destroy")
+	c.configure(config("TOPIC-taken", "TOPIC-b", "adopt_existing = true"))
+	expect(t, c.apply(), "1 added, 0 changed, 1 destroyed")
+
+	// The name is taken between plan and apply.
+	c.configure(config("TOPIC-late", "TOPIC-b", ""))
+	c.plan("-out=saved")
+	b.create(b.name("-late"), nil)
+	out := c.applyFails("saved")
+	expect(t, out, "exists already", "This apply has already deleted", b.name("-taken"))
+	expectNot(t, out, "nothing was changed")
+}
+
+// TestSQSReplacedWithMisspelledQueue: a topic is not replaced if it misses the queue that the configuration has for it.
+func TestSQSReplacedWithMisspelledQueue(t *testing.T) {
+	testtier.Full(t)
+	b := setupSQS(t)
+	config := func(topic, more string) string {
+		queues, _, _ := strings.Cut(sqsOrders(""), `resource "redeliver_sqs_topic"`)
+		return b.config(strings.ReplaceAll(queues, "TOPIC", topic) + sqsTopic("orders", topic, more))
+	}
+	c := b.commandLine(config("TOPIC", sqsRedriven))
+	c.apply()
+	c.configure(config("TOPIC-new", `dead_letter_queue = "TOPIC-new-dql"`))
+	for _, refresh := range []string{"-refresh=true", "-refresh=false"} {
+		expect(t, c.planFails(refresh), b.name("-new-dql"), "does not exist", b.name("-new-dlq"))
+	}
+	c.configure(config("TOPIC", sqsRedriven+"\nparked_queue = \"TOPIC-praked\""))
+	expect(t, c.planFails("-replace=redeliver_sqs_topic.orders"), b.name("-praked"), "does not exist", b.name("-parked"))
+	c.configure(config("TOPIC-new", `dead_letter_queue = "TOPIC-new-dlq"`))
+	expect(t, c.plan(), "3 to add, 0 to change, 3 to destroy")
+}
+
+// TestSQSReplacedWithForeignQueue: another provider may create the dead-letter queue, so the plan only warns. If none does, apply
+// says what it has deleted.
+func TestSQSReplacedWithForeignQueue(t *testing.T) {
+	testtier.Full(t)
+	b := setupSQS(t)
+	c := b.commandLine(b.config(sqsTopic("orders", "TOPIC", "")))
+	c.apply()
+	c.configure(b.config(sqsTopic("orders", "TOPIC-b", `dead_letter_queue = "TOPIC-failed"`)))
+	expect(t, c.plan("-out=saved"), "does not exist", "deletes the old queue first")
+	b.create(b.name("-failed"), nil)
+	c.apply("saved")
+	c.configure(b.config(sqsTopic("orders", "TOPIC-c", `dead_letter_queue = "TOPIC-fialed"`)))
+	out := c.applyFails()
+	expect(t, out, "Could not apply the topic", "This apply has already deleted", b.name("-b"))
+	expectNot(t, out, "nothing was changed")
+}
+
+// TestSQSDestroyedUnderForeignSource: a topic is not destroyed with a dead-letter queue that another queue still needs.
+func TestSQSDestroyedUnderForeignSource(t *testing.T) {
+	testtier.Full(t)
+	b := setupSQS(t)
+	config := b.config(sqsDeadLetters(`allowed_sources = "all"`) + sqsTopic("orders", "TOPIC", sqsRedriven) + sqsTopic("mail", "TOPIC-mail", `dead_letter_queue = "TOPIC-dlq"`))
+	c := b.commandLine(config)
+	c.apply()
+	expectNot(t, c.plan("-destroy", "-out=saved"), "still pointed at")
+	b.redriveTo(b.name("-foreign"), b.name("-dlq"))
+	for _, refresh := range []string{"-refresh=true", "-refresh=false"} {
+		expect(t, c.planFails("-destroy", refresh), "still pointed at", b.name("-foreign"), "-target", "delete_non_empty = true")
+	}
+	c.configure(b.provider)
+	expect(t, c.planFails(), "still pointed at", b.name("-foreign"))
+	c.configure(config)
+	expect(t, c.applyFails("saved"), "is the dead-letter queue of", "This apply has already deleted", b.topic)
+
+	// No topic is at stake now, and another provider may destroy the source first.
+	expect(t, c.plan("-destroy", "-out=saved"), "still pointed at", b.name("-foreign"))
+	b.drop(b.name("-foreign"))
+	c.apply("saved")
+}
+
+// TestSQSCountedDespiteOneMiss: one answer that a queue does not exist does not skip the count of its messages.
+func TestSQSCountedDespiteOneMiss(t *testing.T) {
+	testtier.Full(t)
+	b := setupSQS(t)
+	var miss atomic.Bool
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("X-Amz-Target") == "AmazonSQS.GetQueueAttributes" && miss.Swap(false) {
+			w.WriteHeader(http.StatusBadRequest)
+			_, _ = w.Write([]byte(`{"__type":"com.amazonaws.sqs#QueueDoesNotExist"}`))
+			return
+		}
+		forwardTo(t, b.service.Endpoint()).ServeHTTP(w, r)
+	}))
+	t.Cleanup(front.Close)
+	b.provider = b.blockAt(front.URL, "")
+	c := b.commandLine(b.config(sqsDeadLetters("")))
+	c.apply()
+	b.send(b.name("-dlq"))
+	miss.Store(true)
+	expect(t, c.planFails("-destroy", "-refresh=false"), "holds messages")
+	expect(t, c.planFails("-replace=redeliver_sqs_dead_letter_queue.orders", "-refresh=false"), "holds messages")
+}

@@ -1,0 +1,67 @@
+package tfutil
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+)
+
+// Claim is what a resource's plan does to an object of the broker. Several resources may have claims on one object.
+type Claim uint8
+
+// The claims.
+const (
+	Creates  Claim = 1 << iota
+	Keeps          // also by a replacement of the same name
+	Destroys       // with its resource
+	Leaves         // the old object of a replacement that has another name
+	Takes          // the new object of that replacement
+	Ensures        // creates the object, or uses the one that exists
+)
+
+// Claims are what a plan does to objects, by [ObjectKey]. Terraform plans unrelated resources in any order, several at a time.
+// Each resource compares itself with those before it, so the second of two that conflict finds out.
+type Claims struct {
+	mu   sync.Mutex
+	made map[string]Claim
+	last time.Time
+}
+
+// Add notes a claim and returns the earlier ones.
+func (c *Claims) Add(key string, what Claim) (before Claim) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.made == nil {
+		c.made = map[string]Claim{}
+	}
+	before = c.made[key]
+	c.made[key] |= what
+	c.last = time.Now()
+	return before
+}
+
+// Has reports whether an object has any of these claims.
+func (c *Claims) Has(key string, what Claim) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.made[key]&what != 0
+}
+
+// claimsQuiet is how long no claim must arrive until the rest of the plan counts as made.
+const claimsQuiet = 2 * time.Second
+
+// Await reports whether a condition comes true while Terraform plans other resources. It cannot wait for resources that depend
+// on the caller, or that -parallelism holds back.
+func (c *Claims) Await(ctx context.Context, condition func() bool) bool {
+	for start := time.Now(); !condition(); {
+		c.mu.Lock()
+		quiet := min(time.Since(start), time.Since(c.last))
+		c.mu.Unlock()
+		if quiet > claimsQuiet || sleep.For(ctx, 50*time.Millisecond) != nil {
+			return false
+		}
+	}
+	return true
+}
