@@ -22,8 +22,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
 
-// bury sends messages to the dead-letter queue.
-func (w *world) bury(bodies ...string) {
+// deadLetter sends messages to the dead-letter queue.
+func (w *world) deadLetter(bodies ...string) {
 	w.t.Helper()
 	for batch := range slices.Chunk(bodies, 10) {
 		entries := make([]types.SendMessageBatchRequestEntry, len(batch))
@@ -92,7 +92,7 @@ func TestReplayCancelled(t *testing.T) {
 // TestReplayStopped: what a run that is told to stop has not tried has not failed, and is there at once.
 func TestReplayStopped(t *testing.T) {
 	inFake(t, func(w *world) {
-		w.bury(ids(20)...)
+		w.deadLetter(ids(20)...)
 		ctx, stop := context.WithCancel(w.t.Context())
 		defer stop()
 		report, err := w.replay(ctx, redeliver.ReplayOptions{Filter: func(*redeliver.DeadMessage) bool { stop(); return true }})
@@ -106,7 +106,7 @@ func TestReplayStopped(t *testing.T) {
 // there again when the run is over.
 func TestReplayFiltered(t *testing.T) {
 	inFake(t, func(w *world) {
-		w.bury(ids(35)...)
+		w.deadLetter(ids(35)...)
 		odd := func(m *redeliver.DeadMessage) bool {
 			if m.LastError != "boom" || m.Topic != "orders" {
 				t.Errorf("%+v", m)
@@ -136,7 +136,7 @@ func TestReplayFiltered(t *testing.T) {
 // TestReplayFails: a copy that is not taken leaves its message in the queue.
 func TestReplayFails(t *testing.T) {
 	inFake(t, func(w *world) {
-		w.bury(ids(10)...)
+		w.deadLetter(ids(10)...)
 		w.fake.FailEntries("SendMessageBatch", func(body string) *fake.Error {
 			if body == "m00004" {
 				return &fake.Error{Query: "InvalidMessageContents", Message: "no"}
@@ -151,7 +151,7 @@ func TestReplayFails(t *testing.T) {
 			t.Errorf("left: %q", got)
 		}
 		w.fake.Mend()
-		w.bury("again")
+		w.deadLetter("again")
 		w.fake.Lose("SendMessageBatch", 1)
 		report, err = w.replay(w.t.Context(), redeliver.ReplayOptions{Limit: 10})
 		if err == nil || report.Doubtful != 2 || report.Failed != 0 || !report.Failures[0].Unknown || len(w.in("orders-dlq")) != 2 {
@@ -163,7 +163,7 @@ func TestReplayFails(t *testing.T) {
 // TestReplayKeepsOrder: the messages of a group arrive in their order, whatever entries of a request the service refuses. Where
 // one cannot be moved, those behind it stay too, and other groups go on.
 func TestReplayKeepsOrder(t *testing.T) {
-	bury := func(w *world) {
+	deadLetter := func(w *world) {
 		for _, body := range ids(10) {
 			for _, group := range []string{"a", "b"} {
 				id := group + body
@@ -192,7 +192,7 @@ func TestReplayKeepsOrder(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inFake(t, func(w *world) {
-				bury(w)
+				deadLetter(w)
 				times := test.times
 				w.fake.FailEntries("SendMessageBatch", func(body string) *fake.Error {
 					if body != "a"+ids(3)[2] || times == 0 {
@@ -226,7 +226,7 @@ func TestReplayCountIsApproximate(t *testing.T) {
 	for name, messages := range map[string]int{"too low": 0, "too high": 1000} {
 		t.Run(name, func(t *testing.T) {
 			inFake(t, func(w *world) {
-				w.bury(ids(25)...)
+				w.deadLetter(ids(25)...)
 				w.between = func(r *http.Request, next send) (*http.Response, error) {
 					if asks(r, "GetQueueAttributes") {
 						return says(http.StatusOK, fmt.Sprintf(`{"Attributes":{"ApproximateNumberOfMessages":"%d"}}`, messages))
@@ -249,7 +249,7 @@ func TestReplayCountIsApproximate(t *testing.T) {
 // TestReplayWhileAnotherRuns: SQS has one move task a queue. The one that runs goes on, and the error says what to do.
 func TestReplayWhileAnotherRuns(t *testing.T) {
 	inFake(t, func(w *world) {
-		w.bury(ids(50)...)
+		w.deadLetter(ids(50)...)
 		_, err := w.client.StartMessageMoveTask(w.t.Context(), &awssqs.StartMessageMoveTaskInput{
 			SourceArn: &w.doc.DeadLetter.ARN, DestinationArn: &w.doc.WorkQueue.ARN, MaxNumberOfMessagesPerSecond: aws.Int32(5),
 		})
@@ -265,7 +265,7 @@ func TestReplayWhileAnotherRuns(t *testing.T) {
 		if n := len(w.in("orders")); n != 50 {
 			t.Errorf("%d messages were moved by the task that ran already", n)
 		}
-		w.bury("one more") // that one has ended, and is not taken for the next
+		w.deadLetter("one more") // that one has ended, and is not taken for the next
 		if report, err = w.replay(w.t.Context(), redeliver.ReplayOptions{}); err != nil || report.Replayed != 1 || report.Left != 0 {
 			t.Errorf("%+v, %v", report, err)
 		}
@@ -328,7 +328,7 @@ func smallBatches(r *http.Request, next send) (*http.Response, error) {
 // TestReplaySmallBatches: in a region where a batch has fewer bytes, messages go in smaller ones.
 func TestReplaySmallBatches(t *testing.T) {
 	inFake(t, func(w *world) {
-		w.bury(ids(10)...)
+		w.deadLetter(ids(10)...)
 		w.between = smallBatches
 		report, err := w.replay(w.t.Context(), redeliver.ReplayOptions{Limit: 10})
 		if err != nil || report.Replayed != 10 || report.Left != 0 {
@@ -375,7 +375,7 @@ func TestReplayRefused(t *testing.T) {
 // TestReplayCancelledAtItsStart: a task whose start was not answered yet is cancelled too.
 func TestReplayCancelledAtItsStart(t *testing.T) {
 	inFake(t, func(w *world) {
-		w.bury(ids(50)...)
+		w.deadLetter(ids(50)...)
 		ctx, stop := context.WithCancel(w.t.Context())
 		defer stop()
 		w.between = func(r *http.Request, do send) (*http.Response, error) {
@@ -396,7 +396,7 @@ func TestReplayCancelledAtItsStart(t *testing.T) {
 func TestReplayBehindNewerMessages(t *testing.T) {
 	inFake(t, func(w *world) {
 		for _, newer := range []int{3, math.MaxInt} {
-			w.bury("old")
+			w.deadLetter("old")
 			polls := 0
 			w.between = func(r *http.Request, do send) (*http.Response, error) {
 				if !strings.HasSuffix(r.Header.Get("X-Amz-Target"), "ReceiveMessage") || polls == newer {

@@ -115,7 +115,7 @@ func TestReplayShared(t *testing.T) {
 			inFake(t, func(w *world) {
 				w.fail("mail", "m1", "m2")
 				w.fail("orders", "o1", "o2")
-				w.bury("sent")
+				w.deadLetter("sent")
 				if test.former {
 					if _, err := w.client.SetQueueAttributes(w.t.Context(), &awssqs.SetQueueAttributesInput{
 						QueueUrl: aws.String("http://sqs.test/" + fake.Account + "/mail"), Attributes: map[string]string{"RedrivePolicy": ""},

@@ -134,9 +134,9 @@ func TestFreshGroups(t *testing.T) {
 	}, fifo)
 }
 
-// TestBuriedForLong: the first message of a group that failed is not handled
+// TestRedrivePendingForLong: the first message of a group that failed is not handled
 // again, however long those behind it take.
-func TestBuriedForLong(t *testing.T) {
+func TestRedrivePendingForLong(t *testing.T) {
 	testtier.Slow(t)
 	inFake(t, func(w *world) {
 		book := newNotebook()

@@ -39,7 +39,7 @@ type Broker struct {
 	cfg        Config
 	fifo       bool
 	visibility time.Duration
-	buried     *buried
+	redrives   *pendingRedrives
 	waits      waits
 
 	inHand                     atomic.Int64
@@ -64,7 +64,7 @@ func NewBroker(cfg Config) *Broker {
 	if visibility == 0 {
 		visibility = sqstopology.DefaultVisibilityTimeout
 	}
-	return &Broker{cfg: cfg, fifo: cfg.Queue.Type == sqstopology.FIFO, visibility: max(visibility, minVisibility), buried: newBuried()}
+	return &Broker{cfg: cfg, fifo: cfg.Queue.Type == sqstopology.FIFO, visibility: max(visibility, minVisibility), redrives: newPendingRedrives()}
 }
 
 // problem is something that is wrong with requests, and goes by.

@@ -8,7 +8,7 @@
 //	lease.go      visibility: extended while a message is here, and lost
 //	batch.go      deletes and changes of visibility, up to ten in a request
 //	settle.go     carrying those requests out, entry by entry
-//	buried.go     messages that the redrive policy has yet to move
+//	redrive.go    messages that the redrive policy has yet to move
 //	publisher.go  copies for the dead-letter and the parked queue
 //	message.go    messages and their attributes, both ways
 //	errors.go     what a refusal means, and what to do about it

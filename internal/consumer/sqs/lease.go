@@ -40,8 +40,8 @@ type lease struct {
 	// visibility would be undone.
 	renewing bool
 	next     *change
-	// burying: it failed for good, and is given back when no other of its group is here.
-	burying bool
+	// redriving: it failed for good, and is given back when no other of its group is here.
+	redriving bool
 	// cancel cancels the context of its handler; nil while none has it.
 	cancel context.CancelCauseFunc
 }

@@ -217,7 +217,7 @@ func (s *session) admit(messages []types.Message) (fresh []*lease) {
 		s.extend(l, now, s.b.visibility)
 		s.leases[l.tag] = l
 		s.b.inHand.Add(1)
-		if l.burying = s.b.buried.has(l.id(), l.receives, now); l.burying {
+		if l.redriving = s.b.redrives.has(l.id(), l.receives, now); l.redriving {
 			again = append(again, l)
 		} else {
 			fresh = append(fresh, l)

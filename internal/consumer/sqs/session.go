@@ -138,7 +138,7 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 		return redeliver.ErrLeaseLost
 	}
 	if verb == consumer.VerbDeadLetter {
-		s.bury(l, now)
+		s.redrive(l, now)
 		return nil
 	}
 	s.take(l)

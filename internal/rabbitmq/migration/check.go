@@ -34,14 +34,14 @@ func (r refusal) Unwrap() error { return r.error }
 
 func refusef(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
 
-// sight is where checks read: a run asks the broker anew, and a plan the view that it shares with all other resources.
-type sight interface {
+// reader is where checks read: a run asks the broker anew, and a plan the view that it shares with all other resources.
+type reader interface {
 	QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtopology.Binding, error)
 	DeadLetteringByName(ctx context.Context, vhost, queue string) ([]string, error)
 	Depths(ctx context.Context, vhost string, queues []string) ([]rabbitmqadmin.Depth, error)
 }
 
-// exact is the sight of a run. It counts over AMQP too, because the counts of a quorum queue are some seconds old.
+// exact is the reader of a run. It counts over AMQP too, because the counts of a quorum queue are some seconds old.
 type exact struct{ *rabbitmqadmin.Client }
 
 func (e exact) Depths(ctx context.Context, vhost string, queues []string) ([]rabbitmqadmin.Depth, error) {
@@ -51,7 +51,7 @@ func (e exact) Depths(ctx context.Context, vhost string, queues []string) ([]rab
 // Check refuses what [Run] would refuse before it changes anything, as far as that can be told by reading. live is the
 // queue as it is. What passes is read in the client's view alone.
 func Check(ctx context.Context, o Options, live rabbitmqadmin.LiveQueue) error {
-	m := &run{Options: o, names: o.Queue.Migrating(), sight: o.Client.View()}
+	m := &run{Options: o, names: o.Queue.Migrating(), reader: o.Client.View()}
 	if _, err := Broker(o.Client, o.VHost); err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func Check(ctx context.Context, o Options, live rabbitmqadmin.LiveQueue) error {
 	if check(ctx, live) == nil {
 		return nil
 	}
-	m.sight = exact{o.Client} // a queue that was drained a moment ago is not refused for what the view has of it
+	m.reader = exact{o.Client} // a queue that was drained a moment ago is not refused for what the view has of it
 	return check(ctx, live)
 }
 
@@ -86,7 +86,7 @@ func (m *run) checkBound(ctx context.Context) error {
 	if m.AllowDefaultExchangeLoss || m.Queue.Role != topology.RoleWork {
 		return nil
 	}
-	bindings, err := m.sight.QueueBindings(ctx, m.VHost, m.Queue.Name)
+	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.Queue.Name)
 	if err == nil && !slices.ContainsFunc(bindings, func(b rmqtopology.Binding) bool { return !b.LeadsHome() }) {
 		err = refusal{&ByNameError{Queue: m.Queue.Name}}
 	}
@@ -122,7 +122,7 @@ func (m *run) check(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
 	if m.AllowDefaultExchangeLoss {
 		return nil
 	}
-	by, err := m.sight.DeadLetteringByName(ctx, m.VHost, m.Queue.Name)
+	by, err := m.reader.DeadLetteringByName(ctx, m.VHost, m.Queue.Name)
 	if err == nil && len(by) > 0 {
 		err = refusal{&ByNameError{Queue: m.Queue.Name, By: by}}
 	}
@@ -132,7 +132,7 @@ func (m *run) check(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
 // checkSources refuses exchanges that do more than route to each binding by itself: what they do for others would
 // change, or what they have sent before would come again.
 func (m *run) checkSources(ctx context.Context) error {
-	bindings, err := m.sight.QueueBindings(ctx, m.VHost, m.Queue.Name)
+	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.Queue.Name)
 	if err != nil {
 		return err
 	}

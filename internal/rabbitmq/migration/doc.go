@@ -3,11 +3,11 @@
 // neither Terraform nor conventions.
 //
 //	migration.go  one run, from what is to what is to be, and what happens where the broker refuses
-//	scene.go      how far a migration is: what the broker has, and nothing else
+//	state.go      how far a migration is: what the broker has, and nothing else
 //	routes.go     where messages are led: the switch and its branch
 //	move.go       moving messages, waiting for what cannot be moved, deleting what is empty
 //	lock.go       one run at a time
-//	astray.go     bindings of the migration's that somebody else has changed
+//	rebound.go    bindings of the migration's that somebody else has changed
 //	check.go      what is refused before anything is changed
 //	room.go       length limits: what would not fit is refused, and what returns waits for room
 //	dial.go       the client's broker over AMQP

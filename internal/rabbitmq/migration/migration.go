@@ -100,10 +100,10 @@ func (e *UndoneError) Unwrap() error { return e.Err }
 
 // Run brings a queue to what it is to be without losing a message, or goes on with a run that was interrupted. Where the
 // queue is that already and nothing is under way it does nothing. An [*UndoneError] says that everything is as it was;
-// after any other error the next run goes on. A [*LockedError] says that another run works on the queue, an [*AstrayError] that
+// after any other error the next run goes on. A [*LockedError] says that another run works on the queue, a [*BindingsChangedError] that
 // somebody changes the bindings by which messages are moved.
 func Run(ctx context.Context, o Options) (Report, error) {
-	m := &run{Options: o, names: o.Queue.Migrating(), sight: exact{o.Client}}
+	m := &run{Options: o, names: o.Queue.Migrating(), reader: exact{o.Client}}
 	var err error
 	if m.broker, err = Broker(o.Client, o.VHost); err == nil {
 		err = m.runAlone(ctx)
@@ -120,7 +120,7 @@ type run struct {
 	Options
 	names  rmqtopology.Migrating
 	broker *amqp.Broker
-	sight  sight
+	reader reader
 	report Report
 	step   Step
 	// made: this run has replaced the queue.
@@ -204,7 +204,7 @@ func (m *run) run(ctx context.Context) error {
 }
 
 // resume has a run that was interrupted be one that has its messages in the migrating queue, or none at all.
-func (m *run) resume(ctx context.Context, s scene) (scene, error) {
+func (m *run) resume(ctx context.Context, s state) (state, error) {
 	if err := m.dropProbe(ctx, &s); err != nil {
 		return s, err
 	}
@@ -226,7 +226,7 @@ func (m *run) resume(ctx context.Context, s scene) (scene, error) {
 }
 
 // replaceUnlessRefused replaces the queue, unless what is wanted by now would lose messages: then the queue is as it was.
-func (m *run) replaceUnlessRefused(ctx context.Context, s scene) (undone, err error) {
+func (m *run) replaceUnlessRefused(ctx context.Context, s state) (undone, err error) {
 	if s.temp && !m.Keep {
 		live := rabbitmqadmin.LiveQueue{Name: m.Queue.Name, Type: m.before(s.replacing).Type, Arguments: s.replacing}
 		if s.queue != nil {
@@ -295,7 +295,7 @@ func (m *run) keepIgnored(was topology.Arguments) {
 }
 
 // begin makes the switch, by which later runs know that there is something to go on with.
-func (m *run) begin(ctx context.Context, s *scene) error {
+func (m *run) begin(ctx context.Context, s *state) error {
 	s.replacing = argumentsOf(*s.queue)
 	return m.Client.CreateExchange(ctx, m.VHost, rabbitmqadmin.LiveExchange{
 		Name: m.names.Switch, Type: fanout, Durable: true, Arguments: m.names.SwitchArguments(s.replacing),
@@ -303,13 +303,13 @@ func (m *run) begin(ctx context.Context, s *scene) error {
 }
 
 // replace empties the queue and makes it anew. undone is why that cannot be: then the queue is there, as it was.
-func (m *run) replace(ctx context.Context, s scene) (undone, err error) {
+func (m *run) replace(ctx context.Context, s state) (undone, err error) {
 	exists := s.queue != nil
 	for range replaceTries {
 		if exists {
 			if err := m.clear(ctx, s); err != nil {
-				var astray *AstrayError
-				if ctx.Err() != nil || errors.As(err, &astray) {
+				var changed *BindingsChangedError
+				if ctx.Err() != nil || errors.As(err, &changed) {
 					return nil, err
 				}
 				return err, nil

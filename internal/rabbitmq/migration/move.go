@@ -27,7 +27,7 @@ const (
 
 // clear empties the queue and deletes it, once what is published goes to the migrating queue. It takes half of the time
 // that is left at most, so that there is some for the way back.
-func (m *run) clear(ctx context.Context, s scene) error {
+func (m *run) clear(ctx context.Context, s state) error {
 	temp := m.names.Queue
 	if err := m.declareBranch(ctx); err != nil {
 		return err
@@ -63,7 +63,7 @@ func (m *run) clear(ctx context.Context, s scene) error {
 
 // bringBack moves everything back into the queue, which is what it is to be or what it was, gives it its bindings and
 // removes what the migration made.
-func (m *run) bringBack(ctx context.Context, s scene) error {
+func (m *run) bringBack(ctx context.Context, s state) error {
 	if err := m.prepareReturn(ctx, s); err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (m *run) bringBack(ctx context.Context, s scene) error {
 }
 
 // prepareReturn has the queue be there, under its policy.
-func (m *run) prepareReturn(ctx context.Context, s scene) error {
+func (m *run) prepareReturn(ctx context.Context, s state) error {
 	q := m.wantedOr(s.replacing)
 	if s.queue != nil {
 		q = m.before(argumentsOf(*s.queue))
@@ -104,7 +104,7 @@ func (m *run) prepareReturn(ctx context.Context, s scene) error {
 
 // dropProbe deletes a migrating queue that nothing leads to, which was made to see whether the broker takes the arguments. One
 // that holds messages was none: somebody has deleted what it was led by since.
-func (m *run) dropProbe(ctx context.Context, s *scene) error {
+func (m *run) dropProbe(ctx context.Context, s *state) error {
 	if !s.temp || s.branchToTemp || s.returning() {
 		return nil
 	}
@@ -213,7 +213,7 @@ func (m *run) moveSome(ctx context.Context, queue string, meanwhile func(context
 			return transfer.Report{}, false, err
 		}
 		moving, stop := context.WithCancelCause(ctx)
-		var astray *AstrayError
+		var changed *BindingsChangedError
 		r, err := rabbitmqtransfer.Move(moving, rabbitmqtransfer.Options{
 			Dial: m.broker.Dial, Source: queue, Exchange: m.names.Branch,
 			Target: target, Capacity: m.capacity.Messages, Bytes: bytes,
@@ -221,7 +221,7 @@ func (m *run) moveSome(ctx context.Context, queue string, meanwhile func(context
 			Edit:  m.keep,
 			Progress: func(r transfer.Report) {
 				_ = meanwhile(ctx) // it is called again, and what fails then ends the run
-				if err := m.branchLeads(moving, queue); errors.As(err, &astray) {
+				if err := m.branchLeads(moving, queue); errors.As(err, &changed) {
 					stop(err)
 				}
 				m.progress(Progress{Moved: r.Moved, Left: max(0, r.Found-r.Moved)})
@@ -237,8 +237,8 @@ func (m *run) moveSome(ctx context.Context, queue string, meanwhile func(context
 			err = r.Failures[0].Err
 		}
 		switch {
-		case astray != nil: // seen after the last message, it is no less of a reason
-			return r, false, fmt.Errorf("moving messages of queue %q: %w", queue, astray)
+		case changed != nil: // seen after the last message, it is no less of a reason
+			return r, false, fmt.Errorf("moving messages of queue %q: %w", queue, changed)
 		case err == nil:
 			return r, filled, nil
 		case ctx.Err() != nil, errors.Is(err, amqp.ErrForbidden), errors.Is(err, amqp.ErrNoExchange):

@@ -41,7 +41,7 @@ func (m *run) checkFull(ctx context.Context) error {
 	if err != nil || !m.waitsFor(capacity) {
 		return err
 	}
-	depths, err := m.sight.Depths(ctx, m.VHost, []string{m.Queue.Name})
+	depths, err := m.reader.Depths(ctx, m.VHost, []string{m.Queue.Name})
 	if err == nil && depths[0].Ready >= capacity.Messages {
 		return refusef("with %s = %d it is full, and has no room for what is published while it is migrated: take messages out of it first, or set a higher limit%s",
 			rmqtopology.ArgMaxLength, capacity.Messages, m.limitedBy(policies))
@@ -166,7 +166,7 @@ func (e *FullError) Error() string {
 // depths says what the queue and the migrating queue hold.
 func (m *run) depths(ctx context.Context) (text string, total int64, err error) {
 	names := []string{m.Queue.Name, m.names.Queue.Name}
-	depths, err := m.sight.Depths(ctx, m.VHost, names)
+	depths, err := m.reader.Depths(ctx, m.VHost, names)
 	if err != nil {
 		return "", 0, err
 	}

@@ -62,7 +62,7 @@ func (m *run) rebind(ctx context.Context, bindings []rmqtopology.Binding, to, ki
 
 // turn has what the switch leads nowhere else go to the queue, and everything else to the migrating queue, where it goes
 // already. After that the switch is thrown back by a single request.
-func (m *run) turn(ctx context.Context, s scene) error {
+func (m *run) turn(ctx context.Context, s state) error {
 	temp := m.names.Queue.Name
 	if !s.returning() {
 		if err := m.declareBranch(ctx); err != nil { // a run may have been killed before there was one

@@ -13,9 +13,9 @@ import (
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
-// TestAstray: a run ends when somebody has the switch or its branch lead elsewhere, before or while messages are moved. When that
+// TestBindingsChanged: a run ends when somebody has the switch or its branch lead elsewhere, before or while messages are moved. When that
 // is put right the next one goes on. What the run has made itself is put right by that.
-func TestAstray(t *testing.T) {
+func TestBindingsChanged(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Shared(t)
 	names := rmqtopology.Queue{Name: "orders"}.Migrating()
@@ -74,9 +74,9 @@ func TestAstray(t *testing.T) {
 				}
 			}
 			_, err := Run(t.Context(), o)
-			var astray *AstrayError
+			var changed *BindingsChangedError
 			var undone *UndoneError
-			if !errors.As(err, &astray) || errors.As(err, &undone) {
+			if !errors.As(err, &changed) || errors.As(err, &undone) {
 				t.Fatalf("%v", err)
 			}
 			for _, text := range tc.essentials {
@@ -85,7 +85,7 @@ func TestAstray(t *testing.T) {
 				}
 			}
 			if !tc.healed {
-				if _, err := Run(t.Context(), y.options()); !errors.As(err, &astray) {
+				if _, err := Run(t.Context(), y.options()); !errors.As(err, &changed) {
 					t.Errorf("the next run: %v", err)
 				}
 				must(t, c.Unbind(t.Context(), y.vhost, way(tc.exchange, tc.to)))

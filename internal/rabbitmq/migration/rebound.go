@@ -9,16 +9,16 @@ import (
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
-// AstrayError says that messages would not go where they are to go, because somebody has changed bindings that are the
+// BindingsChangedError says that messages would not go where they are to go, because somebody has changed bindings that are the
 // migration's. The run has stopped, and undoes nothing, which would take the same bindings.
-type AstrayError struct {
+type BindingsChangedError struct {
 	// Exchange leads to To, by name and kind, and is to lead to Want.
 	Exchange string
 	To       []string
 	Want     string
 }
 
-func (e *AstrayError) Error() string {
+func (e *BindingsChangedError) Error() string {
 	to := "nowhere"
 	if len(e.To) > 0 {
 		to = "to " + strings.Join(e.To, " and to ")
@@ -27,7 +27,7 @@ func (e *AstrayError) Error() string {
 		"remove the bindings of the exchange that lead elsewhere, and apply again, which goes on from here", e.Exchange, to, e.Want)
 }
 
-// leads tells to which of the two queues the switch or its branch leads. That it leads elsewhere is an [AstrayError].
+// leads tells to which of the two queues the switch or its branch leads. That it leads elsewhere is a [BindingsChangedError].
 func (m *run) leads(ctx context.Context, exchange string) (toQueue, toTemp bool, err error) {
 	to, err := m.destinations(ctx, exchange)
 	if err != nil {
@@ -36,7 +36,7 @@ func (m *run) leads(ctx context.Context, exchange string) (toQueue, toTemp bool,
 	queue, temp := queueNamed(m.Queue.Name), queueNamed(m.names.Queue.Name)
 	for _, d := range to {
 		if d != queue && d != temp {
-			return false, false, &AstrayError{Exchange: exchange, To: to, Want: queue + " or " + temp}
+			return false, false, &BindingsChangedError{Exchange: exchange, To: to, Want: queue + " or " + temp}
 		}
 	}
 	return slices.Contains(to, queue), slices.Contains(to, temp), nil
@@ -50,7 +50,7 @@ func (m *run) straight(ctx context.Context, from string) error {
 	case err != nil:
 		return err
 	case toQueue && toTemp:
-		return &AstrayError{Exchange: m.names.Switch, To: []string{queueNamed(m.Queue.Name), queueNamed(m.names.Queue.Name)}, Want: "one of them"}
+		return &BindingsChangedError{Exchange: m.names.Switch, To: []string{queueNamed(m.Queue.Name), queueNamed(m.names.Queue.Name)}, Want: "one of them"}
 	default:
 		return m.branchLeads(ctx, from)
 	}
@@ -64,7 +64,7 @@ func (m *run) branchLeads(ctx context.Context, from string) error {
 	}
 	to, err := m.destinations(ctx, m.names.Branch)
 	if want := queueNamed(other); err == nil && !slices.Equal(to, []string{want}) {
-		return &AstrayError{Exchange: m.names.Branch, To: to, Want: want}
+		return &BindingsChangedError{Exchange: m.names.Branch, To: to, Want: want}
 	}
 	return err
 }

@@ -12,8 +12,8 @@ import (
 
 const fanout = "fanout"
 
-// scene is how far a migration is: what the broker has, and nothing else.
-type scene struct {
+// state is how far a migration is: what the broker has, and nothing else.
+type state struct {
 	// begun: there is a switch.
 	begun bool
 	// replacing are the queue's arguments from before.
@@ -26,10 +26,10 @@ type scene struct {
 }
 
 // returning: the queue was replaced, or that was given up, and its messages are on their way back.
-func (s scene) returning() bool { return s.switchToTemp || s.branchToQueue }
+func (s state) returning() bool { return s.switchToTemp || s.branchToQueue }
 
 // look reads how far a migration of the queue is.
-func (m *run) look(ctx context.Context) (s scene, err error) {
+func (m *run) look(ctx context.Context) (s state, err error) {
 	hub, err := m.Client.Exchange(ctx, m.VHost, m.names.Switch)
 	switch {
 	case err == nil:

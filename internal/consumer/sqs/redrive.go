@@ -9,45 +9,47 @@ import (
 )
 
 const (
-	// buriedMost bounds how many messages are remembered, and buriedFor how long each is, after it was seen last.
-	buriedMost = 10_000
-	buriedFor  = time.Hour
+	// maxPendingRedrives bounds how many messages are remembered, and pendingRedriveTTL how long each is, after it was seen last.
+	maxPendingRedrives = 10_000
+	pendingRedriveTTL  = time.Hour
 	// A message that is received unmovedSlack times more than the redrive policy allows is not moved: the queue has not the
 	// policy that it should have. It is given back for unmovedPause, since nothing else ends its receives.
 	unmovedSlack = 10
 	unmovedPause = 5 * time.Minute
 )
 
-// buried remembers messages that failed for good, until the redrive policy has
+// pendingRedrives remembers messages that failed for good, until the redrive policy has
 // moved them: that takes as many more receives as they had left, and the handler
 // sees none of them.
 //
 // In a FIFO queue such a message would take those behind it along, each time, and
 // they would be spent too. So it is kept until none of its group is here, and only
 // then given back: whatever comes with it is handled, and was received once.
-type buried struct {
+type pendingRedrives struct {
 	mu    sync.Mutex
 	ids   map[string]*list.Element
-	order list.List // of *grave, the one that was seen longest ago in front
+	order list.List // of *pendingRedrive, the one that was seen longest ago in front
 }
 
-type grave struct {
+type pendingRedrive struct {
 	id       string
 	receives int64
 	seen     time.Time
 }
 
-func newBuried() *buried { return &buried{ids: make(map[string]*list.Element)} }
+func newPendingRedrives() *pendingRedrives {
+	return &pendingRedrives{ids: make(map[string]*list.Element)}
+}
 
 // add remembers a message, which has been received so often.
-func (b *buried) add(id string, receives int64, now time.Time) {
+func (b *pendingRedrives) add(id string, receives int64, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.forget(id)
-	b.ids[id] = b.order.PushBack(&grave{id, receives, now})
+	b.ids[id] = b.order.PushBack(&pendingRedrive{id, receives, now})
 	for first := b.order.Front(); first != nil; first = b.order.Front() {
-		g := first.Value.(*grave)
-		if b.order.Len() <= buriedMost && now.Sub(g.seen) < buriedFor {
+		g := first.Value.(*pendingRedrive)
+		if b.order.Len() <= maxPendingRedrives && now.Sub(g.seen) < pendingRedriveTTL {
 			return
 		}
 		b.forget(g.id)
@@ -56,15 +58,15 @@ func (b *buried) add(id string, receives int64, now time.Time) {
 
 // has says whether a message is remembered. One that has been received less
 // often than when it was seen last was moved, and has come back to be handled.
-func (b *buried) has(id string, receives int64, now time.Time) bool {
+func (b *pendingRedrives) has(id string, receives int64, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.ids[id]
 	if e == nil {
 		return false
 	}
-	g := e.Value.(*grave)
-	if receives <= g.receives || now.Sub(g.seen) >= buriedFor {
+	g := e.Value.(*pendingRedrive)
+	if receives <= g.receives || now.Sub(g.seen) >= pendingRedriveTTL {
 		b.forget(id)
 		return false
 	}
@@ -73,10 +75,10 @@ func (b *buried) has(id string, receives int64, now time.Time) bool {
 	return true
 }
 
-// bury gives a message back that failed for good. s.mu is held.
-func (s *session) bury(l *lease, now time.Time) {
-	s.b.buried.add(l.id(), l.receives, now)
-	l.burying = true
+// redrive gives a message back that failed for good. s.mu is held.
+func (s *session) redrive(l *lease, now time.Time) {
+	s.b.redrives.add(l.id(), l.receives, now)
+	l.redriving = true
 	s.dig(l.group, l)
 }
 
@@ -91,7 +93,7 @@ func (s *session) dig(group string, only *lease) {
 			if l.group != group {
 				continue
 			}
-			if !l.burying {
+			if !l.redriving {
 				return
 			}
 			out = append(out, l)
@@ -101,7 +103,7 @@ func (s *session) dig(group string, only *lease) {
 	now := time.Now()
 	for _, l := range out {
 		s.drop(l)
-		s.b.buried.add(l.id(), l.receives, now) // it was perhaps here for long
+		s.b.redrives.add(l.id(), l.receives, now) // it was perhaps here for long
 		s.change(&change{lease: l, after: s.b.unmoved(l, now)}, s.b.fifo)
 	}
 }
@@ -122,7 +124,7 @@ func (b *Broker) unmoved(l *lease, now time.Time) time.Duration {
 }
 
 // forget is called with b.mu held.
-func (b *buried) forget(id string) {
+func (b *pendingRedrives) forget(id string) {
 	if e := b.ids[id]; e != nil {
 		b.order.Remove(e)
 		delete(b.ids, id)
