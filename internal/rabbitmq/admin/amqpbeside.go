@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -49,6 +50,8 @@ func (b *amqpBeside) usable() *amqpDepths {
 // foundAMQP is what is special about AMQP endpoints that nobody has configured.
 type foundAMQP struct {
 	timeout time.Duration
+	// cluster is the cluster name that the management API reports.
+	cluster string
 	// verify judges a new connection, which is for a question about this queue.
 	verify func(ctx context.Context, conn *amqp091.Connection, vhost, queue string) error
 	// failed: they are not used any more.
@@ -61,6 +64,9 @@ var errFoundFailed = errors.New("it has just failed")
 func (f *foundAMQP) dial(ctx context.Context, a *amqpDepths, endpoint *url.URL, vhost, queue string) (*amqp091.Connection, net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
+	if err := f.identify(ctx, a, endpoint); err != nil {
+		return nil, nil, err
+	}
 	conn, raw, err := a.dial(ctx, endpoint, vhost)
 	if err != nil {
 		return nil, nil, err
@@ -72,6 +78,28 @@ func (f *foundAMQP) dial(ctx context.Context, a *amqpDepths, endpoint *url.URL, 
 		return nil, nil, err
 	}
 	return conn, raw, nil
+}
+
+// noLogin is a SASL mechanism that no broker offers, so the handshake ends after connection.start.
+type noLogin struct{}
+
+func (noLogin) Mechanism() string { return "X-NO-LOGIN" }
+func (noLogin) Response() string  { return "" }
+
+// identify checks the cluster name of a listener without sending credentials. The port may belong to another broker, for
+// example if the management API is reached through a tunnel.
+func (f *foundAMQP) identify(ctx context.Context, a *amqpDepths, endpoint *url.URL) error {
+	conn, raw, err := a.dialAs(ctx, endpoint, "", noLogin{})
+	if raw != nil {
+		_ = raw.Close()
+	}
+	if !errors.Is(err, amqp091.ErrSASL) {
+		return cmp.Or(err, errors.New("the listener asks for no login"))
+	}
+	if name, _ := conn.Properties["cluster_name"].(string); name == "" || name != f.cluster {
+		return fmt.Errorf("this is another broker: its cluster is %q, and that of the management API is %q", name, f.cluster)
+	}
+	return nil
 }
 
 // exactDepths asks for exact depths over AMQP: at the configured endpoints, or else beside the management API. It returns nil
@@ -112,10 +140,14 @@ func (c *Client) findAMQP(ctx context.Context) (*amqpDepths, error) {
 	}
 	b.sought, b.why = true, why
 	if len(endpoints) > 0 {
+		broker, err := c.Ping(ctx)
+		if err != nil {
+			return nil, err
+		}
 		cfg := c.cfg
 		cfg.MaxRetries = 0
 		b.depths = newAMQPDepths(cfg, endpoints)
-		b.depths.dialTimeout, b.depths.found = besideDialTimeout, &foundAMQP{timeout: besideTimeout, verify: c.sameBroker}
+		b.depths.dialTimeout, b.depths.found = besideDialTimeout, &foundAMQP{timeout: besideTimeout, cluster: broker.ClusterName, verify: c.sameBroker}
 	}
 	return b.depths, nil
 }
@@ -211,8 +243,8 @@ func (c *Client) listensAt(ctx context.Context, port int) bool {
 	return out.answer != nil && out.answer.status == http.StatusOK
 }
 
-// sameBroker proves that a connection leads to the broker of the management API: one host may have several brokers, with
-// queues of the same names. An exclusive queue that is declared over the connection has to show in the API. Its name
+// sameBroker proves that a connection leads to the broker of the management API: two brokers may have the same cluster
+// name and queues. An exclusive queue that is declared over the connection has to show in the API. Its name
 // begins with that of a queue which is to be deleted, so that the user's permissions are likely to cover it.
 func (c *Client) sameBroker(ctx context.Context, conn *amqp091.Connection, vhost, queue string) error {
 	ch, err := conn.Channel()

@@ -193,12 +193,16 @@ func (a *amqpDepths) connect(ctx context.Context, v *amqpVHost, vhost, queue str
 }
 
 func (a *amqpDepths) dial(ctx context.Context, endpoint *url.URL, vhost string) (*amqp091.Connection, net.Conn, error) {
-	var raw net.Conn
-	stop := func() bool { return false }
 	sasl, err := a.cfg.SASL()
 	if err != nil {
 		return nil, nil, err
 	}
+	return a.dialAs(ctx, endpoint, vhost, sasl)
+}
+
+func (a *amqpDepths) dialAs(ctx context.Context, endpoint *url.URL, vhost string, sasl amqp091.Authentication) (*amqp091.Connection, net.Conn, error) {
+	var raw net.Conn
+	stop := func() bool { return false }
 	cfg := amqp091.Config{
 		Vhost:      vhost,
 		SASL:       []amqp091.Authentication{sasl},

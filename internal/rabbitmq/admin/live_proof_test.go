@@ -104,7 +104,7 @@ func TestLiveSafeDeleteWithoutStatistics(t *testing.T) {
 	must(t, second(exact.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"empty"}})))
 }
 
-// TestLiveAMQPOfAnotherBroker: two brokers of one host have the same user and the same queues, and the port that is found
+// TestLiveAMQPOfAnotherBroker: two brokers of one host have the same cluster name, user and queues, and the port that is found
 // leads to the wrong one.
 func TestLiveAMQPOfAnotherBroker(t *testing.T) {
 	t.Parallel()
@@ -130,12 +130,14 @@ func TestLiveAMQPOfAnotherBroker(t *testing.T) {
 	brokertest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
 
 	wrong := newAMQPDepths(c.cfg, []*url.URL{{Scheme: "amqp", Host: other.Address()}})
-	wrong.found = &foundAMQP{timeout: time.Minute, verify: c.sameBroker}
+	about, err := liveClient(t, other, as).Ping(t.Context())
+	must(t, err)
+	wrong.found = &foundAMQP{timeout: time.Minute, cluster: about.ClusterName, verify: c.sameBroker}
 	c.beside.sought, c.beside.depths = true, wrong
 	if exact, err := c.exactDepths(t.Context(), vhost, []string{"q"}); exact != nil || err != nil {
 		t.Errorf("the wrong broker was believed: %+v, %v", exact, err)
 	}
-	if !strings.Contains(c.beside.why, "another broker") {
+	if !strings.Contains(c.beside.why, "another broker than") {
 		t.Error(c.beside.why)
 	}
 	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}})
