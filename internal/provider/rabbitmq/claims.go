@@ -20,7 +20,10 @@ const (
 	keeps         // also by a replacement of the same name
 	destroys
 	leaves  // by a replacement of another name
-	ensures // an exchange of the contract, which several resources may need
+	ensures // created if it is missing: an exchange of the contract, or an object with adopt_existing
+
+	// provides: the object exists after the apply.
+	provides = creates | keeps | ensures
 )
 
 // claims are what a plan does to objects, by [tfutil.ObjectKey]. Terraform plans resources in an order that says little, and several at
@@ -91,7 +94,9 @@ func (rt *Runtime) claim(before, after []object, adopts bool, diags *diag.Diagno
 		case have[o]:
 			delete(have, o)
 			o.refuse(rt.claims.add(o.key(), keeps), creates|destroys, diags)
-		case !adopts:
+		case adopts:
+			rt.claims.add(o.key(), ensures)
+		default:
 			o.refuse(rt.claims.add(o.key(), creates), creates|keeps|destroys, diags)
 		}
 	}

@@ -187,7 +187,7 @@ func (r *bindingResource) checkEnds(ctx context.Context, vhost string, b rmqtopo
 // refuseMissing refuses a replacement that needs something which neither the broker has nor the plan creates.
 func (rt *Runtime) refuseMissing(ctx context.Context, at path.Path, needs object, diags *diag.Diagnostics) {
 	view, err := rt.view()
-	if err != nil || rt.Applying.Load() || rt.claims.has(needs.key(), creates|keeps|ensures) {
+	if err != nil || rt.Applying.Load() || rt.claims.has(needs.key(), provides) {
 		return
 	}
 	var found bool

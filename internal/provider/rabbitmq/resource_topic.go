@@ -204,7 +204,7 @@ func (r *topicResource) planDeadEnds(ctx context.Context, manifest string) error
 		return nil //nolint:nilerr // an apply asks again
 	}
 	return eachDeadEnd(manifest, func(vhost string, route rmqtopology.Binding) (bool, error) {
-		if r.rt.claims.has(tfutil.ObjectKey("queue", vhost, route.Destination), creates|keeps) {
+		if r.rt.claims.has(tfutil.ObjectKey("queue", vhost, route.Destination), provides) {
 			return true, nil
 		}
 		found, err := view.QueueBindings(ctx, vhost, route.Destination)
