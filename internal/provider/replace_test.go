@@ -2,6 +2,7 @@ package provider
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
@@ -47,4 +48,48 @@ func TestRenameWithAdoptExisting(t *testing.T) {
 	c.apply()
 	b.mustExist("bindings/%s/e/store/q/sales", "queues/%s/failed")
 	b.mustBeGone("exchanges/%s/shop", "queues/%s/orders", "queues/%s/dead")
+}
+
+// readdressed gives the exchange and the dead-letter queue of [boundTopic] new addresses, so that the old resources are removed.
+var readdressed = strings.NewReplacer(`exchange" "shop"`, `exchange" "new"`, "exchange.shop.", "exchange.new.", `queue" "orders"`, `queue" "new"`, "queue.orders.", "queue.new.")
+
+// TestPlanWithoutRefreshIsNoDestroy: Terraform plans a removed resource before or after the resources that used it.
+func TestPlanWithoutRefreshIsNoDestroy(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	c := b.commandLine(b.provider + boundTopic("shop", "orders", "dead", ""))
+	c.apply()
+	c.configure(b.provider)
+	c.plan("-refresh=false")
+	c.configure(b.provider + readdressed.Replace(boundTopic("store", "sales", "failed", "")))
+	c.apply("-refresh=false")
+	b.mustExist("bindings/%s/e/store/q/sales")
+	b.mustBeGone("exchanges/%s/shop", "queues/%s/dead")
+}
+
+// TestManyRemovedExchangesAreNoDestroy: there are more of them than Terraform has workers.
+func TestManyRemovedExchangesAreNoDestroy(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	config := func(name string) string {
+		return b.provider + fmt.Sprintf(`
+resource "redeliver_rabbitmq_exchange" "%[1]s" {
+  count = 12
+  name  = "%[1]s-${count.index}"
+  type  = "fanout"
+}
+resource "redeliver_rabbitmq_binding" "all" {
+  count            = 12
+  source           = redeliver_rabbitmq_exchange.%[1]s[count.index].name
+  destination      = "amq.fanout"
+  destination_type = "exchange"
+}
+`, name)
+	}
+	c := b.commandLine(config("old"))
+	c.apply()
+	c.configure(config("new"))
+	c.plan()
+	c.apply("-refresh=false")
+	b.mustBeGone("exchanges/%s/old-0")
 }

@@ -52,9 +52,9 @@ func (c *claims) has(key string, what claim) bool {
 	return c.made[key]&what != 0
 }
 
-// destroysQueue reports whether the plan destroys a queue, or the one that an object of an interrupted migration stands for.
+// destroysQueue reports whether the plan destroys or renames a queue, or the one that an object of an interrupted migration stands for.
 func (c *claims) destroysQueue(vhost, name string) bool {
-	return c.has(tfutil.ObjectKey("queue", vhost, migratedFrom(name)), destroys)
+	return c.has(tfutil.ObjectKey("queue", vhost, migratedFrom(name)), destroys|leaves)
 }
 
 // migratedFrom is the queue that an object of a migration stands for, or else the name itself. A destroy finishes the migration first.
@@ -83,6 +83,9 @@ func queueObjects(vhost string, names []string) []object {
 func (rt *Runtime) claim(before, after []object, adopts bool, diags *diag.Diagnostics) (ok bool) {
 	if rt.Applying.Load() {
 		return true
+	}
+	if len(after) > 0 {
+		rt.keepsAny.Store(true)
 	}
 	errorsBefore := diags.ErrorsCount()
 	have := map[object]bool{}

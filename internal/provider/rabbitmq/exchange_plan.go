@@ -175,27 +175,32 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, fate 
 		r.rt.sayUnchecked(diags, err)
 		return
 	}
+	used := func() bool {
+		users = slices.DeleteFunc(users, func(user rabbitmqadmin.ExchangeUser) bool { return r.rt.goes(vhost, name, user) })
+		return len(users) > 0
+	}
+	blocked := fate == destroysThem && r.rt.blocksDestroy(ctx, used)
+	if !used() {
+		return
+	}
 	var texts []string
 	for _, user := range users {
-		if !r.rt.goes(vhost, name, user) {
-			texts = append(texts, "  "+user.String())
-		}
-	}
-	if len(texts) == 0 {
-		return
+		texts = append(texts, "  "+user.String())
 	}
 	summary := fmt.Sprintf("Exchange %q is still used", name)
 	detail := fmt.Sprintf("This plan %s exchange %q in vhost %q, which is used by:\n%s\n", fate, name, vhost, strings.Join(texts, "\n"))
-	if fate == destroysThem && !r.rt.Refreshed.Load() {
+	if blocked {
 		diags.AddError(summary, detail+"Remove these first, or set delete_in_use = true in an apply before the destroy: messages published to the exchange then have nowhere to go.")
 		return
 	}
 	diags.AddWarning(summary, detail+"Apply refuses unless this plan deletes these too, or delete_in_use is true.")
 }
 
-// goes reports whether the plan destroys what uses an exchange.
+// goes reports whether the plan destroys or renames what uses an exchange.
 func (rt *Runtime) goes(vhost, exchange string, user rabbitmqadmin.ExchangeUser) bool {
-	destroyed := func(kind, name string) bool { return rt.claims.has(tfutil.ObjectKey(kind, vhost, name), destroys) }
+	destroyed := func(kind, name string) bool {
+		return rt.claims.has(tfutil.ObjectKey(kind, vhost, name), destroys|leaves)
+	}
 	b := user.Binding
 	if b == nil {
 		return rt.claims.destroysQueue(vhost, user.Queue) || destroyed("exchange", user.Exchange)

@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 // What a plan does to queues, for its errors.
@@ -104,6 +106,26 @@ func (rt *Runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, l lo
 	diags.AddError(fmt.Sprintf("Queue %q holds messages", known[0].Queue), fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.vhost, listDepths(known), l.fate, it, advice))
 }
 
+// otherPlansWait is how long a destroy that is about to be refused waits for the plans of other resources.
+const otherPlansWait = 2 * time.Second
+
+// blocksDestroy reports whether the plan destroys everything and an object is still used after that. Terraform does not tell a provider
+// which kind of plan it makes. The plan of terraform destroy refreshes nothing and keeps nothing. Other plans look the same at first:
+// Terraform may plan a removed resource before it refreshes any, and -refresh=false refreshes none. Only one resource waits, so that
+// Terraform has workers left for the others. Its error is enough to fail the plan.
+func (rt *Runtime) blocksDestroy(ctx context.Context, used func() bool) bool {
+	if !used() || !rt.waitsForPlans.TryLock() {
+		return false
+	}
+	defer rt.waitsForPlans.Unlock()
+	for deadline := time.Now().Add(otherPlansWait); !rt.Refreshed.Load() && !rt.keepsAny.Load() && used(); {
+		if time.Now().After(deadline) || sleep.For(ctx, otherPlansWait/50) != nil {
+			return true
+		}
+	}
+	return false
+}
+
 // refusePointing says which queues dead-letter to one that is to be deleted. When everything is destroyed Terraform plans what refers
 // to the queue before it, so that whatever is left belongs to others, and stays. Otherwise they may be replaced by the same plan.
 func (rt *Runtime) refusePointing(ctx context.Context, o object, fate, topic string, diags *diag.Diagnostics) {
@@ -116,14 +138,17 @@ func (rt *Runtime) refusePointing(ctx context.Context, o object, fate, topic str
 		rt.sayUnchecked(diags, err)
 		return
 	}
-	by = slices.DeleteFunc(by, func(name string) bool { return rt.claims.destroysQueue(o.vhost, name) })
+	used := func() bool {
+		by = slices.DeleteFunc(by, func(name string) bool { return rt.claims.destroysQueue(o.vhost, name) })
+		return slices.ContainsFunc(by, func(name string) bool { return migratedFrom(name) != topic }) // its own topic usually goes with it
+	}
+	blocked := fate == destroysThem && rt.blocksDestroy(ctx, used)
+	others := used()
 	summary, detail := fmt.Sprintf("Queue %q is still pointed at", o.name), fmt.Sprintf("In vhost %q this plan %s queue %q, to which these queues dead-letter: %s. ", o.vhost, fate, o.name, quoted(by))
-	others := slices.DeleteFunc(slices.Clone(by), func(name string) bool { return migratedFrom(name) == topic })
-	everything := fate == destroysThem && !rt.Refreshed.Load()
 	switch {
-	case everything && len(others) > 0:
+	case blocked:
 		diags.AddError(summary, detail+"Delete or change these first, or set delete_non_empty = true in an apply before the destroy: what they dead-letter is then lost.")
-	case len(by) > 0 && (everything || fate == replacesThem || len(others) > 0): // the queue's own topic goes with it as a rule
+	case others || len(by) > 0 && (fate == replacesThem || !rt.Refreshed.Load()):
 		diags.AddWarning(summary, detail+"Apply refuses unless this plan deletes or replaces these too (terraform apply -replace=ADDRESS). delete_non_empty = true accepts that what they dead-letter meanwhile is lost.")
 	}
 }

@@ -44,6 +44,10 @@ type Runtime struct {
 	claims *claims
 	trials trials
 	gone   gone
+	// keepsAny: the plan keeps or creates an object, so it is not that of terraform destroy.
+	keepsAny atomic.Bool
+	// waitsForPlans is held while [Runtime.blocksDestroy] waits.
+	waitsForPlans sync.Mutex
 	// refused: a plan fails because queues hold messages.
 	refused atomic.Bool
 	// carried are the bindings that went with what this run deleted, by its name: a replacement gets them back.
