@@ -93,3 +93,41 @@ resource "redeliver_rabbitmq_binding" "all" {
 	c.apply("-refresh=false")
 	b.mustBeGone("exchanges/%s/old-0")
 }
+
+// TestErrorsNameAWayOutForAliases: each alias is a process of its own, and does not see what the others plan.
+func TestErrorsNameAWayOutForAliases(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	config := func(exchange, deadLetters string) string {
+		return b.provider + strings.Replace(b.provider, "{", "{\n  alias = \"app\"", 1) + strings.NewReplacer(
+			`topic" "orders" {`, "topic\" \"orders\" {\n  provider = redeliver.app", `binding" "shop" {`, "binding\" \"shop\" {\n  provider = redeliver.app",
+		).Replace(boundTopic(exchange, "orders", deadLetters, ""))
+	}
+	c := b.commandLine(config("shop", "dead"))
+	c.setenv()
+	c.apply()
+	c.configure(config("store", "dead"))
+	expect(t, c.planFails(), `There is no "store"`, "another provider", "apply -target=ADDRESS")
+	c.apply("-target=redeliver_rabbitmq_exchange.shop")
+	c.apply()
+	c.configure(config("store", "failed"))
+	expect(t, c.planFails(), "The topic cannot be replaced", "another provider", "apply -target=ADDRESS")
+	c.apply("-target=redeliver_rabbitmq_dead_letter_queue.orders")
+	c.apply()
+	b.mustExist("bindings/%s/e/store/q/orders", "queues/%s/failed")
+	expect(t, c.planFails("-destroy"), `Error: Exchange "store" is still used`, "another provider", "destroy -target=ADDRESS")
+	c.apply("-destroy", "-target=redeliver_rabbitmq_topic.orders")
+	c.apply("-destroy")
+	b.mustBeGone("exchanges/%s/store", "queues/%s/failed")
+}
+
+// TestReplaceIntoANewVHost: another provider may create the vhost in the same run, and every vhost has amq.topic.
+func TestReplaceIntoANewVHost(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	config := b.provider + pair(`bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]`)
+	c := b.commandLine(config)
+	c.apply()
+	c.configure(strings.Replace(config, fmt.Sprintf("%q", b.vhost), fmt.Sprintf("%q", b.vhost+"-new"), 1))
+	expect(t, c.plan(), "2 to add, 0 to change, 2 to destroy")
+}

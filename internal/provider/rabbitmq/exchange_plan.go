@@ -190,7 +190,7 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, fate 
 	summary := fmt.Sprintf("Exchange %q is still used", name)
 	detail := fmt.Sprintf("This plan %s exchange %q in vhost %q, which is used by:\n%s\n", fate, name, vhost, strings.Join(texts, "\n"))
 	if blocked {
-		diags.AddError(summary, detail+"Remove these first, or set delete_in_use = true in an apply before the destroy: messages published to the exchange then have nowhere to go.")
+		diags.AddError(summary, detail+"Remove these first, or set delete_in_use = true in an apply before the destroy: messages published to the exchange then have nowhere to go."+destroyThemFirst)
 		return
 	}
 	diags.AddWarning(summary, detail+"Apply refuses unless this plan deletes these too, or delete_in_use is true.")

@@ -106,6 +106,13 @@ func (rt *Runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, l lo
 	diags.AddError(fmt.Sprintf("Queue %q holds messages", known[0].Queue), fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.vhost, listDepths(known), l.fate, it, advice))
 }
 
+// The ways out of errors about objects whose plans this provider cannot see.
+const (
+	destroyThemFirst = "\nIf another provider or alias of this configuration manages them, destroy them first: terraform destroy -target=ADDRESS. " +
+		"If this plan changes them, apply that change first and remove this resource in a second apply."
+	createItFirst = "\nIf another provider or alias creates it in this run, apply that resource first: terraform apply -target=ADDRESS."
+)
+
 // otherPlansWait is how long a destroy that is about to be refused waits for the plans of other resources.
 const otherPlansWait = 2 * time.Second
 
@@ -147,7 +154,7 @@ func (rt *Runtime) refusePointing(ctx context.Context, o object, fate, topic str
 	summary, detail := fmt.Sprintf("Queue %q is still pointed at", o.name), fmt.Sprintf("In vhost %q this plan %s queue %q, to which these queues dead-letter: %s. ", o.vhost, fate, o.name, quoted(by))
 	switch {
 	case blocked:
-		diags.AddError(summary, detail+"Delete or change these first, or set delete_non_empty = true in an apply before the destroy: what they dead-letter is then lost.")
+		diags.AddError(summary, detail+"Delete or change these first, or set delete_non_empty = true in an apply before the destroy: what they dead-letter is then lost."+destroyThemFirst)
 	case others || len(by) > 0 && (fate == replacesThem || !rt.Refreshed.Load()):
 		diags.AddWarning(summary, detail+"Apply refuses unless this plan deletes or replaces these too (terraform apply -replace=ADDRESS). delete_non_empty = true accepts that what they dead-letter meanwhile is lost.")
 	}

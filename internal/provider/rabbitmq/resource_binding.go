@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -193,7 +194,7 @@ func (rt *Runtime) refuseMissing(ctx context.Context, at path.Path, needs object
 	var found bool
 	if needs.kind == rmqtopology.BindingToExchange {
 		_, err = view.Exchange(ctx, needs.vhost, needs.name)
-		found = err == nil
+		found = err == nil || errors.Is(err, rabbitmqadmin.ErrVHostGone) && strings.HasPrefix(needs.name, "amq.") // comes with the vhost
 	} else {
 		_, found, err = view.FindQueue(ctx, needs.vhost, needs.name)
 	}
@@ -202,7 +203,7 @@ func (rt *Runtime) refuseMissing(ctx context.Context, at path.Path, needs object
 		rt.sayUnchecked(diags, err)
 	case !found:
 		diags.AddAttributeError(at, fmt.Sprintf("There is no %q", needs.name),
-			fmt.Sprintf("This plan replaces a binding, and the new one needs %s %q, which vhost %q does not have. Correct the name, or take it from the resource that creates the %s.", needs.kind, needs.name, needs.vhost, needs.kind))
+			fmt.Sprintf("This plan replaces a binding, and the new one needs %s %q, which vhost %q does not have. Correct the name, or take it from the resource that creates the %s.", needs.kind, needs.name, needs.vhost, needs.kind)+createItFirst)
 	}
 }
 

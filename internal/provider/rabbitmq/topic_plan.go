@@ -104,7 +104,9 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 			for _, b := range plan.bindings(ctx) {
 				r.rt.refuseMissing(ctx, path.Root("bindings"), object{rmqtopology.BindingToExchange, plan.VHost.ValueString(), b.Source}, &resp.Diagnostics)
 			}
-			AddBrokerError(&resp.Diagnostics, "The topic cannot be replaced", r.planDeadEnds(ctx, plan.Manifest.ValueString()))
+			if err := r.planDeadEnds(ctx, plan.Manifest.ValueString()); err != nil {
+				resp.Diagnostics.AddError("The topic cannot be replaced", tfutil.Sentence(err)+createItFirst)
+			}
 		}
 		guardImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)
 	}
