@@ -131,3 +131,27 @@ func TestReplaceIntoANewVHost(t *testing.T) {
 	c.configure(strings.Replace(config, fmt.Sprintf("%q", b.vhost), fmt.Sprintf("%q", b.vhost+"-new"), 1))
 	expect(t, c.plan(), "2 to add, 0 to change, 2 to destroy")
 }
+
+// TestWhatOthersUseIsLeftInPlace: a refusal would come after the work queue and the binding are deleted, and block their creates.
+func TestWhatOthersUseIsLeftInPlace(t *testing.T) {
+	testtier.Full(t)
+	t.Parallel()
+	renamed := boundTopic("store", "orders", "failed", "")
+	for name, changed := range map[string]string{"renamed": renamed, "removed": readdressed.Replace(renamed)} {
+		t.Run(name, func(t *testing.T) {
+			b := setup(t)
+			c := b.commandLine(b.provider + boundTopic("shop", "orders", "dead", ""))
+			c.apply()
+			b.request("PUT", "queues/%s/foreign", map[string]any{"durable": true, "arguments": map[string]any{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"}})
+			b.request("POST", "bindings/%s/e/shop/q/foreign", map[string]any{"routing_key": "by hand"})
+			c.configure(b.provider + changed)
+			out := c.apply()
+			expect(t, out, `Warning: Exchange "shop" was left in place`, `"by hand"`)
+			expect(t, out, `Warning: Queue "dead" was left in place`, `"foreign"`)
+			b.mustExist("bindings/%s/e/store/q/orders", "queues/%s/failed", "queues/%s/dead", "bindings/%s/e/shop/q/foreign")
+			c.plan("-detailed-exitcode")
+			// A replacement under the same name still refuses.
+			expect(t, c.applyFails("-replace=redeliver_rabbitmq_exchange.shop", "-replace=redeliver_rabbitmq_exchange.new"), "is still used, so it was not deleted")
+		})
+	}
+}

@@ -28,7 +28,7 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 	if plan == nil {
 		r.rt.claim(state.objects(), nil, false, &resp.Diagnostics)
 		if !state.DeleteInUse.ValueBool() {
-			r.checkUse(ctx, state, destroysThem, &resp.Diagnostics)
+			allowLeaving(ctx, resp.Private, r.checkUse(ctx, state, destroysThem, &resp.Diagnostics), &resp.Diagnostics)
 		}
 		return
 	}
@@ -69,13 +69,14 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 		plan.Arguments = tfutil.StringMap(plannedArguments(args, shown, differences))
 	}
 	if known && !plan.ID.IsUnknown() && !plan.Type.IsUnknown() && !replacing {
-		r.check(ctx, plan, state, args, len(resp.RequiresReplace) > 0, &resp.Diagnostics)
+		r.check(ctx, plan, state, args, resp)
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 }
 
 // check refuses what an apply would refuse.
-func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel, args topology.Arguments, replaced bool, diags *diag.Diagnostics) {
+func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel, args topology.Arguments, resp *resource.ModifyPlanResponse) {
+	replaced, diags := len(resp.RequiresReplace) > 0, &resp.Diagnostics
 	var before []object
 	if state != nil {
 		before = state.objects()
@@ -90,7 +91,7 @@ func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel
 		r.checkExisting(ctx, plan, args, diags)
 	}
 	if replaced && !plan.DeleteInUse.ValueBool() {
-		r.checkUse(ctx, state, replacesThem, diags)
+		allowLeaving(ctx, resp.Private, r.checkUse(ctx, state, replacement(before, plan.objects()), diags), diags)
 	}
 }
 
@@ -163,17 +164,17 @@ func (r *exchangeResource) tryExchange(ctx context.Context, want rabbitmqadmin.L
 var builtInTypes = []string{"direct", "fanout", "headers", "topic"}
 
 // checkUse says what still uses an exchange that is to be deleted. When everything is destroyed Terraform plans what refers to the
-// exchange before it, so that whatever is left belongs to others, and stays.
-func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, fate string, diags *diag.Diagnostics) {
+// exchange before it, so that whatever is left belongs to others, and stays. It reports whether Delete may leave the exchange in place.
+func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, fate string, diags *diag.Diagnostics) (leave bool) {
 	view, err := r.rt.view()
 	if err != nil || r.rt.Applying.Load() {
-		return
+		return false
 	}
 	vhost, name := m.VHost.ValueString(), m.Name.ValueString()
 	users, err := view.ExchangeUsers(ctx, vhost, name)
 	if err != nil {
 		r.rt.sayUnchecked(diags, err)
-		return
+		return false
 	}
 	used := func() bool {
 		users = slices.DeleteFunc(users, func(user rabbitmqadmin.ExchangeUser) bool { return r.rt.goes(vhost, name, user) })
@@ -181,7 +182,7 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, fate 
 	}
 	blocked := fate == destroysThem && r.rt.blocksDestroy(ctx, used)
 	if !used() {
-		return
+		return fate == renamesThem
 	}
 	var texts []string
 	for _, user := range users {
@@ -189,11 +190,16 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, fate 
 	}
 	summary := fmt.Sprintf("Exchange %q is still used", name)
 	detail := fmt.Sprintf("This plan %s exchange %q in vhost %q, which is used by:\n%s\n", fate, name, vhost, strings.Join(texts, "\n"))
-	if blocked {
+	switch {
+	case blocked:
 		diags.AddError(summary, detail+"Remove these first, or set delete_in_use = true in an apply before the destroy: messages published to the exchange then have nowhere to go."+destroyThemFirst)
-		return
+	case fate == replacesThem:
+		diags.AddWarning(summary, detail+"Apply refuses unless this plan deletes these too, or delete_in_use is true.")
+	default:
+		diags.AddWarning(summary, detail+leavesIt+"To have it deleted, remove them first or set delete_in_use = true.")
+		return true
 	}
-	diags.AddWarning(summary, detail+"Apply refuses unless this plan deletes these too, or delete_in_use is true.")
+	return false
 }
 
 // goes reports whether the plan destroys or renames what uses an exchange.

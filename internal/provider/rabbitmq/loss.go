@@ -16,8 +16,17 @@ import (
 const (
 	destroysThem  = "destroys"
 	replacesThem  = "replaces"
+	renamesThem   = "renames"
 	recreatesThem = "deletes and recreates"
 )
+
+// replacement is the fate of a replaced object. after is empty while the new name is unknown.
+func replacement(before, after []object) string {
+	if len(after) > 0 && !slices.Equal(before, after) {
+		return renamesThem
+	}
+	return replacesThem
+}
 
 // queuePlan is what a plan does to the queues of one resource.
 type queuePlan struct {
@@ -135,15 +144,16 @@ func (rt *Runtime) blocksDestroy(ctx context.Context, used func() bool) bool {
 
 // refusePointing says which queues dead-letter to one that is to be deleted. When everything is destroyed Terraform plans what refers
 // to the queue before it, so that whatever is left belongs to others, and stays. Otherwise they may be replaced by the same plan.
-func (rt *Runtime) refusePointing(ctx context.Context, o object, fate, topic string, diags *diag.Diagnostics) {
+// It reports whether Delete may leave the queue in place.
+func (rt *Runtime) refusePointing(ctx context.Context, o object, fate, topic string, diags *diag.Diagnostics) (leave bool) {
 	view, err := rt.view()
 	if err != nil || rt.Applying.Load() {
-		return
+		return false
 	}
 	by, err := view.PointingAt(ctx, o.vhost, o.name)
 	if err != nil {
 		rt.sayUnchecked(diags, err)
-		return
+		return false
 	}
 	used := func() bool {
 		by = slices.DeleteFunc(by, func(name string) bool { return rt.claims.destroysQueue(o.vhost, name) })
@@ -155,7 +165,12 @@ func (rt *Runtime) refusePointing(ctx context.Context, o object, fate, topic str
 	switch {
 	case blocked:
 		diags.AddError(summary, detail+"Delete or change these first, or set delete_non_empty = true in an apply before the destroy: what they dead-letter is then lost."+destroyThemFirst)
-	case others || len(by) > 0 && (fate == replacesThem || !rt.Refreshed.Load()):
-		diags.AddWarning(summary, detail+"Apply refuses unless this plan deletes or replaces these too (terraform apply -replace=ADDRESS). delete_non_empty = true accepts that what they dead-letter meanwhile is lost.")
+	case others && fate != replacesThem:
+		diags.AddWarning(summary, detail+leavesIt+"To have it deleted, delete or change them first.")
+		return true
+	case len(by) > 0 && fate == replacesThem, len(by) > 0 && fate == destroysThem && !rt.Refreshed.Load():
+		diags.AddWarning(summary, detail+"Apply refuses unless this plan deletes or replaces all of these too (terraform apply -replace=ADDRESS), and topics that it has deleted by then stay deleted. "+
+			"delete_non_empty = true accepts that what they dead-letter meanwhile is lost.")
 	}
+	return fate == renamesThem
 }

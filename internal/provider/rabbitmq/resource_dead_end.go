@@ -151,7 +151,8 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		r.rt.checkQueues(ctx, state.queuePlan(state, nil), &resp.Diagnostics)
 		if vhost, name := state.VHost.ValueString(), state.Name.ValueString(); !state.DeleteNonEmpty.ValueBool() {
 			r.rt.pointedAt(vhost, name, &resp.Diagnostics)
-			r.rt.refusePointing(ctx, state.queuePlan(state, nil).before[0], destroysThem, state.Topic.ValueString(), &resp.Diagnostics)
+			leave := r.rt.refusePointing(ctx, state.queuePlan(state, nil).before[0], destroysThem, state.Topic.ValueString(), &resp.Diagnostics)
+			allowLeaving(ctx, resp.Private, leave, &resp.Diagnostics)
 		}
 		return
 	}
@@ -226,7 +227,8 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 	if state != nil && queues.replaced {
 		vhost, name := state.VHost.ValueString(), state.Name.ValueString()
 		if !plan.DeleteNonEmpty.ValueBool() {
-			r.rt.refusePointing(ctx, queues.before[0], replacesThem, state.Topic.ValueString(), &resp.Diagnostics)
+			leave := r.rt.refusePointing(ctx, queues.before[0], replacement(queues.before, queues.after), state.Topic.ValueString(), &resp.Diagnostics)
+			allowLeaving(ctx, resp.Private, leave, &resp.Diagnostics)
 		}
 		guardImport(ctx, vhost, name, plan.AdoptExisting, req, resp)
 	}
@@ -430,8 +432,12 @@ func (r *deadEndResource) Delete(ctx context.Context, req resource.DeleteRequest
 		VHost: state.VHost.ValueString(), Queues: []string{state.Name.ValueString()}, NotPointedAt: true,
 		OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 	}, objects.Exchanges)
-	if err != nil {
+	var used *rabbitmqadmin.PointedAtError
+	if errors.As(err, &used) && mayLeave(ctx, req.Private) {
+		resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q was left in place", used.Queue), leftInPlace(object{"queue", used.VHost, used.Queue}, quoted(used.By)))
+	} else if err != nil {
 		r.rt.addRefusal(&resp.Diagnostics, "Could not delete the "+r.noun(), err)
+		allowLeaving(ctx, resp.Private, false, &resp.Diagnostics)
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
@@ -235,14 +236,15 @@ func (r *exchangeResource) Delete(ctx context.Context, req resource.DeleteReques
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
-	err := r.delete(ctx, &state, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteInUse))
+	err := r.delete(ctx, &state, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteInUse), mayLeave(ctx, req.Private), &resp.Diagnostics)
 	if err != nil {
 		r.rt.addFailure(&resp.Diagnostics, "Could not delete the exchange", err)
+		allowLeaving(ctx, resp.Private, false, &resp.Diagnostics)
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
 
-func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inUse bool) error {
+func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inUse, leave bool, diags *diag.Diagnostics) error {
 	admin, err := r.rt.Admin()
 	if err != nil {
 		return err
@@ -269,6 +271,10 @@ func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inU
 		return err
 	}
 	if !deleted && len(usedBy) > 0 {
+		if leave {
+			diags.AddWarning(fmt.Sprintf("Exchange %q was left in place", name), leftInPlace(state.objects()[0], strings.Join(usedBy, "\n  ")))
+			return nil
+		}
 		return fmt.Errorf("exchange %q in vhost %q is still used, so it was not deleted:\n  %s\n"+
 			"Remove these first, or set delete_in_use = true, in an apply of its own before a destroy: messages published to the exchange then have nowhere to go",
 			name, vhost, strings.Join(usedBy, "\n  "))
