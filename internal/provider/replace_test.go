@@ -155,3 +155,15 @@ func TestWhatOthersUseIsLeftInPlace(t *testing.T) {
 		})
 	}
 }
+
+func TestAdoptExistingDoesNotExcuseOtherArguments(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	config := b.provider + boundTopic("shop", "orders", "dead", "adopt_existing = true")
+	c := b.commandLine(config)
+	c.apply()
+	b.publish("dead", 1)
+	c.configure(strings.Replace(config, `name  = "dead"`, "name = \"dead\"\n  extra_arguments = { \"x-queue-leader-locator\" = \"balanced\" }", 1))
+	c.refuses([]string{"-replace=redeliver_rabbitmq_topic.orders"}, `Error: Queue "dead" holds messages`)
+	c.refuses([]string{"-replace=redeliver_rabbitmq_topic.orders", "-refresh=false"}, `Error: Queue "dead" holds messages`)
+}

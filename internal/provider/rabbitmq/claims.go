@@ -19,8 +19,9 @@ const (
 	creates claim = 1 << iota
 	keeps         // also by a replacement of the same name
 	destroys
-	leaves  // by a replacement of another name
-	ensures // created if it is missing: an exchange of the contract, or an object with adopt_existing
+	leaves    // by a replacement of another name
+	ensures   // created if it is missing: an exchange of the contract, or an object with adopt_existing
+	adoptable // the resource has adopt_existing, and the queue has no other arguments than planned
 
 	// provides: the object exists after the apply.
 	provides = creates | keeps | ensures

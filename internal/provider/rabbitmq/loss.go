@@ -62,12 +62,14 @@ func (rt *Runtime) checkQueues(ctx context.Context, p queuePlan, diags *diag.Dia
 		return
 	}
 	names := make([]string, len(deleted))
+	stays := slices.Equal(deleted, p.after)
 	for i, o := range deleted {
 		names[i] = o.name
+		stays = stays && rt.claims.has(o.key(), adoptable)
 	}
 	rt.refuseLoss(ctx, diags, loss{
 		vhost: deleted[0].vhost, queues: slices.Concat(names, p.alsoEmpty), fate: fate, accepted: p.deleteNonEmpty,
-		migrates: p.migratable && p.replaced, stays: p.adopts && slices.Equal(deleted, p.after),
+		migrates: p.migratable && p.replaced, stays: stays,
 	})
 }
 

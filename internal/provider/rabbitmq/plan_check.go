@@ -71,6 +71,9 @@ func (rt *Runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnos
 	for _, e := range p.objects.Exchanges {
 		rt.claims.add(tfutil.ObjectKey("exchange", p.vhost, e.Name), ensures)
 	}
+	if p.adopt && !rt.Applying.Load() {
+		p.noteAdoptable(ctx, rt, client.View())
+	}
 	if !rt.AsksLive(p.exists) {
 		return true
 	}
@@ -90,6 +93,21 @@ func (rt *Runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnos
 		}
 	}
 	return !diags.HasError()
+}
+
+// noteAdoptable notes the queues that a replacement could adopt.
+func (p planned) noteAdoptable(ctx context.Context, rt *Runtime, view *rabbitmqadmin.View) {
+	for _, q := range p.objects.Queues {
+		have := p.have[q.Name]
+		if have == nil {
+			if live, found, _ := view.FindQueue(ctx, p.vhost, q.Name); found { // other checks report the error
+				have = mirrorArguments(live)
+			}
+		}
+		if len(queueDifferences(q, have, p.ignore)) == 0 {
+			rt.claims.add(tfutil.ObjectKey("queue", p.vhost, q.Name), adoptable)
+		}
+	}
 }
 
 // sayUnchecked says once what a plan could not look at, and why.
