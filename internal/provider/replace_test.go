@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
@@ -166,4 +167,28 @@ func TestAdoptExistingDoesNotExcuseOtherArguments(t *testing.T) {
 	c.configure(strings.Replace(config, `name  = "dead"`, "name = \"dead\"\n  extra_arguments = { \"x-queue-leader-locator\" = \"balanced\" }", 1))
 	c.refuses([]string{"-replace=redeliver_rabbitmq_topic.orders"}, `Error: Queue "dead" holds messages`)
 	c.refuses([]string{"-replace=redeliver_rabbitmq_topic.orders", "-refresh=false"}, `Error: Queue "dead" holds messages`)
+}
+
+// TestPlanRefusesWithoutEvidence: without statistics only AMQP can prove a quorum queue empty, and only if it has no consumer.
+func TestPlanRefusesWithoutEvidence(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	b.broker = brokertest.Dedicated(t, brokertest.Options{DefaultStatistics: true, Config: []string{"management.disable_stats = true"}})
+	b.vhost = brokertest.VHost(t, b.broker)
+	resources := boundTopic("shop", "orders", "dead", "")
+	c := b.commandLine(b.block("") + resources) // without statistics the broker does not list its AMQP port
+	c.apply()
+	c.refuses([]string{"-destroy"}, `Error: Queue "orders" cannot be proven empty`, "keeps no statistics", "amqp_endpoints", "delete_non_empty = true")
+
+	c.configure(b.block(fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint())) + resources)
+	consumer := brokertest.Channel(t, b.broker, b.vhost)
+	if _, err := consumer.Consume("orders", "", false, false, false, false, nil); err != nil {
+		t.Fatal(err)
+	}
+	c.refuses([]string{"-destroy"}, `Error: Queue "orders" cannot be proven empty`, "stop the queue's consumers")
+	if err := consumer.Close(); err != nil {
+		t.Fatal(err)
+	}
+	c.apply("-destroy")
+	b.mustHave()
 }

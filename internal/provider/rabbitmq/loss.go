@@ -103,6 +103,7 @@ func (rt *Runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, l lo
 	known := slices.DeleteFunc(slices.Clone(held), func(d rabbitmqadmin.Depth) bool { return !d.Known })
 	rt.warnOf(diags, l.vhost, slices.DeleteFunc(held, func(d rabbitmqadmin.Depth) bool { return d.Known }), does+"Apply refuses unless they are empty by then.")
 	if len(known) == 0 {
+		rt.refuseUnprovable(ctx, l.vhost, l.queues, diags)
 		return
 	}
 	rt.refused.Store(true)
@@ -115,6 +116,23 @@ func (rt *Runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, l lo
 		advice = fmt.Sprintf("Drain it first, or set on_argument_change = %q to keep the messages, or delete_non_empty = true to lose them.", OnChangeMigrate)
 	}
 	diags.AddError(fmt.Sprintf("Queue %q holds messages", known[0].Queue), fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.vhost, listDepths(known), l.fate, it, advice))
+}
+
+// refuseUnprovable refuses a deletion for which an apply will have no evidence.
+func (rt *Runtime) refuseUnprovable(ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics) {
+	view, err := rt.view()
+	if err != nil || rt.Applying.Load() {
+		return
+	}
+	names, why, err := view.Unprovable(ctx, vhost, queues)
+	if err != nil {
+		rt.sayUnchecked(diags, err)
+	}
+	if len(names) > 0 {
+		diags.AddError(fmt.Sprintf("Queue %q cannot be proven empty", names[0]),
+			fmt.Sprintf("This plan needs %s in vhost %q to be empty. Apply could not prove that, and would stop after deleting other objects. %s. "+
+				"To delete without proof, set delete_non_empty = true; before a destroy, that takes an apply of its own.", quoted(names), vhost, why))
+	}
 }
 
 // The ways out of errors about objects whose plans this provider cannot see.

@@ -251,6 +251,7 @@ func (r *holdLadderResource) planTiers(ctx context.Context, plan *holdLadderMode
 	} else {
 		r.rt.warnOf(diags, vhost, r.rt.count(ctx, (*rabbitmqadmin.View).Depths, vhost, removed, diags),
 			"Their tiers are removed: apply waits until they are home, which takes up to the tier's delay, and then deletes the queue.")
+		r.rt.refuseUnprovable(ctx, vhost, removed, diags)
 	}
 	return argumentsMap(planned)
 }

@@ -130,6 +130,48 @@ func (e *emptied) has(vhost, name string) bool {
 	return e.queues[queueAt{vhost, name}]
 }
 
+// provenWithoutCount reports whether a queue without ready messages is known to be empty, so that no new count is needed.
+func (c *Client) provenWithoutCount(ctx context.Context, vhost string, d depth, own amqpDepth) (bool, error) {
+	if !d.Exists || d.exact {
+		return true, nil
+	}
+	if !own.exists || own.consumers > 0 {
+		return false, nil
+	}
+	hides, err := c.hides(ctx, vhost, d)
+	return !hides, err
+}
+
+// Unprovable returns the queues that [Client.SafeDelete] would refuse even if they are empty, and why: they need a new count,
+// and the broker keeps no statistics.
+func (v *View) Unprovable(ctx context.Context, vhost string, queues []string) (names []string, why string, err error) {
+	if broker, err := v.c.Ping(ctx); err != nil || !broker.StatisticsDisabled {
+		return nil, "", err
+	}
+	for _, name := range queues {
+		live, found, err := v.FindQueue(ctx, vhost, name)
+		if err != nil {
+			return nil, "", err
+		}
+		if !found || live.Type == rmqtopology.Classic {
+			continue
+		}
+		exact, err := v.c.exactDepths(ctx, vhost, []string{name})
+		if err != nil {
+			return nil, "", err
+		}
+		own, asked := exact[name]
+		proven, err := v.c.provenWithoutCount(ctx, vhost, depth{Depth: Depth{Queue: name, Exists: own.exists || !asked}, live: live}, own)
+		if err != nil {
+			return nil, "", err
+		}
+		if !proven {
+			names, why = append(names, name), v.c.missingEvidence(ctx)
+		}
+	}
+	return names, why, nil
+}
+
 // hides reports whether a quorum queue may hold messages although none is ready and no consumer has any: those that wait to
 // be delivered again (4.3), and those that are to be dead-lettered at least once and find no target. The total alone has
 // them. A queue that was empty when this run deleted its target has none from before.

@@ -147,13 +147,9 @@ func (d *deletion) prove(ctx context.Context) (map[string]depth, error) {
 	}
 	var open []string
 	for _, depth := range depths {
-		shown := !depth.Exists || depth.exact
-		if own := exact[depth.Queue]; !shown && own.exists && own.consumers == 0 {
-			hides, err := d.c.hides(ctx, d.req.VHost, depth)
-			if err != nil {
-				return nil, err
-			}
-			shown = !hides
+		shown, err := d.c.provenWithoutCount(ctx, d.req.VHost, depth, exact[depth.Queue])
+		if err != nil {
+			return nil, err
 		}
 		if !shown {
 			open = append(open, depth.Queue)
