@@ -192,3 +192,18 @@ func TestPlanRefusesWithoutEvidence(t *testing.T) {
 	c.apply("-destroy")
 	b.mustHave()
 }
+
+func TestPlanWarnsIfItMayNotTry(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	user, password := brokertest.User(t, b.broker, b.vhost, "^(shop|orders|orders-retry|dead)$", ".*", ".*", "management")
+	config := func(more string) string {
+		return b.blockAt(b.broker.ManagementURL(), user, password, fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint())) + boundTopic("shop", "orders", "dead", more)
+	}
+	c := b.commandLine(config(`extra_arguments = { "x-queue-leader-locator" = "balanced" }`))
+	expectNot(t, c.apply(), "was not tested") // a create that fails has deleted nothing
+	c.configure(config(`extra_arguments = { "x-queue-leader-locator" = "client-local" }`))
+	out := c.plan()
+	expect(t, out, `Warning: The replacement of "dead" was not tested`, "configure", "-trial-")
+	expect(t, out, `Warning: The replacement of "shop" was not tested`)
+}

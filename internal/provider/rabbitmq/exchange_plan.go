@@ -85,7 +85,7 @@ func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel
 		return
 	}
 	if state == nil || replaced {
-		r.tryExchange(ctx, plan.live(args), diags)
+		r.tryExchange(ctx, plan.live(args), replaced, diags)
 	}
 	if state == nil || !slices.Equal(before, plan.objects()) {
 		r.checkExisting(ctx, plan, args, diags)
@@ -144,16 +144,14 @@ func (m *exchangeModel) objects() []object {
 }
 
 // tryExchange refuses a type or an argument that RabbitMQ does: a replacement would find out after the old exchange is deleted.
-func (r *exchangeResource) tryExchange(ctx context.Context, want rabbitmqadmin.LiveExchange, diags *diag.Diagnostics) {
+func (r *exchangeResource) tryExchange(ctx context.Context, want rabbitmqadmin.LiveExchange, replaces bool, diags *diag.Diagnostics) {
 	client, err := r.rt.asker()
 	if err != nil || r.rt.Applying.Load() || len(want.Arguments) == 0 && slices.Contains(builtInTypes, want.Type) {
 		return
 	}
 	key := tfutil.ObjectKey("exchange", want.VHost, want.Type+topology.CanonicalJSON(want.Arguments))
 	refusal, err := r.rt.trials.once(key, func() (string, error) { return client.TryExchange(ctx, want.VHost, want) })
-	if err != nil {
-		r.rt.sayUnchecked(diags, err)
-	}
+	r.rt.sayUntried(diags, object{"exchange", want.VHost, want.Name}, replaces, err)
 	if refusal != "" {
 		diags.AddError("RabbitMQ refuses the exchange", fmt.Sprintf("Exchange %q in vhost %q cannot be created as %s: %s. Choose another type or argument, or enable the plugin that has it.",
 			want.Name, want.VHost, describeExchange(want), refusal))

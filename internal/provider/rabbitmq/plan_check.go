@@ -180,7 +180,10 @@ func (p planned) tryQueue(ctx context.Context, rt *Runtime, _ *rabbitmqadmin.Vie
 		diags.AddAttributeError(path.Root("extra_arguments"), "RabbitMQ refuses an argument",
 			fmt.Sprintf("Queue %q in vhost %q cannot be created with these extra_arguments: %s. Correct the argument, or leave it out.", q.Name, p.vhost, refusal))
 	}
-	return err
+	// A ladder that only gains tiers deletes nothing.
+	replaces := p.exists && (p.have[q.Name] != nil || len(p.objects.Queues) <= len(p.have))
+	rt.sayUntried(diags, object{"queue", p.vhost, q.Name}, replaces, err)
+	return nil
 }
 
 // checkExisting says what is there already of queues that are to be created.

@@ -1,6 +1,14 @@
 package rabbitmq
 
-import "sync"
+import (
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
+)
 
 // trials are the trial declarations of one run. Each is carried out once, whoever asks first.
 type trials struct {
@@ -20,4 +28,17 @@ func (t *trials) once(key string, try func() (refusal string, err error)) (refus
 	}
 	t.mu.Unlock()
 	return result()
+}
+
+// sayUntried reports a trial that could not be made. A missing permission matters only if the plan deletes an old object first.
+func (rt *Runtime) sayUntried(diags *diag.Diagnostics, o object, replaces bool, err error) {
+	switch {
+	case err == nil:
+	case !errors.Is(err, rabbitmqadmin.ErrUnauthorized):
+		rt.sayUnchecked(diags, err)
+	case replaces:
+		diags.AddWarning(fmt.Sprintf("The replacement of %q was not tested", o.name),
+			fmt.Sprintf("The provider's user may not declare a trial %[1]s in vhost %[2]q. If RabbitMQ refuses the new settings, apply fails after it has deleted the old %[1]s. "+
+				"Give the user the configure permission on names that start with %[3]q, and plan again.", o.kind, o.vhost, o.name+"-trial-"))
+	}
 }

@@ -22,7 +22,7 @@ const (
 )
 
 // TryQueue declares a queue like q under a temporary name, and deletes it at once. refusal is why RabbitMQ does not take its
-// arguments, in RabbitMQ's words; "" if it does, or if this user may not try.
+// arguments, in RabbitMQ's words; "" if it does. The error is [ErrUnauthorized] if this user may not try.
 func (c *Client) TryQueue(ctx context.Context, vhost string, q rmqtopology.Queue) (refusal string, err error) {
 	trial := rmqtopology.Queue{Name: trialName(q.Name), Type: q.Type, Arguments: topology.Arguments{rmqtopology.ArgExpires: trialExpiry}}
 	maps.Copy(trial.Arguments, q.Arguments)
@@ -56,8 +56,8 @@ func outcomeOfTrial(ctx context.Context, declared error, trial, name string, rem
 	if errors.As(declared, &e) && e.Status == http.StatusBadRequest && !strings.Contains(e.Reason, "limit in vhost") {
 		return strings.ReplaceAll(e.Reason, trial, name), nil
 	}
-	if errors.As(declared, &e) && e.Status >= http.StatusBadRequest && e.Status < http.StatusInternalServerError {
-		return "", nil // the user lacks a permission, or the vhost does not exist yet
+	if errors.As(declared, &e) && e.Status >= http.StatusBadRequest && e.Status < http.StatusInternalServerError && !e.Is(ErrUnauthorized) {
+		return "", nil // the vhost does not exist yet, or is full
 	}
 	if declared != nil {
 		return "", declared
