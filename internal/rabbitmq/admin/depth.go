@@ -125,9 +125,8 @@ func publicDepths(depths []depth, err error) ([]Depth, error) {
 // depth is a Depth and what else was seen while it was taken.
 type depth struct {
 	Depth
-	kind      topology.QueueType
-	exact     bool
-	consumers int
+	kind  topology.QueueType
+	exact bool
 	// disputed: the list says 0 and the statistics do not. Either they are older, or the queue has a new leader, whose
 	// node says 0 until it has counted. Total is then what the statistics say.
 	disputed bool
@@ -192,7 +191,7 @@ func (c *Client) depthIn(ctx context.Context, vhost, name string, list map[strin
 	if err != nil {
 		return depth{}, err
 	}
-	d.kind, d.consumers, d.live = live.Type, live.Consumers, live.live()
+	d.kind, d.live = live.Type, live.live()
 	if !listed || !running(live.State) {
 		d.Known = false
 	}

@@ -55,7 +55,7 @@ func (c *Client) countedSince(ctx context.Context, vhost string, names []string)
 			work[i] = value(q.Reductions)
 			out[i] = depth{
 				Depth: Depth{Queue: name, Total: value(q.Messages), Ready: value(q.Ready), Unacknowledged: value(q.Unacknowledged), Exists: true},
-				kind:  q.Type, consumers: q.Consumers, readyBytes: value(q.ReadyBytes),
+				kind:  q.Type, readyBytes: value(q.ReadyBytes),
 			}
 			out[i].Known = changes[i] >= newCounts && q.Messages != nil && running(q.State)
 			waiting = waiting || !out[i].Known

@@ -38,16 +38,13 @@ type SafeDeleteResult struct {
 	// Bindings are all bindings that the deleted queues had just before, own and foreign: with a queue RabbitMQ removes
 	// its bindings, so that who creates it again has to restore them.
 	Bindings []rmqtopology.Binding
-	// Consumers is how many consumers the deleted queues had (from the statistics, up to 10 s late). They are cancelled by
-	// the broker, which is no reason to refuse: what they hold is unacknowledged, and counted.
-	Consumers map[string]int
 }
 
 // SafeDelete deletes queues that hold no messages: see the package documentation for what that means and for the race
 // that remains. It refuses with [*NotEmptyError] and [*PointedAtError]; then, and on every other error, nothing was
 // deleted that is not in the result, and the own bindings are back ([*RestoreError] names those that are not).
 func (c *Client) SafeDelete(ctx context.Context, req SafeDelete) (SafeDeleteResult, error) {
-	d := &deletion{c: c, req: req, result: SafeDeleteResult{Consumers: map[string]int{}}}
+	d := &deletion{c: c, req: req}
 	if req.DeleteNonEmpty {
 		err := d.delete(ctx, nil)
 		return d.result, err
@@ -242,9 +239,6 @@ func (d *deletion) delete(ctx context.Context, depths map[string]depth) error {
 		}
 		d.result.Deleted = append(d.result.Deleted, name)
 		d.result.Bindings = append(d.result.Bindings, bindings...)
-		if n := depths[name].consumers; n > 0 {
-			d.result.Consumers[name] = n
-		}
 	}
 	return nil
 }
