@@ -97,14 +97,14 @@ func TestImportConfigSQSOfAnAccount(t *testing.T) {
 	fifo := sqstopology.Spec{Identity: id}
 	fifo.FIFO = true
 	fifo.DeadLetterQueue = fifo.DeadLetterQueueName()
-	b.makeQueue(fifo.DeadLetterQueue, must(sqstopology.DeadEnd{Identity: fifo.Identity, Role: topology.RoleDeadLetter}.Attributes())(t))
+	b.makeQueue(fifo.DeadLetterQueue, must(sqstopology.FailureQueue{Identity: fifo.Identity, Role: topology.RoleDeadLetter}.Attributes())(t))
 	b.makeQueue(fifo.WorkQueueName(), must(fifo.Attributes())(t))
 	// A dead-letter queue without its topic.
-	gone := sqstopology.DeadEnd{Identity: id, Role: topology.RoleDeadLetter}
+	gone := sqstopology.FailureQueue{Identity: id, Role: topology.RoleDeadLetter}
 	gone.Topic += "-gone"
 	b.makeQueue(gone.QueueName(), must(gone.Attributes())(t))
 	// One that redrives elsewhere than to the queue that is named after it.
-	twin := sqstopology.DeadEnd{Identity: id, Role: topology.RoleDeadLetter}
+	twin := sqstopology.FailureQueue{Identity: id, Role: topology.RoleDeadLetter}
 	twin.Topic += "-twin"
 	b.makeQueue(twin.QueueName(), must(twin.Attributes())(t))
 	put("-twin-failed", takes("-twin"))

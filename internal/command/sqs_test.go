@@ -55,7 +55,7 @@ func setupSQS(t *testing.T, service *sqstest.Service, change ...func(*sqstopolog
 	b.m = must(b.spec.Manifest())(t)
 	b.write("orders.json", b.m.Encode())
 	for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked} {
-		end := sqstopology.DeadEnd{Identity: b.spec.Identity, Role: role}
+		end := sqstopology.FailureQueue{Identity: b.spec.Identity, Role: role}
 		b.makeQueue(end.QueueName(), must(end.Attributes())(t))
 	}
 	b.makeQueue(b.m.WorkQueue.Name, must(b.spec.Attributes())(t))

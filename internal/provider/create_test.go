@@ -308,7 +308,7 @@ func TestDeletingWhatIsGoneSucceeds(t *testing.T) {
 	expect(t, c.apply("-destroy", "-refresh=false"), "0 added, 0 changed, 6 destroyed")
 }
 
-func TestTopicWhoseDeadEndItsRouteDoesNotReachIsRefused(t *testing.T) {
+func TestTopicWhoseFailureQueueItsRouteDoesNotReachIsRefused(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(`
 resource "redeliver_rabbitmq_dead_letter_queue" "shared" {

@@ -114,7 +114,7 @@ type interruptible struct {
 }
 
 func interruptibles() []interruptible {
-	deadEnd := func(noun, resource, queue string) interruptible {
+	failureQueue := func(noun, resource, queue string) interruptible {
 		return interruptible{noun, queue, "x-max-length", "orders-retry", queue, func(n int, more string) string {
 			return fmt.Sprintf("resource %q \"orders\" {\n topic = \"orders\"\n extra_arguments = { \"x-max-length\" = %d, \"x-overflow\" = \"reject-publish\" }\n %s\n}\n", resource, n, more)
 		}}
@@ -123,8 +123,8 @@ func interruptibles() []interruptible {
 		{"topic", "orders", "x-delivery-limit", "amq.topic", "order.made", func(n int, more string) string {
 			return pair(fmt.Sprintf("delivery_limit = %d\n bindings = [{ exchange = \"amq.topic\", routing_key = \"order.*\" }]\n %s", n, more))
 		}},
-		deadEnd("dead-letter queue", "redeliver_rabbitmq_dead_letter_queue", "orders-dlq"),
-		deadEnd("parked queue", "redeliver_rabbitmq_parked_queue", "orders-parked"),
+		failureQueue("dead-letter queue", "redeliver_rabbitmq_dead_letter_queue", "orders-dlq"),
+		failureQueue("parked queue", "redeliver_rabbitmq_parked_queue", "orders-parked"),
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
-func TestTopicIsProvisionedWithItsLadderAndDeadEnds(t *testing.T) {
+func TestTopicIsProvisionedWithItsLadderAndFailureQueues(t *testing.T) {
 	b := setup(t)
 	topic := "redeliver_rabbitmq_topic.orders"
 	config := b.provider + orders(`bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]`)

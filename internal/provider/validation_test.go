@@ -234,7 +234,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	}
 }
 
-func TestDeadEndThatDropsMessagesIsWarnedOf(t *testing.T) {
+func TestFailureQueueThatDropsMessagesIsWarnedOf(t *testing.T) {
 	b := setup(t)
 	config := func(kind, arguments, more string) string {
 		return b.provider + fmt.Sprintf(`

@@ -136,7 +136,7 @@ func newWorld(t *testing.T, p place, change ...func(*sqstopology.Spec)) *world {
 		name string
 	}{{topology.RoleDeadLetter, w.spec.DeadLetterQueue}, {topology.RoleParked, w.spec.ParkedQueue}} {
 		if end.name != "" {
-			attributes, err := sqstopology.DeadEnd{Identity: w.spec.Identity, Role: end.role}.Attributes()
+			attributes, err := sqstopology.FailureQueue{Identity: w.spec.Identity, Role: end.role}.Attributes()
 			w.create(end.name, attributes, err)
 		}
 	}

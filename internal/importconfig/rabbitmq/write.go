@@ -32,10 +32,10 @@ func (w *configWriter) topic(t importedTopic) {
 		w.Note(t.Topic, "%s", note)
 	}
 	if t.DeadLetterQueue != "" {
-		w.deadEnd(t, typeDeadLetter, label, topology.RoleDeadLetter)
+		w.failureQueue(t, typeDeadLetter, label, topology.RoleDeadLetter)
 	}
 	if t.ParkedQueue != "" {
-		w.deadEnd(t, typeParked, label, topology.RoleParked)
+		w.failureQueue(t, typeParked, label, topology.RoleParked)
 	}
 	if t.Ladder {
 		w.ladder(t, label)
@@ -54,7 +54,7 @@ func (w *configWriter) resource(t importedTopic, kind, label, topicAttribute, na
 	return made
 }
 
-func (w *configWriter) deadEnd(t importedTopic, kind, label string, role topology.Role) {
+func (w *configWriter) failureQueue(t importedTopic, kind, label string, role topology.Role) {
 	name, own := t.DeadLetterQueue, ""
 	derived := t.DeadLetterQueueName()
 	if role == topology.RoleParked {

@@ -154,9 +154,9 @@ func (v *regionState) others(all []foundTopic) {
 }
 
 // end is a dead-letter or parked queue as it would be configured, and why it cannot be, where it cannot.
-func (v *regionState) end(id sqstopology.Identity, role topology.Role, name string) (end sqstopology.DeadEnd, differs string) {
+func (v *regionState) end(id sqstopology.Identity, role topology.Role, name string) (end sqstopology.FailureQueue, differs string) {
 	live := v.queues[name]
-	end = sqstopology.DeadEnd{Identity: id, QueueSettings: sqstopology.SettingsOf(live, role), Role: role}
+	end = sqstopology.FailureQueue{Identity: id, QueueSettings: sqstopology.SettingsOf(live, role), Role: role}
 	if name != end.QueueName() {
 		end.Name = name
 	}

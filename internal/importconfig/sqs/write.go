@@ -44,7 +44,7 @@ func (w *configWriter) topic(ctx context.Context, t foundTopic) error {
 		if end.name == t.other && t.deadLetter != "" {
 			own = w.Label(end.name)
 		}
-		written, err := w.deadEnd(ctx, t, end.role, end.kind, own, end.name)
+		written, err := w.failureQueue(ctx, t, end.role, end.kind, own, end.name)
 		if err != nil {
 			return err
 		}
@@ -58,8 +58,8 @@ func (w *configWriter) topic(ctx context.Context, t foundTopic) error {
 	return w.work(ctx, t, label, names)
 }
 
-// deadEnd writes a dead-letter or a parked queue. written is false where it is left out.
-func (w *configWriter) deadEnd(ctx context.Context, t foundTopic, role topology.Role, kind, label, name string) (written bool, err error) {
+// failureQueue writes a dead-letter or a parked queue. written is false where it is left out.
+func (w *configWriter) failureQueue(ctx context.Context, t foundTopic, role topology.Role, kind, label, name string) (written bool, err error) {
 	end, differs := w.v.end(t.Identity, role, name)
 	topic := ""
 	if end.Name != "" {

@@ -9,10 +9,10 @@ import (
 )
 
 var (
-	vhostPart   = tfutil.IdentityPart{Name: "vhost", Description: "The virtual host."}
-	topicForm   = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{vhostPart, {Name: "name", Description: "The topic's name."}}, Params: tfutil.InTopic}
-	ladderForm  = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{vhostPart, {Name: "topic", Description: "The topic's name."}}, Params: tfutil.InTopic}
-	deadEndForm = tfutil.IdentityForm{
+	vhostPart        = tfutil.IdentityPart{Name: "vhost", Description: "The virtual host."}
+	topicForm        = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{vhostPart, {Name: "name", Description: "The topic's name."}}, Params: tfutil.InTopic}
+	ladderForm       = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{vhostPart, {Name: "topic", Description: "The topic's name."}}, Params: tfutil.InTopic}
+	failureQueueForm = tfutil.IdentityForm{
 		Segments: ladderForm.Segments,
 		Params:   []tfutil.IdentityPart{tfutil.InTopic[0], tfutil.InTopic[1], {Name: "name", Description: "The queue's name, where it is not the one that the convention derives from the topic."}},
 	}
@@ -26,7 +26,7 @@ var (
 var (
 	_ resource.ResourceWithIdentity = (*topicResource)(nil)
 	_ resource.ResourceWithIdentity = (*holdLadderResource)(nil)
-	_ resource.ResourceWithIdentity = (*deadEndResource)(nil)
+	_ resource.ResourceWithIdentity = (*failureQueueResource)(nil)
 	_ resource.ResourceWithIdentity = (*exchangeResource)(nil)
 	_ resource.ResourceWithIdentity = (*bindingResource)(nil)
 )
@@ -39,8 +39,8 @@ func (*holdLadderResource) IdentitySchema(_ context.Context, _ resource.Identity
 	resp.IdentitySchema = ladderForm.Schema()
 }
 
-func (*deadEndResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = deadEndForm.Schema()
+func (*failureQueueResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = failureQueueForm.Schema()
 }
 
 func (*exchangeResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {

@@ -38,7 +38,7 @@ var (
 
 	_ tfutil.ManagedResource = (*topicResource)(nil)
 	_ tfutil.ManagedResource = (*holdLadderResource)(nil)
-	_ tfutil.ManagedResource = (*deadEndResource)(nil)
+	_ tfutil.ManagedResource = (*failureQueueResource)(nil)
 	_ tfutil.ManagedResource = (*exchangeResource)(nil)
 )
 
@@ -60,11 +60,11 @@ func listResources() []func() list.ListResource {
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) { return idOf(r.Identity, ""), r.WorkQueue }),
 		byConvention(&holdLadderResource{}, ladderForm, "The hold ladders of a vhost: the hold queues of each topic, as the convention names them, from which messages go home to it.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) { return idOf(r.Identity, ""), r.Ladder }),
-		byConvention(&deadEndResource{role: topology.RoleDeadLetter}, deadEndForm, "The dead-letter queues of a vhost: as the convention names them, or whatever a topic's work queue dead-letters to.",
+		byConvention(&failureQueueResource{role: topology.RoleDeadLetter}, failureQueueForm, "The dead-letter queues of a vhost: as the convention names them, or whatever a topic's work queue dead-letters to.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
 				return idOf(r.Identity, unlessDerived(r.DeadLetterQueue, r.DeadLetterQueueName())), r.DeadLetterQueue != ""
 			}),
-		byConvention(&deadEndResource{role: topology.RoleParked}, deadEndForm, "The parked queues of a vhost, as the convention names them.",
+		byConvention(&failureQueueResource{role: topology.RoleParked}, failureQueueForm, "The parked queues of a vhost, as the convention names them.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
 				return idOf(r.Identity, ""), r.ParkedQueue != ""
 			}),

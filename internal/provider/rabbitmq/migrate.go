@@ -108,7 +108,7 @@ func (m *topicModel) migration(ctx context.Context, state *topicModel, objects r
 	return p
 }
 
-func (m *deadEndModel) migration(ctx context.Context, state *deadEndModel, objects rmqtopology.Objects) migrationPlan {
+func (m *failureQueueModel) migration(ctx context.Context, state *failureQueueModel, objects rmqtopology.Objects) migrationPlan {
 	p := migrationPlan{plan: &m.migrateModel, part: &m.partModel, queue: objects.Queues[0]}
 	if state != nil {
 		p.state, p.shown = &state.migrateModel, tfutil.MapOf(ctx, state.Arguments)

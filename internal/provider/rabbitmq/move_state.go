@@ -25,7 +25,7 @@ const (
 
 var (
 	_ resource.ResourceWithMoveState = (*topicResource)(nil)
-	_ resource.ResourceWithMoveState = (*deadEndResource)(nil)
+	_ resource.ResourceWithMoveState = (*failureQueueResource)(nil)
 	_ resource.ResourceWithMoveState = (*exchangeResource)(nil)
 	_ resource.ResourceWithMoveState = (*bindingResource)(nil)
 )
@@ -116,8 +116,8 @@ func (r *topicResource) MoveState(context.Context) []resource.StateMover {
 	return mover(communityQueue, r, topicForm, queueOf(topology.RoleWork))
 }
 
-func (r *deadEndResource) MoveState(context.Context) []resource.StateMover {
-	return mover(communityQueue, r, deadEndForm, queueOf(r.role))
+func (r *failureQueueResource) MoveState(context.Context) []resource.StateMover {
+	return mover(communityQueue, r, failureQueueForm, queueOf(r.role))
 }
 
 func (r *exchangeResource) MoveState(context.Context) []resource.StateMover {

@@ -163,7 +163,7 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 	if !ok {
 		return
 	}
-	if err := r.checkDeadEnds(ctx, plan.Manifest.ValueString()); err != nil {
+	if err := r.checkFailureQueues(ctx, plan.Manifest.ValueString()); err != nil {
 		r.rt.addFailure(&resp.Diagnostics, "Could not create the topic", err)
 		return
 	}
@@ -181,14 +181,14 @@ func (r *topicResource) createRequest(ctx context.Context, plan *topicModel, obj
 	}
 }
 
-// checkDeadEnds refuses a topic whose dead-letter or parked queue cannot be reached by the topic's own route: what is
+// checkFailureQueues refuses a topic whose dead-letter or parked queue cannot be reached by the topic's own route: what is
 // sent there would wait unseen in the work queue. A queue's own resource binds it to the exchange of its topic.
-func (r *topicResource) checkDeadEnds(ctx context.Context, manifest string) error {
+func (r *topicResource) checkFailureQueues(ctx context.Context, manifest string) error {
 	admin, err := r.rt.Admin()
 	if err != nil {
 		return err
 	}
-	return eachDeadEnd(manifest, func(vhost string, route rmqtopology.Binding) (bool, error) {
+	return eachFailureQueue(manifest, func(vhost string, route rmqtopology.Binding) (bool, error) {
 		if r.rt.wasRouted(vhost, route) {
 			return true, nil
 		}
@@ -196,14 +196,14 @@ func (r *topicResource) checkDeadEnds(ctx context.Context, manifest string) erro
 	})
 }
 
-// planDeadEnds is checkDeadEnds before a replacement, which would find out after the old work queue is deleted. What the plan creates
+// planFailureQueues is checkFailureQueues before a replacement, which would find out after the old work queue is deleted. What the plan creates
 // it believes to be bound.
-func (r *topicResource) planDeadEnds(ctx context.Context, manifest string) error {
+func (r *topicResource) planFailureQueues(ctx context.Context, manifest string) error {
 	view, err := r.rt.view()
 	if err != nil || r.rt.Applying.Load() {
 		return nil //nolint:nilerr // an apply asks again
 	}
-	return eachDeadEnd(manifest, func(vhost string, route rmqtopology.Binding) (bool, error) {
+	return eachFailureQueue(manifest, func(vhost string, route rmqtopology.Binding) (bool, error) {
 		if r.rt.claims.has(tfutil.ObjectKey("queue", vhost, route.Destination), provides) {
 			return true, nil
 		}
@@ -212,8 +212,8 @@ func (r *topicResource) planDeadEnds(ctx context.Context, manifest string) error
 	})
 }
 
-// eachDeadEnd refuses the first dead-letter or parked queue of a topic that is not reached by its route.
-func eachDeadEnd(manifest string, reached func(vhost string, route rmqtopology.Binding) (bool, error)) error {
+// eachFailureQueue refuses the first dead-letter or parked queue of a topic that is not reached by its route.
+func eachFailureQueue(manifest string, reached func(vhost string, route rmqtopology.Binding) (bool, error)) error {
 	m, err := brokers.All.Decode([]byte(manifest))
 	if err != nil {
 		return err
@@ -348,7 +348,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	var err error
 	redirected := !plan.DeadLetterQueue.Equal(state.DeadLetterQueue) // which a policy can do in place
 	if redirected {
-		err = r.checkDeadEnds(ctx, plan.Manifest.ValueString())
+		err = r.checkFailureQueues(ctx, plan.Manifest.ValueString())
 	}
 	if err == nil {
 		err = r.rt.migrate(ctx, plan.migration(ctx, &state, objects), &resp.Diagnostics)

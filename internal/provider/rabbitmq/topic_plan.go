@@ -104,7 +104,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 			for _, b := range plan.bindings(ctx) {
 				r.rt.refuseMissing(ctx, path.Root("bindings"), object{rmqtopology.BindingToExchange, plan.VHost.ValueString(), b.Source}, &resp.Diagnostics)
 			}
-			if err := r.planDeadEnds(ctx, plan.Manifest.ValueString()); err != nil {
+			if err := r.planFailureQueues(ctx, plan.Manifest.ValueString()); err != nil {
 				resp.Diagnostics.AddError("The topic cannot be replaced", tfutil.Sentence(err)+createItFirst)
 			}
 		}
@@ -236,16 +236,16 @@ func (m *topicModel) warn(ctx context.Context, spec rmqtopology.Spec, diags *dia
 				"Use the strategy %q with hold queues, whose copies carry the count, or a convention with quorum queues. If it is accepted, say so with acknowledge_warnings = [%q].",
 				spec.Topic, spec.Retry.MaxRetries, topology.Republish, warningClassicInPlace))
 	}
-	if slices.Contains(acknowledged, tfutil.WarningForeignDeadEnd) {
+	if slices.Contains(acknowledged, tfutil.WarningForeignFailureQueue) {
 		return
 	}
 	for _, end := range []struct{ attribute, name string }{
 		{"dead_letter_queue", spec.DeadLetterQueue}, {"parked_queue", spec.ParkedQueue},
 	} {
-		if other := spec.ForeignDeadEnd(end.name); other != "" {
+		if other := spec.ForeignFailureQueue(end.name); other != "" {
 			diags.AddAttributeWarning(path.Root(end.attribute), "The queue looks like another topic's",
 				fmt.Sprintf("Topic %q sets its messages aside in %q, which looks like topic %q's. If that is meant, say so with acknowledge_warnings = [%q]. "+
-					"The queue must then also be reachable through this topic's own route.", spec.Topic, end.name, other, tfutil.WarningForeignDeadEnd))
+					"The queue must then also be reachable through this topic's own route.", spec.Topic, end.name, other, tfutil.WarningForeignFailureQueue))
 		}
 	}
 }

@@ -140,7 +140,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				MarkdownDescription: "Where the topic's messages come from. Not authoritative: bindings made elsewhere stay. Bindings with arguments are `redeliver_rabbitmq_binding` resources. " +
 					"With `sequence_shards` they lead to the exchange that spreads messages over the shards, and a message's routing key is its key.",
 			},
-			"acknowledge_warnings": tfutil.WarningsAttribute(tfutil.WarningForeignDeadEnd, warningUnusedParkedQueue, warningUnusedHoldQueues, warningClassicInPlace, warningPolicy, warningDefaultType, warningCycle, warningRoute, warningLibraryArguments, warningMissingHoldQueues),
+			"acknowledge_warnings": tfutil.WarningsAttribute(tfutil.WarningForeignFailureQueue, warningUnusedParkedQueue, warningUnusedHoldQueues, warningClassicInPlace, warningPolicy, warningDefaultType, warningCycle, warningRoute, warningLibraryArguments, warningMissingHoldQueues),
 			"arguments":            argumentsAttribute("the work queue"),
 			"shard_arguments": schema.MapAttribute{
 				Computed: true, ElementType: queueArgumentsType,

@@ -118,7 +118,7 @@ func (rt *runtime) noteServing(topic served, queue string) {
 // refuseRedriven refuses to destroy a dead-letter queue and its topic if another queue still redrives to it: the topic would be
 // deleted first. If no topic is at stake it only warns, because another provider may destroy that queue in time. own is the
 // work queue of the dead-letter queue's topic.
-func (rt *runtime) refuseRedriven(ctx context.Context, state *sqsDeadEndModel, own string, diags *diag.Diagnostics) {
+func (rt *runtime) refuseRedriven(ctx context.Context, state *sqsFailureQueueModel, own string, diags *diag.Diagnostics) {
 	if state.DeleteNonEmpty.ValueBool() || rt.Applying.Load() {
 		return
 	}

@@ -16,17 +16,17 @@ import (
 )
 
 var (
-	arnPart     = tfutil.IdentityPart{Name: "arn", Description: "The queue's ARN."}
-	topicForm   = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{arnPart}, Params: tfutil.InTopic}
-	deadEndForm = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{arnPart}, Params: []tfutil.IdentityPart{tfutil.InTopic[0], tfutil.InTopic[1], {Name: "topic", Description: "The topic's name, where the queue's is not the one that the convention derives from it."}}}
+	arnPart          = tfutil.IdentityPart{Name: "arn", Description: "The queue's ARN."}
+	topicForm        = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{arnPart}, Params: tfutil.InTopic}
+	failureQueueForm = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{arnPart}, Params: []tfutil.IdentityPart{tfutil.InTopic[0], tfutil.InTopic[1], {Name: "topic", Description: "The topic's name, where the queue's is not the one that the convention derives from it."}}}
 )
 
 func (*topicResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
 	resp.IdentitySchema = topicForm.Schema()
 }
 
-func (*deadEndResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = deadEndForm.Schema()
+func (*failureQueueResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = failureQueueForm.Schema()
 }
 
 // sqsID is the import id of a queue: its ARN and parameters. Nothing in an ARN has to be encoded.
@@ -126,7 +126,7 @@ func (m *partModel) importSQS(ctx context.Context, rt *runtime, text string, rol
 		name = given
 	case ok && is == role:
 	case ok && is != topology.RoleWork:
-		return topic, fmt.Errorf("queue %q is by its name the %s of topic %q: import it as that", id.queue, (&deadEndResource{role: is}).typeName(), name)
+		return topic, fmt.Errorf("queue %q is by its name the %s of topic %q: import it as that", id.queue, (&failureQueueResource{role: is}).typeName(), name)
 	case role == topology.RoleWork:
 		return topic, fmt.Errorf("queue %q cannot be the work queue of a topic under the %s convention", id.queue, convention)
 	default:

@@ -31,7 +31,7 @@ var (
 	_ list.ListResourceWithConfigure = (*listResource)(nil)
 
 	_ tfutil.ManagedResource = (*topicResource)(nil)
-	_ tfutil.ManagedResource = (*deadEndResource)(nil)
+	_ tfutil.ManagedResource = (*failureQueueResource)(nil)
 )
 
 type sqsListModel struct {
@@ -49,8 +49,8 @@ func listResources() []func() list.ListResource {
 	}
 	return []func() list.ListResource{
 		of(&topicResource{}, topicForm, topology.RoleWork, "The topics of an account in a region: queues that have a dead-letter or a parked queue beside them as the convention names it."),
-		of(&deadEndResource{role: topology.RoleDeadLetter}, deadEndForm, topology.RoleDeadLetter, "The dead-letter queues of an account in a region, as the convention names them."),
-		of(&deadEndResource{role: topology.RoleParked}, deadEndForm, topology.RoleParked, "The parked queues of an account in a region, as the convention names them."),
+		of(&failureQueueResource{role: topology.RoleDeadLetter}, failureQueueForm, topology.RoleDeadLetter, "The dead-letter queues of an account in a region, as the convention names them."),
+		of(&failureQueueResource{role: topology.RoleParked}, failureQueueForm, topology.RoleParked, "The parked queues of an account in a region, as the convention names them."),
 	}
 }
 

@@ -122,14 +122,14 @@ func (m *topicModel) warn(ctx context.Context, spec sqstopology.Spec, creating b
 			diags.AddWarning(w.Summary, fmt.Sprintf("%s If it is meant, say so with acknowledge_warnings = [%q].", w.Detail, w.ID))
 		}
 	}
-	if slices.Contains(acknowledged, tfutil.WarningForeignDeadEnd) {
+	if slices.Contains(acknowledged, tfutil.WarningForeignFailureQueue) {
 		return
 	}
 	for _, end := range []struct{ attribute, name string }{{"dead_letter_queue", spec.DeadLetterQueue}, {"parked_queue", spec.ParkedQueue}} {
-		if other := spec.ForeignDeadEnd(end.name); other != "" {
+		if other := spec.ForeignFailureQueue(end.name); other != "" {
 			diags.AddAttributeWarning(path.Root(end.attribute), "The queue looks like another topic's",
 				fmt.Sprintf("Topic %q sets its messages aside in %q, which looks like topic %q's. If that is meant, say so with acknowledge_warnings = [%q]. "+
-					"A dead-letter queue must then also name this topic's queue as its source_queue.", spec.Topic, end.name, other, tfutil.WarningForeignDeadEnd))
+					"A dead-letter queue must then also name this topic's queue as its source_queue.", spec.Topic, end.name, other, tfutil.WarningForeignFailureQueue))
 		}
 	}
 }
@@ -150,15 +150,15 @@ func (r *topicResource) finish(ctx context.Context, plan *topicModel, diags *dia
 	}
 	queue = plan.finished(ctx, place.address(spec.WorkQueueName()), attributes)
 	plan.ID = types.StringValue(r.importID(plan))
-	err = awaitSQSDeadEnds(ctx, place, spec)
+	err = awaitSQSFailureQueues(ctx, place, spec)
 	r.rt.addFailure(diags, "Could not apply the topic", err)
 	return queue, place, err == nil
 }
 
-// awaitSQSDeadEnds refuses a topic whose dead-letter or parked queue is not there. It waits for one that the same apply makes
+// awaitSQSFailureQueues refuses a topic whose dead-letter or parked queue is not there. It waits for one that the same apply makes
 // at the same time, because the configuration spells its name instead of referring to it, or gives a longer retention: the
 // plan may have seen neither.
-func awaitSQSDeadEnds(ctx context.Context, place location, spec sqstopology.Spec) error {
+func awaitSQSFailureQueues(ctx context.Context, place location, spec sqstopology.Spec) error {
 	for _, queue := range []string{spec.DeadLetterQueue, spec.ParkedQueue} {
 		if queue == "" {
 			continue

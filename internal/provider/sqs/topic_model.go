@@ -50,7 +50,7 @@ var sqsRetryAttrTypes = map[string]attr.Type{
 }
 
 func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	warnings := append(sqstopology.WarningIDs(), tfutil.WarningForeignDeadEnd)
+	warnings := append(sqstopology.WarningIDs(), tfutil.WarningForeignFailureQueue)
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "A topic on Amazon SQS: one logical stream of one message type, as the queue that applications consume, with its redrive policy. Its `manifest` is what a consumer binds to.",
 		Attributes: sqsPartAttributes(ctx, "the work queue", "convention=...&consumer_group=...", sqstopology.DefaultRetention, map[string]schema.Attribute{

@@ -68,7 +68,7 @@ func (q sqsQueue) look(ctx context.Context, read Read, m topology.Manifest) (ver
 	if q.role == topology.RoleWork {
 		o.Differences = workDifferences(sqstopology.Attributes(q.Attributes), live.Attributes)
 	} else {
-		o.Differences = q.deadEndDifferences(live.Attributes, m)
+		o.Differences = q.failureQueueDifferences(live.Attributes, m)
 	}
 	if topology.Breaking(o.Differences) {
 		o.Status = verify.Drifted
@@ -87,9 +87,9 @@ func workDifferences(want, have sqstopology.Attributes) []topology.Difference {
 	return out
 }
 
-// deadEndDifferences are those of a dead-letter or parked queue, of which a manifest has no attributes: its type, and what
+// failureQueueDifferences are those of a dead-letter or parked queue, of which a manifest has no attributes: its type, and what
 // would keep messages out of it or have them end early.
-func (q sqsQueue) deadEndDifferences(have sqstopology.Attributes, m topology.Manifest) []topology.Difference {
+func (q sqsQueue) failureQueueDifferences(have sqstopology.Attributes, m topology.Manifest) []topology.Difference {
 	var out []topology.Difference
 	differ := func(key, want, live, meaning string) {
 		out = append(out, topology.Difference{Key: key, Want: want, Live: live, Meaning: topology.ChangesBehaviour, Explanation: meaning})

@@ -9,8 +9,8 @@ import (
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
-// TestDeadEndsOfSQS: what a manifest does not say of a dead end is judged by what becomes of messages.
-func TestDeadEndsOfSQS(t *testing.T) {
+// TestFailureQueuesOfSQS: what a manifest does not say of a dead end is judged by what becomes of messages.
+func TestFailureQueuesOfSQS(t *testing.T) {
 	t.Parallel()
 	spec := sqstopology.Spec{
 		Identity:        sqstopology.Identity{Topic: "orders", Region: "eu-central-1", Account: "123456789012"},

@@ -59,10 +59,10 @@ type Objects struct {
 	Bindings  []Binding
 }
 
-// deadEndDeliveryLimit keeps a dead letter that is looked at and given back:
+// failureQueueDeliveryLimit keeps a dead letter that is looked at and given back:
 // without a limit of their own 4.x brokers drop it after 20 requeues, and -1
 // drops it after one on 3.10.
-const deadEndDeliveryLimit = 1_000_000
+const failureQueueDeliveryLimit = 1_000_000
 
 // Build computes everything that belongs to the topic, in creation order. It
 // refuses what [Spec.Validate] refuses.
@@ -72,10 +72,10 @@ func (s Spec) Build() (Objects, error) {
 	}
 	var all Objects
 	if s.DeadLetterQueue != "" {
-		all.add(s.deadEnd(topology.RoleDeadLetter, s.DeadLetterQueue))
+		all.add(s.failureQueue(topology.RoleDeadLetter, s.DeadLetterQueue))
 	}
 	if s.ParkedQueue != "" {
-		all.add(s.deadEnd(topology.RoleParked, s.ParkedQueue))
+		all.add(s.failureQueue(topology.RoleParked, s.ParkedQueue))
 	}
 	all.add(s.ladder())
 	all.add(s.work())
@@ -113,7 +113,7 @@ func (s Spec) BuildDeadLetterQueue() (Objects, error) {
 	if name == "" {
 		name = s.DeadLetterQueueName()
 	}
-	return s.buildDeadEnd(topology.RoleDeadLetter, name)
+	return s.buildFailureQueue(topology.RoleDeadLetter, name)
 }
 
 // BuildParkedQueue computes the parked queue, called ParkedQueue or, where that
@@ -129,20 +129,20 @@ func (s Spec) BuildParkedQueue() (Objects, error) {
 	if name == "" {
 		name = s.ParkedQueueName()
 	}
-	return s.buildDeadEnd(topology.RoleParked, name)
+	return s.buildFailureQueue(topology.RoleParked, name)
 }
 
-func (s Spec) buildDeadEnd(role topology.Role, name string) (Objects, error) {
+func (s Spec) buildFailureQueue(role topology.Role, name string) (Objects, error) {
 	if err := s.Identity.Validate(); err != nil {
 		return Objects{}, err
 	}
 	if err := s.validateQueueType(); err != nil {
 		return Objects{}, err
 	}
-	if err := s.ValidateDeadEnd(role, name); err != nil {
+	if err := s.ValidateFailureQueue(role, name); err != nil {
 		return Objects{}, err
 	}
-	return s.withExtra(s.deadEnd(role, name))
+	return s.withExtra(s.failureQueue(role, name))
 }
 
 // work is the work queue with its dead-letter route and where its messages come from.
@@ -260,7 +260,7 @@ func (s Spec) ladder() Objects {
 	return out
 }
 
-func (s Spec) deadEnd(role topology.Role, name string) Objects {
+func (s Spec) failureQueue(role topology.Role, name string) Objects {
 	scheme := schemeOf(s.Convention)
 	kind := scheme.deadType
 	if kind == "" {
@@ -268,7 +268,7 @@ func (s Spec) deadEnd(role topology.Role, name string) Objects {
 	}
 	args := topology.Arguments{ArgQueueType: string(kind)}
 	if scheme.strict {
-		args[ArgDeliveryLimit] = int64(deadEndDeliveryLimit)
+		args[ArgDeliveryLimit] = int64(failureQueueDeliveryLimit)
 	}
 	out := Objects{Queues: []Queue{{Role: role, Name: name, Type: kind, Arguments: args}}}
 	if scheme.deadRoutedBy != nil {

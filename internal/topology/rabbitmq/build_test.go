@@ -115,7 +115,7 @@ func reaches(o Objects, exchange, key string) bool {
 	return slices.ContainsFunc(o.Bindings, func(b Binding) bool { return b.Source == exchange && b.RoutingKey == key })
 }
 
-func TestNamesOfDeadEnds(t *testing.T) {
+func TestNamesOfFailureQueues(t *testing.T) {
 	t.Parallel()
 	s := Spec{Identity: Identity{Topic: "orders"}}
 	for _, tc := range []struct {

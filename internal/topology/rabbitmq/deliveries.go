@@ -63,7 +63,7 @@ func (d Deliveries) Check(version string) error {
 	}
 	return fmt.Errorf("reading queue %q %w: this quorum queue of RabbitMQ %s drops a message after %d deliveries, one that is given back (it was looked at, could not be moved, or the run was interrupted) was delivered, "+
 		"and what was delivered by the topic's own queue counts too. Give the queue a limit that nobody reaches, which a policy can where no argument sets a lower one (definition {\"delivery-limit\":%d} for pattern %q)",
-		d.Queue.Name, ErrMayLose, version, limit, deadEndDeliveryLimit, "^"+regexp.QuoteMeta(d.Queue.Name)+"$")
+		d.Queue.Name, ErrMayLose, version, limit, failureQueueDeliveryLimit, "^"+regexp.QuoteMeta(d.Queue.Name)+"$")
 }
 
 // Warning describes how a dead-letter or parked queue drops messages at its delivery limit. It is "" for other queues,
@@ -79,7 +79,7 @@ func (d Deliveries) Warning(version string) string {
 		"The broker drops a message that is requeued more often, and deliveries from the work queue can count too. "+
 		"One inspection or consumer restart can therefore lose messages. "+
 		"Raise the limit with a policy (definition {\"delivery-limit\":%d}, pattern %q), and remove any lower limit.",
-		q.Role.Text(), q.Name, limit, version, deadEndDeliveryLimit, exactly([]string{q.Name}))
+		q.Role.Text(), q.Name, limit, version, failureQueueDeliveryLimit, exactly([]string{q.Name}))
 }
 
 // keepsFailures reports whether the queue is a dead-letter or parked queue.

@@ -20,7 +20,7 @@ func ObjectsOf(m topology.Manifest) Objects {
 		target *topology.ManifestTarget
 	}{{topology.RoleDeadLetter, m.DeadLetter}, {topology.RoleParked, m.Parked}} {
 		if end.target != nil {
-			out.add(s.deadEnd(end.role, end.target.Name))
+			out.add(s.failureQueue(end.role, end.target.Name))
 			out.state(end.target.ManifestQueue)
 		}
 	}

@@ -42,7 +42,7 @@ func (q Queue) Migrating() Migrating {
 		}
 	}
 	if q.Type == Quorum {
-		args[ArgDeliveryLimit] = int64(deadEndDeliveryLimit)
+		args[ArgDeliveryLimit] = int64(failureQueueDeliveryLimit)
 	}
 	if _, ok := args[ArgDeadLetterStrategy]; ok {
 		args[ArgOverflow] = "reject-publish" // which at-least-once takes

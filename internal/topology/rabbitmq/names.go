@@ -170,6 +170,6 @@ func (id Identity) validateDerived(derived string) error {
 	return nil
 }
 
-// ForeignDeadEnd reports the topic that name, used by id as its dead-letter or parked queue, looks derived from if that is
+// ForeignFailureQueue reports the topic that name, used by id as its dead-letter or parked queue, looks derived from if that is
 // another topic than id's; "" if name is id's own or nobody's.
-func (id Identity) ForeignDeadEnd(name string) string { return id.names().Foreign(name) }
+func (id Identity) ForeignFailureQueue(name string) string { return id.names().Foreign(name) }

@@ -158,7 +158,7 @@ func TestReservedNames(t *testing.T) {
 func TestUnknownConventionHasNoNames(t *testing.T) {
 	t.Parallel()
 	id := Identity{Topic: "t", Convention: "kafka"}
-	if names := id.DeadLetterQueueName() + id.ParkedQueueName() + id.RetryExchangeName() + id.HoldQueueName(0, time.Second, 1) + id.ForeignDeadEnd("x-dlq"); names != "" {
+	if names := id.DeadLetterQueueName() + id.ParkedQueueName() + id.RetryExchangeName() + id.HoldQueueName(0, time.Second, 1) + id.ForeignFailureQueue("x-dlq"); names != "" {
 		t.Errorf("names %q", names)
 	}
 	s := Spec{Identity: id}
@@ -173,7 +173,7 @@ func TestUnknownConventionHasNoNames(t *testing.T) {
 	}
 }
 
-func TestForeignDeadEnd(t *testing.T) {
+func TestForeignFailureQueue(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		id   Identity
@@ -194,8 +194,8 @@ func TestForeignDeadEnd(t *testing.T) {
 		{Identity{Topic: "orders", Convention: topology.Shove, ConsumerGroup: "g"}, "orders-dlq", ""},
 		{Identity{Topic: "orders", Convention: topology.Shove, ConsumerGroup: "g"}, "orders-h-dlq", "orders-h"},
 	} {
-		if got := tc.id.ForeignDeadEnd(tc.name); got != tc.want {
-			t.Errorf("%+v: ForeignDeadEnd(%q) = %q, want %q", tc.id, tc.name, got, tc.want)
+		if got := tc.id.ForeignFailureQueue(tc.name); got != tc.want {
+			t.Errorf("%+v: ForeignFailureQueue(%q) = %q, want %q", tc.id, tc.name, got, tc.want)
 		}
 	}
 }

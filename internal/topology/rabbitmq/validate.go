@@ -19,7 +19,7 @@ func (s Spec) Validate() error {
 	if err := s.Identity.Validate(); err != nil {
 		return err
 	}
-	return errors.Join(s.validateQueueType(), s.validateDeadEnds(), s.validateDeadLetterVia(), s.ValidateLadder(), s.validateSequence(), s.validateRetry(), s.validateLimits(),
+	return errors.Join(s.validateQueueType(), s.validateFailureQueues(), s.validateDeadLetterVia(), s.ValidateLadder(), s.validateSequence(), s.validateRetry(), s.validateLimits(),
 		s.validateBindings(), s.validateExtra())
 }
 
@@ -31,19 +31,19 @@ func (s Spec) validateQueueType() error {
 	return nil
 }
 
-func (s Spec) validateDeadEnds() error {
+func (s Spec) validateFailureQueues() error {
 	if s.DeadLetterQueue == "" && !s.AllowMessageLoss {
 		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue "+
 			"(%q is its name under this convention), or accept the loss with allow_message_loss = true", s.Topic, s.DeadLetterQueueName())
 	}
-	if err := s.ValidateDeadEnd(topology.RoleDeadLetter, s.DeadLetterQueue); err != nil {
+	if err := s.ValidateFailureQueue(topology.RoleDeadLetter, s.DeadLetterQueue); err != nil {
 		return err
 	}
 	if s.ParkedQueue != "" && !s.Convention.HasParkedQueue() {
 		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, and unreadable messages go to the dead-letter queue",
 			s.ParkedQueue, s.Convention.OrDefault())
 	}
-	if err := s.ValidateDeadEnd(topology.RoleParked, s.ParkedQueue); err != nil {
+	if err := s.ValidateFailureQueue(topology.RoleParked, s.ParkedQueue); err != nil {
 		return err
 	}
 	if s.DeadLetterQueue != "" && s.DeadLetterQueue == s.ParkedQueue {
@@ -67,9 +67,9 @@ func (s Spec) validateDeadEnds() error {
 	return nil
 }
 
-// ValidateDeadEnd refuses a dead-letter or parked queue's name that the topic
+// ValidateFailureQueue refuses a dead-letter or parked queue's name that the topic
 // itself has another use for. An empty name is none and passes.
-func (s Spec) ValidateDeadEnd(role topology.Role, name string) error {
+func (s Spec) ValidateFailureQueue(role topology.Role, name string) error {
 	if name == "" {
 		return nil
 	}

@@ -64,8 +64,8 @@ func (s Spec) Attributes() (Attributes, error) {
 }
 
 // Attributes are all attributes of the dead-letter or parked queue that are managed, "" for those that are not to be set.
-// It refuses what [SQSDeadEnd.Validate] refuses, and a dead-letter queue of which it is not known where it is.
-func (e DeadEnd) Attributes() (Attributes, error) {
+// It refuses what [SQSFailureQueue.Validate] refuses, and a dead-letter queue of which it is not known where it is.
+func (e FailureQueue) Attributes() (Attributes, error) {
 	if err := e.Validate(); err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func (e DeadEnd) Attributes() (Attributes, error) {
 
 // SourceQueuesIn are the source queues of a live dead-letter queue whose redrive-allow policy names queues beside it; nil if it
 // names only the topic's own, one elsewhere, or none.
-func (e DeadEnd) SourceQueuesIn(live Attributes) []string {
+func (e FailureQueue) SourceQueuesIn(live Attributes) []string {
 	var policy struct {
 		Permission string   `json:"redrivePermission"`
 		Sources    []string `json:"sourceQueueArns"`

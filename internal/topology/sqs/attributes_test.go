@@ -70,27 +70,27 @@ func TestSQSAttributes(t *testing.T) {
 	topologytest.Refused(t, err, `topic "orders"`, "URLs and ARNs")
 }
 
-func TestSQSDeadEndAttributes(t *testing.T) {
+func TestSQSFailureQueueAttributes(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
-		end    DeadEnd
+		end    FailureQueue
 		allow  string
 		retain string
 	}{
-		"dead":         {DeadEnd{Identity: here, Role: topology.RoleDeadLetter}, `{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:eu-central-1:123456789012:orders"]}`, "1209600"},
-		"its own name": {DeadEnd{Identity: here, Role: topology.RoleDeadLetter, Name: "failures"}, `{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:eu-central-1:123456789012:orders"]}`, "1209600"},
+		"dead":         {FailureQueue{Identity: here, Role: topology.RoleDeadLetter}, `{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:eu-central-1:123456789012:orders"]}`, "1209600"},
+		"its own name": {FailureQueue{Identity: here, Role: topology.RoleDeadLetter, Name: "failures"}, `{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:eu-central-1:123456789012:orders"]}`, "1209600"},
 		"of another": {
-			DeadEnd{Identity: here, Role: topology.RoleDeadLetter, SourceQueue: "invoices", QueueSettings: QueueSettings{Retention: 5 * topology.Day}},
+			FailureQueue{Identity: here, Role: topology.RoleDeadLetter, SourceQueue: "invoices", QueueSettings: QueueSettings{Retention: 5 * topology.Day}},
 			`{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:eu-central-1:123456789012:invoices"]}`, "432000",
 		},
-		"parked": {DeadEnd{Identity: Identity{Topic: "orders"}, Role: topology.RoleParked}, `{"redrivePermission":"denyAll"}`, "1209600"},
+		"parked": {FailureQueue{Identity: Identity{Topic: "orders"}, Role: topology.RoleParked}, `{"redrivePermission":"denyAll"}`, "1209600"},
 	} {
 		got, err := tc.end.Attributes()
 		if err != nil || got[AttrRedriveAllowPolicy] != tc.allow || got[AttrRetention] != tc.retain || got[AttrRedrivePolicy] != "" {
 			t.Errorf("%s: %v, %v", name, got, err)
 		}
 	}
-	_, err := DeadEnd{Identity: Identity{Topic: "orders"}, Role: topology.RoleDeadLetter}.Attributes()
+	_, err := FailureQueue{Identity: Identity{Topic: "orders"}, Role: topology.RoleDeadLetter}.Attributes()
 	topologytest.Refused(t, err, `"orders-dlq"`, "account id is not known")
 }
 
@@ -335,13 +335,13 @@ func TestSQSAttributesRead(t *testing.T) {
 // Whose messages a dead-letter queue takes is read back from what it was given, and from nothing that means something else.
 func TestSourceQueuesIn(t *testing.T) {
 	t.Parallel()
-	dead := DeadEnd{Identity: here, Role: topology.RoleDeadLetter}
-	parked := DeadEnd{Identity: here, Role: topology.RoleParked}
+	dead := FailureQueue{Identity: here, Role: topology.RoleDeadLetter}
+	parked := FailureQueue{Identity: here, Role: topology.RoleParked}
 	of := func(sources ...string) string {
 		return topology.CanonicalJSON(map[string]any{redrivePermission: "byQueue", redriveSources: sources})
 	}
 	for name, c := range map[string]struct {
-		end          DeadEnd
+		end          FailureQueue
 		policy, want string
 	}{
 		"another queue":       {dead, of(here.ARN("invoices")), "invoices"},

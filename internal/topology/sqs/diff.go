@@ -27,7 +27,7 @@ var fifoOnly = []string{AttrContentBasedDedup, AttrDeduplicationScope, AttrFIFOT
 // SQS refuses a key beside its own encryption.
 var encryption = []string{AttrManagedSSE, AttrKMSKey, AttrKMSReuse}
 
-// Managed are the attributes that [SQSSpec.Attributes] and [SQSDeadEnd.Attributes] have, complete and in one form: what is
+// Managed are the attributes that [SQSSpec.Attributes] and [SQSFailureQueue.Attributes] have, complete and in one form: what is
 // absent has AWS's default, numbers and policies that mean the same are the same text, and those that mean nothing are
 // left out, "" included. What differs between two queues differs in it.
 func (a Attributes) Managed() Attributes {

@@ -49,18 +49,18 @@ func manifestOf(t testing.TB, s Spec) topology.Manifest {
 type golden struct {
 	name string
 	spec Spec
-	ends []DeadEnd
+	ends []FailureQueue
 }
 
 func goldens(t testing.TB) []golden {
 	t.Helper()
-	ends := func(s Spec) []DeadEnd {
-		var out []DeadEnd
+	ends := func(s Spec) []FailureQueue {
+		var out []FailureQueue
 		if s.DeadLetterQueue != "" {
-			out = append(out, DeadEnd{Identity: s.Identity, Role: topology.RoleDeadLetter, Name: s.DeadLetterQueue})
+			out = append(out, FailureQueue{Identity: s.Identity, Role: topology.RoleDeadLetter, Name: s.DeadLetterQueue})
 		}
 		if s.ParkedQueue != "" {
-			out = append(out, DeadEnd{Identity: s.Identity, Role: topology.RoleParked, Name: s.ParkedQueue})
+			out = append(out, FailureQueue{Identity: s.Identity, Role: topology.RoleParked, Name: s.ParkedQueue})
 		}
 		return out
 	}

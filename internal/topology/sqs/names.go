@@ -61,9 +61,9 @@ func (id Identity) DeadLetterQueueName() string {
 // ParkedQueueName is the name the convention gives the topic's parked queue; "" where the convention has none.
 func (id Identity) ParkedQueueName() string { return id.suffixed(id.names().ParkedQueue()) }
 
-// ForeignDeadEnd reports the topic that name, used as the topic's dead-letter or parked queue, looks derived from where
+// ForeignFailureQueue reports the topic that name, used as the topic's dead-letter or parked queue, looks derived from where
 // that is another topic; "" where it is the topic's own or nobody's.
-func (id Identity) ForeignDeadEnd(name string) string {
+func (id Identity) ForeignFailureQueue(name string) string {
 	return id.names().Foreign(strings.TrimSuffix(name, fifoSuffix))
 }
 
@@ -187,8 +187,8 @@ func (id Identity) validateSQSQueue(kind, name string) error {
 	return nil
 }
 
-// validateDeadEnd refuses a dead-letter or parked queue's name that SQS cannot have or the topic has another use for.
-func (id Identity) validateDeadEnd(role topology.Role, name string) error {
+// validateFailureQueue refuses a dead-letter or parked queue's name that SQS cannot have or the topic has another use for.
+func (id Identity) validateFailureQueue(role topology.Role, name string) error {
 	if err := id.validateSQSQueue(role.Text(), name); err != nil {
 		return err
 	}

@@ -97,11 +97,11 @@ func TestSQSTopicOf(t *testing.T) {
 	}
 }
 
-func TestSQSForeignDeadEnd(t *testing.T) {
+func TestSQSForeignFailureQueue(t *testing.T) {
 	t.Parallel()
 	id := Identity{Topic: "orders", FIFO: true}
 	for name, want := range map[string]string{"orders-dlq.fifo": "", "invoices-dlq.fifo": "invoices", "failures.fifo": "", "": ""} {
-		if got := id.ForeignDeadEnd(name); got != want {
+		if got := id.ForeignFailureQueue(name); got != want {
 			t.Errorf("%q looks like that of %q, want %q", name, got, want)
 		}
 	}

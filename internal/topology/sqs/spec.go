@@ -161,8 +161,8 @@ type Spec struct {
 	Endpoint string
 }
 
-// DeadEnd is a topic's dead-letter or parked queue on Amazon SQS.
-type DeadEnd struct {
+// FailureQueue is a topic's dead-letter or parked queue on Amazon SQS.
+type FailureQueue struct {
 	Identity
 	QueueSettings
 	// Role is [RoleDeadLetter] or [RoleParked].
@@ -198,7 +198,7 @@ func SourceModes() []Sources { return []Sources{SourcesListed, SourcesAll, Sourc
 const MaxSourceQueues = 10
 
 // QueueName is the queue's name: its own, or the convention's.
-func (e DeadEnd) QueueName() string {
+func (e FailureQueue) QueueName() string {
 	switch {
 	case e.Name != "":
 		return e.Name
@@ -210,7 +210,7 @@ func (e DeadEnd) QueueName() string {
 }
 
 // SourceQueueNames are the names of the queues whose messages SQS moves to a dead-letter queue, as far as they are listed.
-func (e DeadEnd) SourceQueueNames() []string {
+func (e FailureQueue) SourceQueueNames() []string {
 	if len(e.SourceQueues) > 0 {
 		return e.SourceQueues
 	}

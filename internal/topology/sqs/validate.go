@@ -20,7 +20,7 @@ func (s Spec) Validate() error {
 	if err := s.Identity.Validate(topology.RoleWork); err != nil {
 		return err
 	}
-	if err := errors.Join(s.QueueSettings.validate(s.FIFO), s.validateDeadEnds(), s.validateHandlerTimeout()); err != nil {
+	if err := errors.Join(s.QueueSettings.validate(s.FIFO), s.validateFailureQueues(), s.validateHandlerTimeout()); err != nil {
 		return err
 	}
 	if err := s.validateRetry(); err != nil {
@@ -30,14 +30,14 @@ func (s Spec) Validate() error {
 }
 
 // Validate refuses a dead-letter or parked queue that SQS or the convention cannot have.
-func (e DeadEnd) Validate() error {
+func (e FailureQueue) Validate() error {
 	if e.Role != topology.RoleDeadLetter && e.Role != topology.RoleParked {
 		return fmt.Errorf("role %q: a dead end is a %q or a %q queue", e.Role, topology.RoleDeadLetter, topology.RoleParked)
 	}
 	if err := e.Identity.Validate(e.Role); err != nil {
 		return err
 	}
-	if err := e.validateDeadEnd(e.Role, e.QueueName()); err != nil {
+	if err := e.validateFailureQueue(e.Role, e.QueueName()); err != nil {
 		return err
 	}
 	if err := e.validateSources(); err != nil {
@@ -46,7 +46,7 @@ func (e DeadEnd) Validate() error {
 	return e.QueueSettings.validate(e.FIFO)
 }
 
-func (e DeadEnd) validateSources() error {
+func (e FailureQueue) validateSources() error {
 	attribute, names := "source_queues", e.SourceQueues
 	if e.SourceQueue != "" {
 		attribute, names = "source_queue", []string{e.SourceQueue}
@@ -74,7 +74,7 @@ func (e DeadEnd) validateSources() error {
 	return nil
 }
 
-func (s Spec) validateDeadEnds() error {
+func (s Spec) validateFailureQueues() error {
 	switch {
 	case s.DeadLetterVia != "" && !slices.Contains(DeadLetterVias(), s.DeadLetterVia):
 		return fmt.Errorf("dead_letter_via %q: use %q or %q", s.DeadLetterVia, ViaRedrive, ViaSend)
@@ -94,12 +94,12 @@ func (s Spec) validateDeadEnds() error {
 		}
 	}
 	if s.DeadLetterQueue != "" {
-		if err := s.validateDeadEnd(topology.RoleDeadLetter, s.DeadLetterQueue); err != nil {
+		if err := s.validateFailureQueue(topology.RoleDeadLetter, s.DeadLetterQueue); err != nil {
 			return err
 		}
 	}
 	if s.ParkedQueue != "" {
-		if err := s.validateDeadEnd(topology.RoleParked, s.ParkedQueue); err != nil {
+		if err := s.validateFailureQueue(topology.RoleParked, s.ParkedQueue); err != nil {
 			return err
 		}
 	}

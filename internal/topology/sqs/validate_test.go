@@ -158,14 +158,14 @@ func TestSQSSettingsRefused(t *testing.T) {
 	for i := range MaxQueueTags + 1 {
 		many[fmt.Sprint(i)] = ""
 	}
-	fifo := func(q QueueSettings) DeadEnd {
-		return DeadEnd{Identity: Identity{Topic: "orders", FIFO: true}, Role: topology.RoleDeadLetter, QueueSettings: q}
+	fifo := func(q QueueSettings) FailureQueue {
+		return FailureQueue{Identity: Identity{Topic: "orders", FIFO: true}, Role: topology.RoleDeadLetter, QueueSettings: q}
 	}
-	standard := func(q QueueSettings) DeadEnd {
-		return DeadEnd{Identity: Identity{Topic: "orders"}, Role: topology.RoleParked, QueueSettings: q}
+	standard := func(q QueueSettings) FailureQueue {
+		return FailureQueue{Identity: Identity{Topic: "orders"}, Role: topology.RoleParked, QueueSettings: q}
 	}
 	for name, tc := range map[string]struct {
-		end        DeadEnd
+		end        FailureQueue
 		essentials []string
 	}{
 		"visibility":         {standard(QueueSettings{VisibilityTimeout: 12*time.Hour + time.Second}), []string{"visibility_timeout 12h1s", "0s to 12h"}},
@@ -196,13 +196,13 @@ func TestSQSSettingsRefused(t *testing.T) {
 		"long tag":           {standard(QueueSettings{Tags: map[string]string{strings.Repeat("ü", 129): ""}}), []string{"129 characters", "allows 128"}},
 		"long value":         {standard(QueueSettings{Tags: map[string]string{"k": strings.Repeat("x", 257)}}), []string{"257 characters", "allows 256"}},
 		"character":          {standard(QueueSettings{Tags: map[string]string{"k": "a;b"}}), []string{`"a;b"`, "letters, digits"}},
-		"role":               {DeadEnd{Identity: here, Role: topology.RoleWork}, []string{`role "work"`}},
-		"name":               {DeadEnd{Identity: here, Role: topology.RoleDeadLetter, Name: "orders"}, []string{"itself uses this name"}},
-		"no parked queue":    {DeadEnd{Identity: Identity{Topic: "o", Convention: topology.Shove}, Role: topology.RoleParked}, []string{"parked queue", "shove"}},
-		"source of a parked": {DeadEnd{Identity: here, Role: topology.RoleParked, SourceQueue: "x"}, []string{`source_queue "x"`, "leave it out"}},
-		"source, itself":     {DeadEnd{Identity: here, Role: topology.RoleDeadLetter, SourceQueue: "orders-dlq"}, []string{"itself"}},
-		"source, other type": {DeadEnd{Identity: here, Role: topology.RoleDeadLetter, SourceQueue: "x.fifo"}, []string{`source_queue "x.fifo"`}},
-		"topic":              {DeadEnd{Identity: Identity{Topic: "x-dlq"}, Role: topology.RoleDeadLetter}, []string{`"x-dlq"`}},
+		"role":               {FailureQueue{Identity: here, Role: topology.RoleWork}, []string{`role "work"`}},
+		"name":               {FailureQueue{Identity: here, Role: topology.RoleDeadLetter, Name: "orders"}, []string{"itself uses this name"}},
+		"no parked queue":    {FailureQueue{Identity: Identity{Topic: "o", Convention: topology.Shove}, Role: topology.RoleParked}, []string{"parked queue", "shove"}},
+		"source of a parked": {FailureQueue{Identity: here, Role: topology.RoleParked, SourceQueue: "x"}, []string{`source_queue "x"`, "leave it out"}},
+		"source, itself":     {FailureQueue{Identity: here, Role: topology.RoleDeadLetter, SourceQueue: "orders-dlq"}, []string{"itself"}},
+		"source, other type": {FailureQueue{Identity: here, Role: topology.RoleDeadLetter, SourceQueue: "x.fifo"}, []string{`source_queue "x.fifo"`}},
+		"topic":              {FailureQueue{Identity: Identity{Topic: "x-dlq"}, Role: topology.RoleDeadLetter}, []string{`"x-dlq"`}},
 		"two at a time":      {fifo(QueueSettings{SSE: "x", DeduplicationScope: "y"}), []string{`"x"`, `"y"`}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -24,27 +24,29 @@ import (
 // warningBounded: what is set aside in the queue is meant to be dropped once there is too much of it, or it is too old.
 const warningBounded = "messages_dropped"
 
-// deadEndResource is the dead-letter queue or the parked queue of a topic: one
+// failureQueueResource is the dead-letter queue or the parked queue of a topic: one
 // queue that messages are set aside in. The two differ in nothing but their
 // role.
-type deadEndResource struct {
+type failureQueueResource struct {
 	configured
 	role topology.Role
 }
 
 var (
-	_ resource.ResourceWithConfigure   = (*deadEndResource)(nil)
-	_ resource.ResourceWithModifyPlan  = (*deadEndResource)(nil)
-	_ resource.ResourceWithImportState = (*deadEndResource)(nil)
+	_ resource.ResourceWithConfigure   = (*failureQueueResource)(nil)
+	_ resource.ResourceWithModifyPlan  = (*failureQueueResource)(nil)
+	_ resource.ResourceWithImportState = (*failureQueueResource)(nil)
 )
 
 func newDeadLetterQueueResource() resource.Resource {
-	return &deadEndResource{role: topology.RoleDeadLetter}
+	return &failureQueueResource{role: topology.RoleDeadLetter}
 }
 
-func newParkedQueueResource() resource.Resource { return &deadEndResource{role: topology.RoleParked} }
+func newParkedQueueResource() resource.Resource {
+	return &failureQueueResource{role: topology.RoleParked}
+}
 
-type deadEndModel struct {
+type failureQueueModel struct {
 	partModel
 	migrateModel
 	Topic               types.String `tfsdk:"topic"`
@@ -57,22 +59,22 @@ type deadEndModel struct {
 }
 
 // noun is what the queue is called in text.
-func (r *deadEndResource) noun() string {
+func (r *failureQueueResource) noun() string {
 	if r.role == topology.RoleParked {
 		return "parked queue"
 	}
 	return "dead-letter queue"
 }
 
-func (r *deadEndResource) typeName() string {
+func (r *failureQueueResource) typeName() string {
 	return tfutil.TypeName + "_rabbitmq_" + strings.NewReplacer("-", "_", " ", "_").Replace(r.noun())
 }
 
-func (r *deadEndResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
+func (r *failureQueueResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
 	resp.TypeName = r.typeName()
 }
 
-func (r *deadEndResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
+func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	description := "The dead-letter queue of a topic: messages that failed for good wait here (retries exhausted, too old, rejected). " +
 		"It is created before the topic that points at it and outlives it on destroy."
 	nameDescription := "The queue's name. Defaults to what the convention derives from the topic, such as `orders-dlq`. Changing it replaces the queue."
@@ -112,12 +114,12 @@ func (r *deadEndResource) Schema(ctx context.Context, _ resource.SchemaRequest, 
 	maps.Copy(resp.Schema.Attributes, migrateAttributes(ctx, "the queue"))
 }
 
-func (r *deadEndResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+func (r *failureQueueResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
 	r.configure(req.ProviderData, &resp.Diagnostics)
 }
 
 // objects computes what the resource owns.
-func (r *deadEndResource) objects(m *deadEndModel, extra topology.Arguments) (rmqtopology.Objects, error) {
+func (r *failureQueueResource) objects(m *failureQueueModel, extra topology.Arguments) (rmqtopology.Objects, error) {
 	spec := rmqtopology.Spec{
 		Identity: m.identityOf(m.Topic), QueueType: topology.QueueType(m.WorkQueueType.ValueString()),
 		Extra: map[topology.Role]topology.Arguments{r.role: extra},
@@ -130,7 +132,7 @@ func (r *deadEndResource) objects(m *deadEndModel, extra topology.Arguments) (rm
 	return spec.BuildDeadLetterQueue()
 }
 
-func (r *deadEndResource) importID(m *deadEndModel) string {
+func (r *failureQueueResource) importID(m *failureQueueModel) string {
 	params := m.params()
 	derived := m.identityOf(m.Topic).DeadLetterQueueName()
 	if r.role == topology.RoleParked {
@@ -142,8 +144,8 @@ func (r *deadEndResource) importID(m *deadEndModel) string {
 	return tfutil.ImportID{Segments: []string{m.VHost.ValueString(), m.Topic.ValueString()}, Params: params}.String()
 }
 
-func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	config, plan, state := tfutil.PlanModels[deadEndModel](ctx, req, &resp.Diagnostics)
+func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	config, plan, state := tfutil.PlanModels[failureQueueModel](ctx, req, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
@@ -240,7 +242,7 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 }
 
 // queuePlan is what a plan does to the queue. m has what is configured; before and after are nil where there is no queue.
-func (m *deadEndModel) queuePlan(before, after *deadEndModel) queuePlan {
+func (m *failureQueueModel) queuePlan(before, after *failureQueueModel) queuePlan {
 	p := queuePlan{destroyed: after == nil, deleteNonEmpty: m.DeleteNonEmpty.ValueBool(), adopts: m.AdoptExisting.ValueBool()}
 	if before != nil {
 		p.before = queueObjects(before.VHost.ValueString(), []string{before.Name.ValueString()})
@@ -252,7 +254,7 @@ func (m *deadEndModel) queuePlan(before, after *deadEndModel) queuePlan {
 }
 
 // warn adds the queue's standing warning unless it is acknowledged. Among its settings are those of a merged policy.
-func (r *deadEndResource) warn(ctx context.Context, m *deadEndModel, settings topology.Arguments, diags *diag.Diagnostics) {
+func (r *failureQueueResource) warn(ctx context.Context, m *failureQueueModel, settings topology.Arguments, diags *diag.Diagnostics) {
 	dropping := rmqtopology.Dropping(topology.Convention(m.Convention.ValueString()), settings)
 	if len(dropping) == 0 || slices.Contains(tfutil.StringsOf(ctx, m.AcknowledgeWarnings), warningBounded) {
 		return
@@ -264,7 +266,7 @@ func (r *deadEndResource) warn(ctx context.Context, m *deadEndModel, settings to
 }
 
 // fill sets the computed attributes that follow from the configuration alone.
-func (r *deadEndResource) fill(m *deadEndModel, objects rmqtopology.Objects) {
+func (r *failureQueueResource) fill(m *failureQueueModel, objects rmqtopology.Objects) {
 	m.Name = types.StringValue(objects.Queues[0].Name)
 	m.ID = types.StringValue(r.importID(m))
 	m.Exchanges = tfutil.StringSet(exchangeNames(objects.Exchanges))
@@ -272,7 +274,7 @@ func (r *deadEndResource) fill(m *deadEndModel, objects rmqtopology.Objects) {
 }
 
 // finish computes, with everything known, what a plan may have left unknown.
-func (r *deadEndResource) finish(ctx context.Context, plan *deadEndModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
+func (r *failureQueueResource) finish(ctx context.Context, plan *failureQueueModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
 	plan.settleVia(defaultVia())
 	if !plan.settle(r.rt) {
 		AddBrokerError(diags, "Could not apply the "+r.noun(), errUnknown)
@@ -300,9 +302,9 @@ func (r *deadEndResource) finish(ctx context.Context, plan *deadEndModel, diags 
 	return objects, true
 }
 
-func (r *deadEndResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer deadEndForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	var plan deadEndModel
+func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan failureQueueModel
 	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
 		return
 	}
@@ -320,9 +322,9 @@ func (r *deadEndResource) Create(ctx context.Context, req resource.CreateRequest
 	}
 }
 
-func (r *deadEndResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer deadEndForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
-	var state deadEndModel
+func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	defer failureQueueForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	var state failureQueueModel
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
@@ -377,7 +379,7 @@ func (r *deadEndResource) Read(ctx context.Context, req resource.ReadRequest, re
 }
 
 // recognise fills in what the broker tells about a queue that is being imported.
-func (r *deadEndResource) recognise(ctx context.Context, admin broker, state *deadEndModel, live rabbitmqadmin.LiveQueue) error {
+func (r *failureQueueResource) recognise(ctx context.Context, admin broker, state *failureQueueModel, live rabbitmqadmin.LiveQueue) error {
 	settings, copied, err := state.recogniseVia(ctx, admin, map[string]map[string]string{live.Name: mirrorArguments(live)})
 	if err != nil {
 		return err
@@ -392,9 +394,9 @@ func (r *deadEndResource) recognise(ctx context.Context, admin broker, state *de
 	return nil
 }
 
-func (r *deadEndResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer deadEndForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	var plan, state deadEndModel
+func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan, state failureQueueModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -418,8 +420,8 @@ func (r *deadEndResource) Update(ctx context.Context, req resource.UpdateRequest
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 }
 
-func (r *deadEndResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	var state deadEndModel
+func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	var state failureQueueModel
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
@@ -442,13 +444,13 @@ func (r *deadEndResource) Delete(ctx context.Context, req resource.DeleteRequest
 	}
 }
 
-func (r *deadEndResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer deadEndForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+func (r *failureQueueResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if !r.canImport(&resp.Diagnostics) {
 		return
 	}
-	m := deadEndModel{partModel: nullPart(), migrateModel: nullMigrate(), AcknowledgeWarnings: types.SetNull(types.StringType), Arguments: types.MapNull(types.StringType), Policy: types.MapNull(types.StringType), Bindings: types.SetNull(bindingType)}
-	id, topic, err := m.importPart(deadEndForm.ImportText(ctx, req, &resp.Diagnostics), "name")
+	m := failureQueueModel{partModel: nullPart(), migrateModel: nullMigrate(), AcknowledgeWarnings: types.SetNull(types.StringType), Arguments: types.MapNull(types.StringType), Policy: types.MapNull(types.StringType), Bindings: types.SetNull(bindingType)}
+	id, topic, err := m.importPart(failureQueueForm.ImportText(ctx, req, &resp.Diagnostics), "name")
 	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 		return
 	}

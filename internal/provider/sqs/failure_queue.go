@@ -20,28 +20,28 @@ import (
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
-// deadEndResource is the dead-letter queue or the parked queue of a topic on SQS. The two differ in nothing but their role.
-type deadEndResource struct {
+// failureQueueResource is the dead-letter queue or the parked queue of a topic on SQS. The two differ in nothing but their role.
+type failureQueueResource struct {
 	configured
 	role topology.Role
 }
 
 var (
-	_ resource.ResourceWithConfigure   = (*deadEndResource)(nil)
-	_ resource.ResourceWithModifyPlan  = (*deadEndResource)(nil)
-	_ resource.ResourceWithImportState = (*deadEndResource)(nil)
-	_ resource.ResourceWithIdentity    = (*deadEndResource)(nil)
+	_ resource.ResourceWithConfigure   = (*failureQueueResource)(nil)
+	_ resource.ResourceWithModifyPlan  = (*failureQueueResource)(nil)
+	_ resource.ResourceWithImportState = (*failureQueueResource)(nil)
+	_ resource.ResourceWithIdentity    = (*failureQueueResource)(nil)
 )
 
 func newDeadLetterQueueResource() resource.Resource {
-	return &deadEndResource{role: topology.RoleDeadLetter}
+	return &failureQueueResource{role: topology.RoleDeadLetter}
 }
 
 func newParkedQueueResource() resource.Resource {
-	return &deadEndResource{role: topology.RoleParked}
+	return &failureQueueResource{role: topology.RoleParked}
 }
 
-type sqsDeadEndModel struct {
+type sqsFailureQueueModel struct {
 	partModel
 	Topic          types.String `tfsdk:"topic"`
 	Name           types.String `tfsdk:"name"`
@@ -51,18 +51,18 @@ type sqsDeadEndModel struct {
 }
 
 // noun is what the queue is called in text.
-func (r *deadEndResource) noun() string { return r.role.Text() }
+func (r *failureQueueResource) noun() string { return r.role.Text() }
 
-func (r *deadEndResource) typeName() string {
+func (r *failureQueueResource) typeName() string {
 	return tfutil.TypeName + "_sqs_" + strings.NewReplacer("-", "_", " ", "_").Replace(r.noun())
 }
 
-func (r *deadEndResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
+func (r *failureQueueResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
 	resp.TypeName = r.typeName()
 	resp.ResourceBehavior.MutableIdentity = true // which names the topic
 }
 
-func (r *deadEndResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
+func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	description := "The dead-letter queue of a topic on Amazon SQS: messages that failed for good wait here (retries exhausted, too old, rejected). Only the topic's work queue may redrive to it. " +
 		"It is created before the topic that points at it and outlives it on destroy."
 	derived := "orders-dlq"
@@ -98,19 +98,19 @@ func (r *deadEndResource) Schema(ctx context.Context, _ resource.SchemaRequest, 
 	}
 }
 
-func (r *deadEndResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+func (r *failureQueueResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
 	r.configure(req.ProviderData, &resp.Diagnostics)
 }
 
 // spec is what is asked for, but for its settings, at a place that need not be known.
-func (r *deadEndResource) spec(ctx context.Context, m *sqsDeadEndModel, place location) sqstopology.DeadEnd {
-	return sqstopology.DeadEnd{
+func (r *failureQueueResource) spec(ctx context.Context, m *sqsFailureQueueModel, place location) sqstopology.FailureQueue {
+	return sqstopology.FailureQueue{
 		Identity: place.in(m.identityOf(m.Topic)), Role: r.role, Name: m.Name.ValueString(),
 		SourceQueue: m.SourceQueue.ValueString(), SourceQueues: tfutil.StringsOf(ctx, m.SourceQueues), Sources: sqstopology.Sources(m.AllowedSources.ValueString()),
 	}
 }
 
-func (r *deadEndResource) importID(m *sqsDeadEndModel) string {
+func (r *failureQueueResource) importID(m *sqsFailureQueueModel) string {
 	params := m.params()
 	if topic, role, _, ok := sqstopology.TopicOf(topology.Convention(m.Convention.ValueString()), m.ConsumerGroup.ValueString(), m.Name.ValueString()); !ok || role != r.role || topic != m.Topic.ValueString() {
 		params["topic"] = m.Topic.ValueString()
@@ -118,8 +118,8 @@ func (r *deadEndResource) importID(m *sqsDeadEndModel) string {
 	return sqsID(m.ARN, params)
 }
 
-func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	config, plan, state := tfutil.PlanModels[sqsDeadEndModel](ctx, req, &resp.Diagnostics)
+func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	config, plan, state := tfutil.PlanModels[sqsFailureQueueModel](ctx, req, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
@@ -188,7 +188,7 @@ func (r *deadEndResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 }
 
 // finish computes, with everything known, what a plan may have left unknown.
-func (r *deadEndResource) finish(ctx context.Context, plan *sqsDeadEndModel, diags *diag.Diagnostics) (queue sqsadmin.Queue, place location, ok bool) {
+func (r *failureQueueResource) finish(ctx context.Context, plan *sqsFailureQueueModel, diags *diag.Diagnostics) (queue sqsadmin.Queue, place location, ok bool) {
 	place, err := r.rt.finishSQS(ctx, &plan.partModel)
 	if r.rt.addFailure(diags, "Could not apply the "+r.noun(), err); err != nil {
 		return queue, place, false
@@ -208,9 +208,9 @@ func (r *deadEndResource) finish(ctx context.Context, plan *sqsDeadEndModel, dia
 	return queue, place, true
 }
 
-func (r *deadEndResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer deadEndForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	var plan sqsDeadEndModel
+func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan sqsFailureQueueModel
 	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
 		return
 	}
@@ -225,9 +225,9 @@ func (r *deadEndResource) Create(ctx context.Context, req resource.CreateRequest
 	}
 }
 
-func (r *deadEndResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer deadEndForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
-	var state sqsDeadEndModel
+func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	defer failureQueueForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	var state sqsFailureQueueModel
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
@@ -261,9 +261,9 @@ func (r *deadEndResource) Read(ctx context.Context, req resource.ReadRequest, re
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
-func (r *deadEndResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer deadEndForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	var plan sqsDeadEndModel
+func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan sqsFailureQueueModel
 	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
 		return
 	}
@@ -278,8 +278,8 @@ func (r *deadEndResource) Update(ctx context.Context, req resource.UpdateRequest
 	}
 }
 
-func (r *deadEndResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	var state sqsDeadEndModel
+func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	var state sqsFailureQueueModel
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
@@ -290,10 +290,10 @@ func (r *deadEndResource) Delete(ctx context.Context, req resource.DeleteRequest
 	}
 }
 
-func (r *deadEndResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer deadEndForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	m := sqsDeadEndModel{partModel: nullSQSPart(), SourceQueues: types.SetNull(types.StringType)}
-	id := deadEndForm.ImportText(ctx, req, &resp.Diagnostics)
+func (r *failureQueueResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	m := sqsFailureQueueModel{partModel: nullSQSPart(), SourceQueues: types.SetNull(types.StringType)}
+	id := failureQueueForm.ImportText(ctx, req, &resp.Diagnostics)
 	topic, err := m.importSQS(ctx, r.rt, id, r.role)
 	if tfutil.AddError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 		return
