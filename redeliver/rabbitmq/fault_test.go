@@ -85,6 +85,8 @@ func TestConsumerTimeout(t *testing.T) {
 		w := newWorldOn(t, b, shortTimeout)
 		g := newGate()
 		l := w.consume(redeliver.Config{Workers: 2}, g.handle)
+		w.publish("first") // it goes to the consumer with a window of one, which is then replaced
+		g.next(t).answer <- redeliver.Ack()
 		w.publish("slow")
 		slow := g.next(t)
 		lost := l.await(redeliver.EventDisconnected, 1)

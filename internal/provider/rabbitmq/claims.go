@@ -12,50 +12,34 @@ import (
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
-// claim is what a resource's plan does to an object of the broker. Several resources may have claims on one.
-type claim uint8
+type claim = tfutil.Claim
 
 const (
-	creates claim = 1 << iota
-	keeps         // also by a replacement of the same name
-	destroys
-	leaves    // by a replacement of another name
-	ensures   // created if it is missing: an exchange of the contract, or an object with adopt_existing
-	adoptable // the resource has adopt_existing, and the queue has no other arguments than planned
+	creates  = tfutil.Creates
+	keeps    = tfutil.Keeps
+	destroys = tfutil.Destroys
+	leaves   = tfutil.Leaves
+	ensures  = tfutil.Ensures // an exchange of the contract, or an object with adopt_existing
+	// adoptable: the resource has adopt_existing, and the queue has no other arguments than planned.
+	adoptable = tfutil.Ensures << 1
 
 	// provides: the object exists after the apply.
 	provides = creates | keeps | ensures
 )
 
-// claims are what a plan does to objects, by [tfutil.ObjectKey]. Terraform plans resources in an order that says little, and several at
-// a time: each compares itself with those before it, so that the second of two that contradict each other finds out.
+// claims are a plan's [tfutil.Claims], and the dead-letter queues that its topics name.
 type claims struct {
-	mu   sync.Mutex
-	made map[string]claim
-	// targets are the dead-letter queues that topics name, and those topics.
+	tfutil.Claims
+	mu sync.Mutex
+	// targets are the topics, by the key of their dead-letter queue.
 	targets map[string]string
 }
 
-func newClaims() *claims { return &claims{made: map[string]claim{}, targets: map[string]string{}} }
-
-// add notes a claim, and returns those that there were.
-func (c *claims) add(key string, what claim) (before claim) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	before = c.made[key]
-	c.made[key] |= what
-	return before
-}
-
-func (c *claims) has(key string, what claim) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.made[key]&what != 0
-}
+func newClaims() *claims { return &claims{targets: map[string]string{}} }
 
 // destroysQueue reports whether the plan destroys or renames a queue, or the one that an object of an interrupted migration stands for.
 func (c *claims) destroysQueue(vhost, name string) bool {
-	return c.has(tfutil.ObjectKey("queue", vhost, migratedFrom(name)), destroys|leaves)
+	return c.Has(tfutil.ObjectKey("queue", vhost, migratedFrom(name)), destroys|leaves)
 }
 
 // migratedFrom is the queue that an object of a migration stands for, or else the name itself. A destroy finishes the migration first.
@@ -97,18 +81,18 @@ func (rt *Runtime) claim(before, after []object, adopts bool, diags *diag.Diagno
 		switch {
 		case have[o]:
 			delete(have, o)
-			o.refuse(rt.claims.add(o.key(), keeps), creates|destroys, diags)
+			o.refuse(rt.claims.Add(o.key(), keeps), creates|destroys, diags)
 		case adopts:
-			rt.claims.add(o.key(), ensures)
+			rt.claims.Add(o.key(), ensures)
 		default:
-			o.refuse(rt.claims.add(o.key(), creates), creates|keeps|destroys, diags)
+			o.refuse(rt.claims.Add(o.key(), creates), creates|keeps|destroys, diags)
 		}
 	}
 	for o := range have {
 		if len(after) > 0 {
-			rt.claims.add(o.key(), leaves)
+			rt.claims.Add(o.key(), leaves)
 		} else {
-			o.refuse(rt.claims.add(o.key(), destroys), creates|keeps, diags)
+			o.refuse(rt.claims.Add(o.key(), destroys), creates|keeps, diags)
 		}
 	}
 	return diags.ErrorsCount() == errorsBefore
@@ -127,7 +111,7 @@ func (o object) refuse(before, contradicts claim, diags *diag.Diagnostics) {
 // unbinds notes the bindings that a topic gives up: a resource of their own may take them over.
 func (rt *Runtime) unbinds(vhost string, bindings []rmqtopology.Binding, what claim) {
 	for _, b := range bindings {
-		rt.claims.add(tfutil.ObjectKey("binding", vhost, bindingID(vhost, b)), what)
+		rt.claims.Add(tfutil.ObjectKey("binding", vhost, bindingID(vhost, b)), what)
 	}
 }
 
@@ -139,9 +123,8 @@ func (rt *Runtime) pointsAt(vhost, topic, queue string, diags *diag.Diagnostics)
 	}
 	rt.claims.mu.Lock()
 	rt.claims.targets[o.key()] = topic
-	made := rt.claims.made[o.key()]
 	rt.claims.mu.Unlock()
-	if made&destroys != 0 && made&creates == 0 {
+	if rt.claims.Has(o.key(), destroys) && !rt.claims.Has(o.key(), creates) {
 		o.refuseTarget(topic, diags)
 	}
 }
@@ -151,9 +134,8 @@ func (rt *Runtime) pointedAt(vhost, queue string, diags *diag.Diagnostics) {
 	o := object{"queue", vhost, queue}
 	rt.claims.mu.Lock()
 	topic, named := rt.claims.targets[o.key()]
-	made := rt.claims.made[o.key()]
 	rt.claims.mu.Unlock()
-	if named && made&creates == 0 {
+	if named && !rt.claims.Has(o.key(), creates) {
 		o.refuseTarget(topic, diags)
 	}
 }

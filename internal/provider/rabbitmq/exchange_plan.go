@@ -203,7 +203,7 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, fate 
 // goes reports whether the plan destroys or renames what uses an exchange.
 func (rt *Runtime) goes(vhost, exchange string, user rabbitmqadmin.ExchangeUser) bool {
 	destroyed := func(kind, name string) bool {
-		return rt.claims.has(tfutil.ObjectKey(kind, vhost, name), destroys|leaves)
+		return rt.claims.Has(tfutil.ObjectKey(kind, vhost, name), destroys|leaves)
 	}
 	b := user.Binding
 	if b == nil {

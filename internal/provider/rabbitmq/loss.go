@@ -65,7 +65,7 @@ func (rt *Runtime) checkQueues(ctx context.Context, p queuePlan, diags *diag.Dia
 	stays := slices.Equal(deleted, p.after)
 	for i, o := range deleted {
 		names[i] = o.name
-		stays = stays && rt.claims.has(o.key(), adoptable)
+		stays = stays && rt.claims.Has(o.key(), adoptable)
 	}
 	rt.refuseLoss(ctx, diags, loss{
 		vhost: deleted[0].vhost, queues: slices.Concat(names, p.alsoEmpty), fate: fate, accepted: p.deleteNonEmpty,

@@ -69,7 +69,7 @@ func (rt *Runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnos
 	rt.planOf(p.vhost).Add(p.objects)
 	rt.routingOf(p.vhost).planObjects(p.objects)
 	for _, e := range p.objects.Exchanges {
-		rt.claims.add(tfutil.ObjectKey("exchange", p.vhost, e.Name), ensures)
+		rt.claims.Add(tfutil.ObjectKey("exchange", p.vhost, e.Name), ensures)
 	}
 	if p.adopt && !rt.Applying.Load() {
 		p.noteAdoptable(ctx, rt, client.View())
@@ -105,7 +105,7 @@ func (p planned) noteAdoptable(ctx context.Context, rt *Runtime, view *rabbitmqa
 			}
 		}
 		if len(queueDifferences(q, have, p.ignore)) == 0 {
-			rt.claims.add(tfutil.ObjectKey("queue", p.vhost, q.Name), adoptable)
+			rt.claims.Add(tfutil.ObjectKey("queue", p.vhost, q.Name), adoptable)
 		}
 	}
 }
@@ -246,7 +246,7 @@ func (p planned) checkExchanges(ctx context.Context, rt *Runtime, view *rabbitmq
 	for _, e := range p.objects.Exchanges {
 		live, err := view.Exchange(ctx, p.vhost, e.Name)
 		switch {
-		case errors.Is(err, rabbitmqadmin.ErrNotFound) || rt.claims.has(tfutil.ObjectKey("exchange", p.vhost, e.Name), leaves|destroys):
+		case errors.Is(err, rabbitmqadmin.ErrNotFound) || rt.claims.Has(tfutil.ObjectKey("exchange", p.vhost, e.Name), leaves|destroys):
 		case err != nil:
 			return err
 		default:

@@ -188,7 +188,7 @@ func (r *bindingResource) checkEnds(ctx context.Context, vhost string, b rmqtopo
 // refuseMissing refuses a replacement that needs something which neither the broker has nor the plan creates.
 func (rt *Runtime) refuseMissing(ctx context.Context, at path.Path, needs object, diags *diag.Diagnostics) {
 	view, err := rt.view()
-	if err != nil || rt.Applying.Load() || rt.claims.has(needs.key(), provides) {
+	if err != nil || rt.Applying.Load() || rt.claims.Has(needs.key(), provides) {
 		return
 	}
 	var found bool
@@ -215,7 +215,7 @@ func (r *bindingResource) checkExisting(ctx context.Context, plan *bindingResour
 		return
 	}
 	key := plan.objects()[0].key()
-	if !r.rt.AsksLive(false) || r.rt.WasSeen(key) || r.rt.claims.has(key, leaves|destroys) {
+	if !r.rt.AsksLive(false) || r.rt.WasSeen(key) || r.rt.claims.Has(key, leaves|destroys) {
 		return
 	}
 	found, err := findBinding(ctx, view, plan.VHost.ValueString(), b)

@@ -204,7 +204,7 @@ func (r *topicResource) planFailureQueues(ctx context.Context, manifest string) 
 		return nil //nolint:nilerr // an apply asks again
 	}
 	return eachFailureQueue(manifest, func(vhost string, route rmqtopology.Binding) (bool, error) {
-		if r.rt.claims.has(tfutil.ObjectKey("queue", vhost, route.Destination), provides) {
+		if r.rt.claims.Has(tfutil.ObjectKey("queue", vhost, route.Destination), provides) {
 			return true, nil
 		}
 		found, err := view.QueueBindings(ctx, vhost, route.Destination)
