@@ -55,7 +55,7 @@ func run(ctx context.Context) (err error) {
 		return err
 	}
 
-	demo.Heading("3. A consumer that may read one queue, and write to one exchange to park")
+	demo.Heading("3. A consumer that may read one queue, and write to one exchange")
 	fmt.Printf("its user's permissions: configure=%s  write=%s  read=%s\n\n", permissions.Configure, permissions.Write, permissions.Read)
 	url, err := b.consumerURL(ctx, permissions)
 	if err != nil {

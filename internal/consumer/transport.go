@@ -112,7 +112,7 @@ type Publisher interface {
 
 // ErrNoQueue says that a copy came back: its target is not there, or nothing
 // leads to it.
-var ErrNoQueue = errors.New("no queue took it")
+var ErrNoQueue = errors.New("its queue is missing; apply the topic, or deploy the current manifest")
 
 // ErrUnpublishable says that a copy can never be published, whatever is tried:
 // it is too large, say.

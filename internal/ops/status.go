@@ -169,7 +169,8 @@ func hasBacklog(q Queue) bool {
 	return q.Ready != nil && q.Unacked != nil && q.Consumers != nil && *q.Ready > 0 && *q.Unacked > 0 && *q.Consumers > 0
 }
 
-// isAtBound reports whether the consumers hold about as many waiting messages as they do by default.
+// isAtBound reports whether about as many messages are unacked as wait in a consumer by default, and stay so for more than
+// ten seconds. The number of consumers says nothing: RabbitMQ also counts replaced ones that still have messages.
 func isAtBound(q Queue) bool {
-	return hasBacklog(q) && *q.Unacked >= int64(*q.Consumers)*redeliver.DefaultMaxWaiting*9/10
+	return hasBacklog(q) && *q.Unacked >= redeliver.DefaultMaxWaiting*9/10 && (q.Acked == nil || *q.Acked*10 < float64(*q.Unacked))
 }

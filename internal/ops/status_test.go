@@ -16,7 +16,8 @@ func TestStatusOfFullConsumers(t *testing.T) {
 		need, note     bool
 	}{
 		"at the bound":             {ready: 5, unacked: 20_100, acked: 3, need: true},
-		"below the bound":          {ready: 5, unacked: 10_100, acked: 3},
+		"below the bound":          {ready: 5, unacked: 5_000, acked: 3},
+		"many fast consumers":      {ready: 5, unacked: 20_100, acked: 50_000},
 		"no backlog":               {unacked: 20_100},
 		"at a bound of their own ": {ready: 5, unacked: 144, note: true},
 	} {

@@ -48,7 +48,10 @@ resource "redeliver_rabbitmq_binding" "orders" {
 		},
 		"a topic gets another name": {
 			full: "orders", changed: strings.ReplaceAll(fmt.Sprintf(topic, `name = "orders-dlq"`, "purchases"), `topic = "orders"`, `topic = "purchases"`),
-			texts: []string{`Error: Queue "orders" holds messages`, "holds 1 message (1 ready", "replaces it", "delete_non_empty = true"},
+			texts: []string{
+				`Warning: Topic "orders" loses bindings`, `exchange "amq.direct" to queue "orders" with key "by hand"`,
+				`Error: Queue "orders" holds messages`, "holds 1 message (1 ready", "replaces it", "delete_non_empty = true",
+			},
 		},
 		"a topic is replaced as requested": {
 			full: "orders", args: []string{"-replace=redeliver_rabbitmq_topic.orders"},

@@ -115,6 +115,7 @@ func (rt *Runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, l lo
 	case l.migrates:
 		advice = fmt.Sprintf("Drain it first, or set on_argument_change = %q to keep the messages, or delete_non_empty = true to lose them.", OnChangeMigrate)
 	}
+	advice += "\nredeliver dlq replay or dlq move drains a dead-letter queue. The guide \"Changing arguments on a live queue\" has the steps for a rename."
 	diags.AddError(fmt.Sprintf("Queue %q holds messages", known[0].Queue), fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.vhost, listDepths(known), l.fate, it, advice))
 }
 

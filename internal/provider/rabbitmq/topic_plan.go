@@ -108,6 +108,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 				resp.Diagnostics.AddError("The topic cannot be replaced", tfutil.Sentence(err)+createItFirst)
 			}
 		}
+		r.warnOfLostBindings(ctx, state, queues, &resp.Diagnostics)
 		guardImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)
 	}
 	if state != nil {
@@ -120,6 +121,29 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	if plan.mergesLater(ctx, req, resp) {
 		plan.policiesUnknown()
 		resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
+	}
+}
+
+// warnOfLostBindings names the bindings that a renamed work queue does not get back, because they are not the topic's.
+func (r *topicResource) warnOfLostBindings(ctx context.Context, state *topicModel, queues queuePlan, diags *diag.Diagnostics) {
+	view, err := r.rt.view()
+	own, invalid := state.routes(ctx)
+	if err != nil || invalid != nil || r.rt.Applying.Load() || replacement(queues.before, queues.after) != renamesThem {
+		return
+	}
+	var lost []rmqtopology.Binding
+	for _, o := range queues.before {
+		live, err := view.QueueBindings(ctx, o.vhost, o.name)
+		if err != nil {
+			r.rt.sayUnchecked(diags, err)
+			return
+		}
+		lost = append(lost, without(live, own.Bindings)...)
+	}
+	if lost = slices.DeleteFunc(lost, func(b rmqtopology.Binding) bool { return b.Source == "" }); len(lost) > 0 {
+		diags.AddWarning(fmt.Sprintf("Topic %q loses bindings", state.Name.ValueString()),
+			fmt.Sprintf("The renamed queue gets only the bindings of this configuration. These are deleted with the old queue:\n%s\n"+
+				"Add them to bindings, unless a %s already has them.", listBindings(lost), bindingTypeName))
 	}
 }
 

@@ -21,7 +21,7 @@ func (e *NotEmptyError) Error() string {
 	for i, d := range e.Depths {
 		parts[i] = d.String()
 	}
-	text := fmt.Sprintf("refusing to delete from vhost %q: %s; every message would be lost. Let consumers drain %s, move or purge the messages, or set delete_non_empty = true to lose them",
+	text := fmt.Sprintf("refusing to delete from vhost %q: %s; every message would be lost. Pause publishers and let consumers drain %s, move or purge the messages, or set delete_non_empty = true to lose them",
 		e.VHost, strings.Join(parts, ", "), plural(len(e.Depths), "it", "them"))
 	if e.Evidence != "" {
 		text += ". " + e.Evidence

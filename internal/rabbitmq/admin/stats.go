@@ -45,7 +45,8 @@ func (c *Client) Stats(ctx context.Context, vhost, name string) (Stats, error) {
 		} `json:"message_stats"`
 	}
 	x := c.newCall(ctx, opRead, queueObject(name), vhost)
-	got, err := get[wireStats](x, query("columns", columnsStats), "queues", vhost, name)
+	// Without a range of samples, a broker that collects statistics often reports most rates as 0.
+	got, err := get[wireStats](x, query("columns", columnsStats, "msg_rates_age", "30", "msg_rates_incr", "5"), "queues", vhost, name)
 	if err != nil {
 		return Stats{}, err
 	}

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
@@ -43,10 +44,14 @@ func (c *Client) TryExchange(ctx context.Context, vhost string, e LiveExchange) 
 	return outcomeOfTrial(ctx, err, trial.Name, e.Name, func(ctx context.Context) error { return c.DeleteExchange(ctx, vhost, trial.Name) })
 }
 
-// trialName begins like the name that it stands for, so that the same permissions apply as far as possible.
+// trialName begins like the name that it stands for, so that the same permissions apply as far as possible. It is ASCII:
+// RabbitMQ 4.0 answers 500 instead of 400 if its refusal names a queue that is not.
 func trialName(name string) string {
+	if i := strings.IndexFunc(name, func(r rune) bool { return r > unicode.MaxASCII }); i >= 0 {
+		name = name[:i]
+	}
 	suffix := "-trial-" + strings.ToLower(rand.Text()[:12])
-	return strings.ToValidUTF8(name[:min(len(name), maxName-len(suffix))], "") + suffix
+	return name[:min(len(name), maxName-len(suffix))] + suffix
 }
 
 // outcomeOfTrial says what a trial declaration proved, and removes what it made.
