@@ -324,7 +324,12 @@ func TestTimeoutsBoundAMigration(t *testing.T) {
 		`100 messages were moved out of queue "orders" and 99 back into it`, `What is not back yet is in queue "orders-migrating"`, "apply again, which goes on from there; timeouts.update is 1m0s")
 	p.answerNoMore()
 	b.mustExist(migratingQueue, migratingSwitch, "queues/%s/orders")
+	expect(t, c.applyFails("-destroy"), `Error: Queue "orders" holds messages`, "holds 99 messages")
+	drained := brokertest.Drain(t, b.broker, b.vhost, "orders")
 	expect(t, c.applyFails("-destroy"), "Could not delete the topic", "An interrupted migration has to be finished before the queue is deleted", "holds 1 message", "timeouts.delete is 20s")
+	for _, d := range drained {
+		brokertest.Publish(t, b.broker, b.vhost, "", "orders", amqp091.Publishing{MessageId: d.MessageId, Body: d.Body})
+	}
 	b.mustExist(migratingQueue, migratingSwitch, "queues/%s/orders")
 	if err := ch.Reject(held.DeliveryTag, true); err != nil {
 		t.Fatal(err)

@@ -105,9 +105,9 @@ resource "redeliver_rabbitmq_topic" "all" {
 	c := b.commandLine(config("old"))
 	c.apply()
 	c.configure(config("new"))
-	c.refuses(nil, `Queue "orders`, "moved")
+	c.refuses(nil, "Error: ", `"orders`, "moved") // which resource refuses first is up to Terraform
 	b.publish("orders", 1)
-	c.refuses(nil, `Queue "orders`, "moved")
+	c.refuses(nil, "Error: ", `"orders`, "moved") // which resource refuses first is up to Terraform
 	c.configure(config("new") + `
 moved {
   from = redeliver_rabbitmq_dead_letter_queue.all["old"]
