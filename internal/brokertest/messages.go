@@ -21,7 +21,7 @@ func Dial(t testing.TB, b *Broker, vhost string) *amqp091.Connection {
 	if err != nil {
 		t.Fatalf("connecting to vhost %q: %v", vhost, err)
 	}
-	t.Cleanup(func() { _ = conn.Close() })
+	t.Cleanup(func() { _ = conn.CloseDeadline(time.Now().Add(10 * time.Second)) })
 	return conn
 }
 

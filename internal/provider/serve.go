@@ -15,7 +15,7 @@ import (
 
 // gcPercent trades memory for time. The plugin framework allocates much for each request and keeps little, so collecting
 // at Go's default rate takes a quarter of a plan's CPU time.
-const gcPercent = 400
+const gcPercent = 300
 
 // Serve serves the provider to Terraform until Terraform ends it. With debug it waits for a debugger, and prints how Terraform
 // attaches to this process.
