@@ -11,6 +11,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -46,6 +47,7 @@ func TestWideningRequeuesNothing(t *testing.T) {
 // Messages wait on many channels. A lost connection costs each at most two deliveries, and none is lost.
 func TestLostConnectionWithManyChannels(t *testing.T) {
 	t.Parallel()
+	testtier.Full(t)
 	const messages = 1000
 	w := newWorld(t)
 	w.publish(ids(messages)...)
@@ -76,6 +78,7 @@ func TestLostConnectionWithManyChannels(t *testing.T) {
 // The user may open only three channels. The window grows all the same.
 func TestWideningUnderAChannelLimit(t *testing.T) {
 	t.Parallel()
+	testtier.Full(t)
 	w := newWorld(t)
 	if status, answer := brokertest.Request(t, w.broker, http.MethodPut, "/api/user-limits/"+w.user+"/max-channels", map[string]int{"value": 3}); status != http.StatusNoContent {
 		t.Fatalf("limiting the channels: %d %s", status, answer)

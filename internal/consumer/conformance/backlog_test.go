@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
 )
@@ -64,6 +65,7 @@ func TestHealthyMessageBehindABurstOfBadOnes(t *testing.T) {
 
 func TestIntakeResumesBelowTheBound(t *testing.T) {
 	t.Parallel()
+	testtier.Full(t)
 	b := newBacklog(t, func(m *redeliver.Message) redeliver.Outcome {
 		switch {
 		case string(m.Body) == "bad":
