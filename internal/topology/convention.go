@@ -23,10 +23,16 @@ const (
 	Queuey    Convention = "queuey"
 )
 
-// Conventions lists every convention, the default first.
+// Custom describes topology that follows no convention. It implies no names or arguments and reserves no suffixes.
+const Custom Convention = "custom"
+
+// Conventions lists the conventions that derive names and arguments, the default first.
 func Conventions() []Convention {
 	return []Convention{Redeliver, Shove, AceMQ, RabbitKit, Queuey}
 }
+
+// ConventionsAndCustom lists every value that a convention attribute takes.
+func ConventionsAndCustom() []Convention { return append(Conventions(), Custom) }
 
 // ParseConvention reads a convention's name; "" is [Redeliver].
 func ParseConvention(s string) (Convention, error) {
@@ -35,7 +41,7 @@ func ParseConvention(s string) (Convention, error) {
 	}
 	c := Convention(s)
 	if _, ok := namings[c]; !ok {
-		return "", fmt.Errorf("convention %q is not known: use one of %s", s, QuotedList(Conventions()))
+		return "", fmt.Errorf("convention %q is not known: use one of %s", s, QuotedList(ConventionsAndCustom()))
 	}
 	return c, nil
 }
@@ -105,12 +111,15 @@ func holdByDelay(base string, _ int, d time.Duration) string {
 	return fmt.Sprintf("%s-hold-%dms", base, d/time.Millisecond)
 }
 
+var ownHeaders = Headers{RetryCount: "x-redeliver-retry-count", FirstSeen: "x-redeliver-first-seen", Error: "x-redeliver-error"}
+
 var namings = map[Convention]naming{
+	Custom: {headers: ownHeaders},
 	Redeliver: {
 		deadLetter: Suffix("-dlq"),
 		parked:     Suffix("-parked"),
 		hold:       holdByDelay,
-		headers:    Headers{RetryCount: "x-redeliver-retry-count", FirstSeen: "x-redeliver-first-seen", Error: "x-redeliver-error"},
+		headers:    ownHeaders,
 		reserved:   regexp.MustCompile(`(?s).(-dlq|-parked|-retry|-hold-[0-9]+m?s(\.s[0-9]+)?|-migrating)$`),
 	},
 	Shove: {
