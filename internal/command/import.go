@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -79,12 +80,17 @@ func (a *app) printConfig(f *importconfig.File, err error) error {
 	}
 	if a.json() {
 		f.Place["topics"], f.Place["config"], f.Place["notes"] = append([]string{}, f.Topics...), f.String(), append([]string{}, f.Notes...)
+		f.Place["queues"], f.Place["skipped"] = append([]string{}, f.Adopted...), append([]importconfig.Skipped{}, f.Skipped...)
 		if err := a.printJSON(f.Place); err != nil {
 			return err
 		}
 	} else {
 		a.printf("%s", f)
-		for i, note := range f.Notes {
+		notes := slices.Clone(f.Notes)
+		for _, s := range f.Skipped {
+			notes = append(notes, fmt.Sprintf("queue %q is left out: %s", s.Queue, s.Reason))
+		}
+		for i, note := range notes {
 			if i == 0 {
 				a.printf("\n")
 			}
@@ -94,11 +100,14 @@ func (a *app) printConfig(f *importconfig.File, err error) error {
 			}
 		}
 	}
-	if len(f.Topics) == 0 {
+	if len(f.Topics) == 0 && len(f.Adopted) == 0 {
 		a.say("redeliver: no topic was recognised in %s", f.Where)
 		return errFindings
 	}
 	a.say("%s in %s", counted(len(f.Topics), "topic"), f.Where)
+	if total := len(f.Adopted) + len(f.Skipped); total > 0 {
+		a.say("The configuration has %s of %s", ops.Count(len(f.Adopted)), counted(total, "queue"))
+	}
 	return nil
 }
 

@@ -25,9 +25,18 @@ type File struct {
 	blocks int
 	// Topics are those that were recognised, and Notes say what the configuration does not have.
 	Topics, Notes []string
+	// Adopted are the queues in the configuration, and Skipped the queues that were read and left out.
+	Adopted []string
+	Skipped []Skipped
 	// Where says for people, and Place for programs, what was read.
 	Where string
 	Place map[string]any
+}
+
+// Skipped is a queue that the configuration leaves out, with the reason.
+type Skipped struct {
+	Queue  string `json:"queue"`
+	Reason string `json:"reason"`
 }
 
 // Options say which topics are looked for.
@@ -68,6 +77,11 @@ func (f *File) String() string { return string(hclwrite.Format(f.file.Bytes())) 
 // Note adds what the configuration of a topic does not have.
 func (f *File) Note(topic, format string, args ...any) {
 	f.Notes = append(f.Notes, fmt.Sprintf("topic %q: ", topic)+fmt.Sprintf(format, args...))
+}
+
+// Skip records that the configuration leaves a queue out.
+func (f *File) Skip(queue, reason string) {
+	f.Skipped = append(f.Skipped, Skipped{Queue: queue, Reason: reason})
 }
 
 // Label is the name of a topic's resources: a word that no other topic has.
