@@ -1,0 +1,77 @@
+package definitions
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// MaxSize is the size limit of a definitions file in bytes.
+const MaxSize = 128 << 20
+
+// Read reads a definitions file and returns its vhosts, sorted by name. The file is JSON in UTF-8, or in UTF-16 with a
+// byte order mark. It covers one vhost or all. Unknown keys are ignored.
+func Read(r io.Reader) ([]Snapshot, error) {
+	text, err := readText(r, MaxSize)
+	if err != nil {
+		return nil, err
+	}
+	var f file
+	if err := json.Unmarshal(text, &f); err != nil {
+		return nil, explain(text, err)
+	}
+	if f.VHosts == nil && f.Queues == nil && f.Exchanges == nil && f.Bindings == nil && f.Policies == nil {
+		return nil, errors.New(`the file has no "vhosts", "queues", "exchanges", "bindings" or "policies": ` + howToExport)
+	}
+	return f.snapshots()
+}
+
+const howToExport = `export the definitions with "rabbitmqctl export_definitions FILE" or from the management UI`
+
+// readText returns the input as UTF-8 without a byte order mark.
+func readText(r io.Reader, limit int) ([]byte, error) {
+	text, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(text) > limit {
+		return nil, fmt.Errorf("the file is larger than %d MiB: export one vhost at a time", limit>>20)
+	}
+	if text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), text); err != nil || !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 {
+		return nil, errors.New("the file is not UTF-8 or UTF-16 text: save it as UTF-8")
+	}
+	if len(bytes.TrimSpace(text)) == 0 {
+		return nil, errors.New("the file is empty: " + howToExport)
+	}
+	return text, nil
+}
+
+// explain rewords a decoding error. It gives a position and no excerpt, because the text there can be a secret.
+func explain(text []byte, err error) error {
+	var syntax *json.SyntaxError
+	var mismatch *json.UnmarshalTypeError
+	switch {
+	case errors.As(err, &syntax) && syntax.Offset >= int64(len(text)) && syntax.Error() == "unexpected end of JSON input":
+		return errors.New("the JSON ends too early: add the missing bracket or quote, or export the file again")
+	case errors.As(err, &syntax):
+		return fmt.Errorf("%s: invalid JSON: check quotes and commas, and remove comments", position(text, syntax.Offset))
+	case errors.As(err, &mismatch) && mismatch.Field == "":
+		return errors.New("the file is not a JSON object: " + howToExport)
+	case errors.As(err, &mismatch):
+		return fmt.Errorf("%s: %q cannot be a JSON %s: compare it with an exported file", position(text, mismatch.Offset), mismatch.Field, mismatch.Value)
+	}
+	return err
+}
+
+// position names the place of the last of the first n bytes.
+func position(text []byte, n int64) string {
+	before := text[:min(max(n-1, 0), int64(len(text)))]
+	line := before[bytes.LastIndexByte(before, '\n')+1:]
+	return fmt.Sprintf("line %d, column %d", bytes.Count(before, []byte("\n"))+1, utf8.RuneCount(line)+1)
+}
