@@ -4,13 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
-	"github.com/dlclark/regexp2"
 	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/definitions"
 )
 
 type wirePolicy struct {
@@ -24,20 +23,6 @@ type wirePolicy struct {
 // policyWritesAtOnce is how many policies are written at the same time. For each of them the broker compares every queue of
 // the vhost with every policy, one write after the other: those that wait there would run out of time.
 const policyWritesAtOnce = 1
-
-// matchTimeout is for patterns that take for ever with some names, which RabbitMQ gives up as well.
-const matchTimeout = time.Second
-
-// readPattern compiles patterns that Go's own package does not, such as those that look around. It is not topology's, whom
-// applications link.
-func readPattern(pattern string) (rmqtopology.Matcher, error) {
-	re, err := regexp2.Compile(pattern, regexp2.RE2)
-	if err != nil {
-		return nil, err
-	}
-	re.MatchTimeout = matchTimeout
-	return re, nil
-}
 
 func policyObject(name string) string { return fmt.Sprintf("policy %q", name) }
 
@@ -92,7 +77,7 @@ func (c *Client) Policies(ctx context.Context, vhost string) ([]rmqtopology.Poli
 		for _, w := range got {
 			out = append(out, rmqtopology.Policy{
 				Name: w.Name, Pattern: w.Pattern, ApplyTo: w.ApplyTo, Priority: w.Priority, Definition: w.Definition, Operator: operator,
-			}.Compiled(readPattern))
+			}.Compiled(definitions.ReadPattern))
 		}
 	}
 	return out, nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/definitions"
 )
 
 // How many objects of a vhost are read by themselves before its whole list is, by kind: enough for any one resource with
@@ -280,9 +281,9 @@ func (v *View) wrotePolicy(vhost, name string, p *rmqtopology.Policy, err error)
 			return slices.Delete(slices.Clone(have), at, at+1)
 		case p != nil && at >= 0:
 			have = slices.Clone(have)
-			have[at] = p.Compiled(readPattern)
+			have[at] = p.Compiled(definitions.ReadPattern)
 		case p != nil:
-			have = append(have, p.Compiled(readPattern)) // behind what others were given
+			have = append(have, p.Compiled(definitions.ReadPattern)) // behind what others were given
 		}
 		return have
 	})
