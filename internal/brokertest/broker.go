@@ -21,7 +21,7 @@ const (
 	// stopTimeout is how long a node may take to stop after TERM before it is killed.
 	stopTimeout = 30 * time.Second
 	// controlTimeout bounds a run of rabbitmqctl.
-	controlTimeout = time.Minute
+	controlTimeout = 5 * time.Minute
 	// startAttempts is how often a start is tried when something else took one of the ports in between.
 	startAttempts = 5
 )

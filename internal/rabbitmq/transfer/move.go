@@ -39,6 +39,7 @@ type mover struct {
 	chosen   int      // messages that the filter wanted
 	inARow   int      // failures since the last success
 	deferred []uint64 // copied, to be acknowledged when the broker sends nothing for it
+	closing  bool     // the run is ending, and every ack is deferred
 	room     room
 	pace     *rate.Limiter
 	next     time.Time // when the next message may be published
@@ -164,11 +165,15 @@ func (m *mover) run(ctx context.Context) error {
 	return m.refused
 }
 
+func (m *mover) wantsMore() bool {
+	return m.source.total() < m.most && (m.o.Limit == 0 || m.chosen < m.o.Limit)
+}
+
 func (m *mover) look(ctx context.Context) error {
 	timer := time.NewTimer(quiet)
 	defer timer.Stop()
 	var silent time.Time // since when nothing was delivered that should be
-	for m.source.total() < m.most && (m.o.Limit == 0 || m.chosen < m.o.Limit) {
+	for m.wantsMore() {
 		hasRoom, err := m.hasRoom()
 		if err != nil {
 			return err
@@ -236,7 +241,7 @@ func (m *mover) allotment() int {
 // had.
 func (m *mover) renew() error {
 	s := m.source
-	if s.deliveries == nil || s.cancelled {
+	if s.deliveries == nil || s.cancelled || !m.wantsMore() {
 		return nil
 	}
 	grow := (s.acked >= s.allotted || m.flying == 0 && s.quiet()) && s.allotted < min(m.o.Prefetch, m.most-s.before)
@@ -345,7 +350,7 @@ func (m *mover) settle(r result) error {
 // would send one for it that is not to be taken.
 func (m *mover) ack(tag uint64) {
 	switch {
-	case !m.source.mayAck(tag, m.most):
+	case m.closing || !m.source.mayAck(tag, m.most):
 		m.deferred = append(m.deferred, tag)
 	case m.source.ack(tag) != nil:
 		m.report.Doubtful++
@@ -359,6 +364,7 @@ func (m *mover) finish(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
 	defer cancel()
 	s := m.source
+	m.closing = true
 	var err error
 	if s.deliveries != nil && !s.cancelled && !s.ch.IsClosed() {
 		m.catchUp()
@@ -372,7 +378,9 @@ func (m *mover) finish(ctx context.Context) error {
 			_ = m.publisher.Close(ctx) // this tells of the rest
 		}
 	}
-	m.ackDeferred()
+	acked := s.ackLast(m.deferred)
+	m.report.Moved += acked
+	m.report.Doubtful += len(m.deferred) - acked
 	if !s.ch.IsClosed() {
 		err = errors.Join(err, s.giveBack())
 	}

@@ -191,6 +191,26 @@ func (s *source) ack(tag uint64) error {
 	return s.ch.Ack(tag, false)
 }
 
+// ackLast acks the last deliveries of a run and returns how many acks were sent. Every other delivery is settled or held,
+// or has a later tag. A channel that closes drops the acks that it has buffered for a slow quorum queue, and it buffers
+// from the 33rd on. So one ack covers everything before the first held delivery; [source.giveBack] waits for the rest.
+func (s *source) ackLast(tags []uint64) int {
+	slices.Sort(tags)
+	first := len(tags)
+	if len(s.held) > 0 {
+		first, _ = slices.BinarySearch(tags, slices.Min(s.held))
+	}
+	for i := max(0, first-1); i < len(tags); i++ {
+		if multiple := i < first; s.ch.Ack(tags[i], multiple) != nil {
+			if multiple {
+				return 0
+			}
+			return i
+		}
+	}
+	return len(tags)
+}
+
 // lost is why deliveries ended that were not to end.
 func (s *source) lost() error {
 	select {
