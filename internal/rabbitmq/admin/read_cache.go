@@ -273,6 +273,12 @@ func (k *keyed[T]) get(key string) T {
 	return value
 }
 
+func (k *keyed[T]) forget(key string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	delete(k.byKey, key)
+}
+
 // allowance is a number of something that is used up.
 type allowance struct {
 	mu   sync.Mutex

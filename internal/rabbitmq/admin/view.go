@@ -33,7 +33,8 @@ type View struct {
 	// all vhosts that the user may see.
 	about *readCache[map[string]VHost]
 	// the tags of the user.
-	user *readCache[[]string]
+	user   *readCache[[]string]
+	access accessView
 }
 
 // vhostView is a view of one vhost.
@@ -55,7 +56,7 @@ const fromExchange = "source"
 const everything = ""
 
 func newView(c *Client) *View {
-	v := &View{c: c}
+	v := &View{c: c, access: newAccessView(c)}
 	v.about = newReadCache(never, func(ctx context.Context, _ string) (map[string]VHost, error) { return c.listVHosts(ctx) }, nil)
 	v.vhosts = newKeyed(v.ofVHost)
 	v.user = newReadCache(never, func(ctx context.Context, _ string) ([]string, error) { return c.userTags(ctx) }, nil)

@@ -1,0 +1,99 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strings"
+)
+
+// LiveVHost is a vhost as an administrator sees it.
+type LiveVHost struct {
+	Name             string   `json:"name"`
+	Description      string   `json:"description"`
+	Tags             []string `json:"tags"`
+	DefaultQueueType string   `json:"default_queue_type"`
+	// ClusterState is "running" or another state, by node.
+	ClusterState map[string]string `json:"cluster_state"`
+}
+
+func describeVHost(name string) string { return fmt.Sprintf("vhost %q", name) }
+
+// LiveVHosts lists all vhosts, by name.
+func (c *Client) LiveVHosts(ctx context.Context) (map[string]LiveVHost, error) {
+	all, err := listAll[LiveVHost](ctx, c, "vhosts", "name,description,tags,default_queue_type,cluster_state")
+	return indexed(all, func(v LiveVHost) string { return v.Name }), err
+}
+
+// LiveVHosts is [Client.LiveVHosts].
+func (v *View) LiveVHosts(ctx context.Context) (map[string]LiveVHost, error) {
+	all, _, err := v.access.vhosts.get(ctx, everything)
+	return all, err
+}
+
+// PutVHost writes a vhost's description, tags and default queue type. RabbitMQ 4 resets a default queue type that is left out.
+func (c *Client) PutVHost(ctx context.Context, v LiveVHost) error {
+	body := map[string]string{"description": v.Description, "tags": strings.Join(v.Tags, ",")}
+	if v.DefaultQueueType != "" && v.DefaultQueueType != "undefined" {
+		body["default_queue_type"] = v.DefaultQueueType
+	}
+	return put(ctx, c, describeVHost(v.Name), body, "vhosts", v.Name)
+}
+
+// CreateVHost creates a vhost in which the client's user has all permissions.
+func (c *Client) CreateVHost(ctx context.Context, v LiveVHost) error {
+	self, err := c.Administrator(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.forgetVHost(v.Name)
+	if err := c.PutVHost(ctx, v); err != nil {
+		return err
+	}
+	// RabbitMQ grants these itself, unless the first try timed out. A user from OAuth or LDAP is not found.
+	return gone(c.PutPermissions(ctx, UserInVHost{User: self, VHost: v.Name}, Permissions{Configure: ".*", Write: ".*", Read: ".*"}))
+}
+
+// DeleteVHostIfEmpty deletes a vhost that has no queues, or else returns the queues. The vhost may be gone already.
+// RabbitMQ has no conditional delete: a queue that is declared between the two requests is deleted too.
+func (c *Client) DeleteVHostIfEmpty(ctx context.Context, name string) ([]LiveQueue, error) {
+	all, err := c.LiveVHosts(ctx)
+	live, found := all[name]
+	if err != nil || !found {
+		return nil, err
+	}
+	if err := c.requireRunning(ctx, live); err != nil {
+		return nil, err
+	}
+	if queues, err := c.Queues(ctx, name); err != nil || len(queues) > 0 {
+		return queues, err
+	}
+	defer c.forgetVHost(name)
+	return nil, c.remove(ctx, describeVHost(name), "vhosts", name)
+}
+
+// requireRunning fails unless the vhost runs on every node. The list of queues may omit those of a node that is down.
+func (c *Client) requireRunning(ctx context.Context, v LiveVHost) error {
+	type node struct {
+		Name string `json:"name"`
+	}
+	nodes, err := listAll[node](ctx, c, "nodes", "name")
+	for _, n := range nodes {
+		if v.ClusterState[n.Name] != "running" {
+			return fmt.Errorf("vhost %q is not running on node %s, so its queues cannot be listed; start the node or remove it from the cluster", v.Name, n.Name)
+		}
+	}
+	return err
+}
+
+// forgetVHost drops what the client has cached about a vhost that it created or deleted.
+func (c *Client) forgetVHost(name string) {
+	c.mu.Lock()
+	delete(c.gone, name)
+	maps.DeleteFunc(c.readable, func(at vhostAt, _ bool) bool { return at.vhost == name })
+	c.mu.Unlock()
+	c.view.vhosts.forget(name)
+	c.view.about.wrote(everything)
+	c.queues.outdated(name)
+	c.exchangeList.outdated(name)
+}
