@@ -74,7 +74,7 @@ func (rt *Runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnos
 	if p.adopt && !rt.Applying.Load() {
 		p.noteAdoptable(ctx, rt, client.View())
 	}
-	if !rt.AsksLive(p.exists) {
+	if !rt.AsksLive(p.exists) || rt.claims.Has(vhostKey(p.vhost), creates) {
 		return true
 	}
 	if client.VHostGone(ctx, p.vhost) {

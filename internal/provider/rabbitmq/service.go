@@ -22,6 +22,7 @@ func Service() tfutil.Service {
 		},
 		Resources: []func() resource.Resource{
 			newTopicResource, newHoldLadderResource, newDeadLetterQueueResource, newParkedQueueResource, newExchangeResource, newBindingResource,
+			newVHostResource, newUserResource, newPermissionsResource,
 		},
 		DataSources:   []func() datasource.DataSource{newQueueDataSource, newTopologyDataSource},
 		ListResources: listResources(),
