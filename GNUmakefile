@@ -121,12 +121,12 @@ lint: ## linters and shell scripts
 .PHONY: fmt
 fmt: ## format Go and Terraform files
 	$(TOOL) golangci-lint fmt
-	terraform=$(TERRAFORM); "$$terraform" fmt -recursive examples
+	terraform=$(TERRAFORM); "$$terraform" fmt -recursive examples modules
 
 .PHONY: fmt-check
 fmt-check: ## fail when fmt would change something
 	$(TOOL) golangci-lint fmt --diff
-	terraform=$(TERRAFORM); "$$terraform" fmt -check -diff -recursive examples
+	terraform=$(TERRAFORM); "$$terraform" fmt -check -diff -recursive examples modules
 
 # The schema is dumped in process: the CLI's own dump lacks what that CLI does not know.
 .PHONY: generate

@@ -1,0 +1,58 @@
+variables {
+  name = "orders"
+}
+
+run "republish_has_one_hold_queue_for_each_reachable_delay" {
+  command = plan
+
+  variables {
+    retry        = { strategy = "republish", max_retries = 2 }
+    parked_queue = true
+  }
+
+  assert {
+    condition     = jsondecode(output.manifest).hold_queues[*].name == ["orders-hold-5s", "orders-hold-30s"]
+    error_message = "Two retries need two hold queues."
+  }
+
+  assert {
+    condition     = output.parked_queue == "orders-parked" && jsondecode(output.manifest).park == "publish"
+    error_message = "The consumer must publish to the parked queue."
+  }
+}
+
+run "hybrid_is_refused" {
+  command = plan
+
+  variables {
+    retry = { strategy = "hybrid" }
+  }
+
+  expect_failures = [var.retry]
+}
+
+run "defaults_retry_in_place_and_dead_letter" {
+  variables {
+    bindings = [{ exchange = "amq.fanout" }]
+  }
+
+  assert {
+    condition     = length(redeliver_rabbitmq_hold_ladder.this) == 0 && output.parked_queue == null
+    error_message = "The defaults must create no queue that stays unused."
+  }
+
+  assert {
+    condition     = jsondecode(output.manifest).dead_letter.name == "orders-dlq"
+    error_message = "The topic must have a dead-letter queue."
+  }
+
+  assert {
+    condition     = redeliver_rabbitmq_topic.this.retry.delays == tolist(["5s", "30s", "2m"])
+    error_message = "Retries must back off."
+  }
+
+  assert {
+    condition     = provider::redeliver::build_permissions(output.manifest, "consumer").write == "^$"
+    error_message = "The consumer must need no write permission."
+  }
+}

@@ -1,0 +1,32 @@
+output "manifest" {
+  description = "The topic's manifest, for consumers and publishers."
+  value       = redeliver_sqs_topic.this.manifest
+}
+
+output "url" {
+  description = "The work queue's URL."
+  value       = redeliver_sqs_topic.this.url
+}
+
+output "arn" {
+  description = "The work queue's ARN."
+  value       = redeliver_sqs_topic.this.arn
+}
+
+output "dead_letter_queue" {
+  description = "The dead-letter queue's name."
+  value       = redeliver_sqs_dead_letter_queue.this.name
+}
+
+output "parked_queue" {
+  description = "The parked queue's name, or null."
+  value       = one(redeliver_sqs_parked_queue.this[*].name)
+}
+
+output "iam_policies" {
+  description = "The least IAM policy in JSON, by role: consumer, publisher and operator."
+  value = {
+    for role in ["consumer", "publisher", "operator"] :
+    role => provider::redeliver::build_iam_policy(redeliver_sqs_topic.this.manifest, role).document
+  }
+}

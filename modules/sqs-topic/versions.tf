@@ -1,0 +1,7 @@
+terraform {
+  required_version = ">= 1.8"
+
+  required_providers {
+    redeliver = { source = "redeliver/redeliver" }
+  }
+}
