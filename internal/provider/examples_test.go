@@ -76,7 +76,7 @@ func TestExamplesAreImported(t *testing.T) {
 			if len(command[3]) > 0 {
 				id = string(command[3])
 			}
-			c.must("import", "-no-color", "-input=false", string(command[1]), id)
+			c.must("import", "-no-color", "-input=false", string(command[1]), strings.Replace(id, "payments", c.b.payments(), 1))
 			// A topic's retry policy is in no queue: it is filled in, and nothing is changed on the broker.
 			expect(t, c.apply(), "0 added,", "0 destroyed")
 			c.must("plan", "-no-color", "-input=false", "-detailed-exitcode")
@@ -102,6 +102,9 @@ func exampleLine(t *testing.T, path string) *commandLine {
 		b.vhost = brokertest.VHost(t, b.broker)
 	}
 	c := b.commandLine("")
+	if strings.Contains(text, `"payments`) {
+		text = c.withOwnAccess(text)
+	}
 	if actionBlock.MatchString(text) {
 		c.newer()
 	}

@@ -1,0 +1,6 @@
+import {
+  to = redeliver_rabbitmq_user.service
+  identity = {
+    name = "payments-service"
+  }
+}

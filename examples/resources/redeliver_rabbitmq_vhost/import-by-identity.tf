@@ -1,0 +1,6 @@
+import {
+  to = redeliver_rabbitmq_vhost.payments
+  identity = {
+    name = "payments"
+  }
+}

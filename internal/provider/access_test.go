@@ -1,0 +1,264 @@
+package provider
+
+import (
+	"crypto/sha512"
+	"encoding/base64"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+)
+
+const (
+	vhostConfig = `
+resource "redeliver_rabbitmq_vhost" "payments" {
+  name        = "payments"
+  description = "first"
+  tags        = ["a", "b"]
+}
+`
+	userConfig = `
+variable "service_password" {
+  type      = string
+  ephemeral = true
+}
+resource "redeliver_rabbitmq_user" "service" {
+  name                = "payments-service"
+  tags                = ["management"]
+  password_wo         = var.service_password
+  password_wo_version = 1
+}
+`
+	permissionsConfig = `
+resource "redeliver_rabbitmq_dead_letter_queue" "all" {
+  for_each = toset(["a.1", "b"])
+  topic    = each.key
+}
+resource "redeliver_rabbitmq_topic" "all" {
+  for_each          = redeliver_rabbitmq_dead_letter_queue.all
+  name              = each.key
+  dead_letter_queue = each.value.name
+  retry             = { delays = ["1s"] }
+  bindings          = [{ exchange = "amq.topic", routing_key = each.key }]
+}
+resource "redeliver_rabbitmq_user" "service" { name = "payments-service" }
+resource "terraform_data" "late" { input = redeliver_rabbitmq_topic.all["b"].manifest }
+resource "redeliver_rabbitmq_permissions" "service" {
+  user = redeliver_rabbitmq_user.service.name
+  grants = [
+    { manifest = terraform_data.late.output, roles = ["consumer", "publisher"] },
+    { manifest = redeliver_rabbitmq_topic.all["a.1"].manifest, roles = ["consumer"] },
+  ]
+}
+`
+)
+
+var allowAll = map[string]string{"configure": ".*", "write": ".*", "read": ".*"}
+
+func importing(address, id string) string {
+	return fmt.Sprintf("import {\n  to = %s\n  id = %q\n}\n", address, id)
+}
+
+func TestVHostIsImportedAndRepaired(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	c := b.accessLine(vhostConfig)
+	c.plan("-out=stale.tfplan")
+	b.request("PUT", paymentsVHost, map[string]string{"description": "by hand", "default_queue_type": "quorum"})
+	protects := brokertest.HasVersion(b.broker, "4.1")
+	if protects {
+		b.request("POST", paymentsVHost+"/deletion/protection", struct{}{})
+	}
+	before := b.access(paymentsVHost)
+	expect(t, c.applyFails("stale.tfplan"), "RabbitMQ already has vhost", "import {")
+	expect(t, c.planFails(), "RabbitMQ already has vhost", "import {")
+	mustEqual(t, "the description after a refusal", b.access(paymentsVHost).Description, "by hand")
+
+	c.write("import.tf", importing("redeliver_rabbitmq_vhost.payments", b.payments()))
+	expect(t, c.apply(), `"by hand" -> "first"`, "1 imported, 0 added, 1 changed")
+	c.write("import.tf", "")
+	after := b.access(paymentsVHost)
+	mustEqual(t, "description and tags", fmt.Sprint(after.Description, after.Tags), "first[a b]")
+	mustEqual(t, "the default queue type", after.DefaultQueueType, before.DefaultQueueType)
+	mustEqual(t, "deletion protection", after.Protected, protects)
+	c.plan("-detailed-exitcode")
+	expect(t, c.planFails("-replace=redeliver_rabbitmq_vhost.payments"), "RabbitMQ already has vhost")
+
+	if protects {
+		b.request("DELETE", paymentsVHost+"/deletion/protection", nil)
+	}
+	b.request("DELETE", paymentsVHost, nil)
+	expect(t, c.apply(), "1 added")
+	b.mustExist(paymentsVHost)
+}
+
+func TestVHostWithQueuesIsKept(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	const own = `
+resource "redeliver_rabbitmq_dead_letter_queue" "own" {
+  vhost = redeliver_rabbitmq_vhost.payments.name
+  topic = "own"
+}
+`
+	c := b.accessLine(vhostConfig + own)
+	c.apply()
+	const foreign = "queues/%s-pay/foreign"
+	b.request("PUT", foreign, map[string]bool{"durable": true})
+	expect(t, c.applyFails("-destroy"), "This plan destroys vhost", `still has the queue "foreign"`)
+	c.edit(b.payments(), b.payments()+"-2")
+	expect(t, c.planFails(), "This plan replaces vhost", `"foreign"`)
+	b.mustExist(foreign, "queues/%s-pay/own-dlq")
+
+	c.configure(b.provider)
+	expect(t, c.applyFails(), "Could not delete the vhost", `still has the queue "foreign"`)
+	b.mustExist(foreign)
+	b.request("DELETE", foreign, nil)
+	c.apply()
+	b.mustBeGone(paymentsVHost)
+}
+
+func TestVHostIsKeptWhileANodeIsDown(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	nodes := brokertest.Cluster(t, 3, brokertest.Options{})
+	b.broker = nodes[0]
+	b.provider = b.block("")
+	c := b.accessLine(vhostConfig)
+	c.apply()
+	if err := nodes[2].Halt(); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, c.applyFails("-destroy"), "is not running on node")
+	b.mustExist(paymentsVHost)
+}
+
+func TestUserPassword(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	c := b.accessLine(userConfig)
+	c.setenv("TF_LOG_PROVIDER=trace", "TF_LOG_PATH="+filepath.Join(c.dir, "log"))
+	c.plan("-out=saved.tfplan")
+	expectNot(t, c.must("show", "-json", "saved.tfplan"), servicePassword)
+	c.apply("saved.tfplan")
+	b.request("PUT", servicePermissions, allowAll)
+	b.mustLogIn(b.vhost, servicePassword, true)
+
+	// Neither a new value nor new tags change the password.
+	const second = "second-s3cret"
+	c.env = append(c.env, "TF_VAR_service_password="+second)
+	c.edit(`["management"]`, `["monitoring"]`)
+	c.apply()
+	mustEqual(t, "tags", fmt.Sprint(b.access(serviceUser).Tags), "[monitoring]")
+	b.mustLogIn(b.vhost, servicePassword, true)
+
+	c.edit("password_wo_version = 1", "password_wo_version = 2")
+	c.apply()
+	b.mustLogIn(b.vhost, second, true)
+	b.mustLogIn(b.vhost, servicePassword, false)
+
+	b.request("PUT", serviceUser, map[string]string{"tags": "administrator"}) // also clears the password
+	expect(t, c.apply(), "has_password = false -> true", `- "administrator"`)
+	b.mustLogIn(b.vhost, second, true)
+	c.plan("-detailed-exitcode")
+	expect(t, c.planFails("-replace=redeliver_rabbitmq_user.service"), "RabbitMQ already has user")
+
+	expect(t, c.read("log"), "/api/users/")
+	expectNot(t, c.read("log")+c.read("terraform.tfstate"), servicePassword, second)
+}
+
+func TestUserIsImportedWithItsPassword(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	c := b.accessLine(strings.Replace(userConfig, "password_wo_version = 1", "", 1))
+	c.plan("-out=stale.tfplan")
+	const salt, password = "salt", "set by hand"
+	hash := sha512.Sum512([]byte(salt + password))
+	b.request("PUT", serviceUser, map[string]string{
+		"tags": "", "hashing_algorithm": "rabbit_password_hashing_sha512", "password_hash": base64.StdEncoding.EncodeToString(append([]byte(salt), hash[:]...)),
+	})
+	b.request("PUT", servicePermissions, allowAll)
+	expect(t, c.applyFails("stale.tfplan"), "RabbitMQ already has user", "import {")
+	expect(t, c.planFails(), "RabbitMQ already has user", "import {")
+
+	c.write("import.tf", importing("redeliver_rabbitmq_user.service", b.service()))
+	expect(t, c.apply(), "1 imported, 0 added, 1 changed")
+	mustEqual(t, "tags", fmt.Sprint(b.access(serviceUser).Tags), "[management]")
+	b.mustLogIn(b.vhost, password, true)
+	c.plan("-detailed-exitcode")
+}
+
+func TestProviderKeepsItsOwnAccess(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	b.request("PUT", serviceUser, map[string]string{"tags": "management", "password": servicePassword})
+	b.request("PUT", servicePermissions, allowAll)
+	b.provider = b.blockAt(b.broker.ManagementURL(), b.service(), servicePassword, "")
+	c := b.accessLine(userConfig)
+	expect(t, c.planFails(), "is not an administrator", `give it the tag "administrator"`)
+
+	b.request("PUT", serviceUser, map[string]string{"tags": "administrator", "password": servicePassword})
+	c.must("import", "redeliver_rabbitmq_user.service", b.service())
+	expect(t, c.planFails(), "lock itself out", "cannot change its password")
+	c.edit("password_wo_version = 1", "")
+	expect(t, c.planFails(), "lock itself out", `needs the tag "administrator"`)
+	c.edit(`["management"]`, `["administrator", "ci"]`)
+	expect(t, c.apply(), "1 changed")
+	expect(t, c.planFails("-destroy"), "lock itself out", "cannot delete it")
+	c.must("state", "rm", "redeliver_rabbitmq_user.service")
+	c.configure(b.provider + permissionsConfig)
+	c.edit("redeliver_rabbitmq_user.service.name", strconv.Quote(b.service()))
+	expect(t, c.planFails(), "lock itself out", "needs its permissions")
+	b.mustLogIn(b.vhost, servicePassword, true)
+}
+
+func TestPermissionsOfSeveralTopics(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	c := b.accessLine(permissionsConfig)
+	mustBeLeast := func() {
+		t.Helper()
+		live := b.access(servicePermissions)
+		mustEqual(t, "patterns", [3]string{live.Configure, live.Write, live.Read}, [3]string{`^$`, `^amq\.topic$`, `^a\.1$|^b$`})
+	}
+	expect(t, c.apply(), "read = (known after apply)")
+	mustBeLeast()
+	b.mustLogIn(b.vhost, "", false)
+	b.mustLogIn(b.vhost, "undefined", false) // 3.10 gives this password to a user that is created with none
+
+	b.request("PUT", servicePermissions, allowAll)
+	expect(t, c.apply(), `configure = ".*" -> "^$"`, "0 added, 1 changed")
+	mustBeLeast()
+	b.request("DELETE", serviceUser, nil)
+	expect(t, c.apply(), "2 added")
+	mustBeLeast()
+
+	const address = "redeliver_rabbitmq_permissions.service"
+	c.must("state", "rm", address)
+	expect(t, c.planFails(), "RabbitMQ already has permissions", "import {")
+	c.must("import", address, b.vhost+"/"+b.service())
+	c.apply()
+	c.plan("-detailed-exitcode")
+
+	c.edit("  grants = [", "  vhost = \"other\"\n  grants = [")
+	expect(t, c.planFails(), "Invalid grant", `but these permissions are for vhost "other"`)
+	c.edit(`vhost = "other"`, "")
+	c.apply("-destroy", "-target="+address)
+	b.mustBeGone(servicePermissions)
+	b.mustExist(serviceUser)
+}
+
+func TestTwoResourcesCannotCreateOneUser(t *testing.T) {
+	testtier.Full(t)
+	c := setup(t).accessLine(`
+resource "redeliver_rabbitmq_user" "twice" {
+  count = 2
+  name  = "payments-service"
+}
+`)
+	expect(t, c.planFails(), "Two resources of this plan create user")
+}
