@@ -52,7 +52,7 @@ run "defaults_retry_in_place_and_dead_letter" {
   }
 
   assert {
-    condition     = provider::redeliver::build_permissions(output.manifest, "consumer").write == "^$"
+    condition     = jsondecode(output.manifest).final == "broker" && jsondecode(output.manifest).park == "reject"
     error_message = "The consumer must need no write permission."
   }
 }

@@ -24,13 +24,17 @@ run "fifo_and_the_key_apply_to_every_queue" {
   assert {
     condition = alltrue([
       for queue in [redeliver_sqs_topic.this, redeliver_sqs_dead_letter_queue.this, redeliver_sqs_parked_queue.this[0]] :
-      queue.attributes.KmsMasterKeyId == "alias/orders"
+      queue.attributes.KmsMasterKeyId == "alias/orders" && !queue.delete_non_empty
     ])
-    error_message = "Every queue must use the key."
+    error_message = "Every queue must use the key and keep its messages."
   }
 }
 
 run "defaults_redrive_to_a_dead_letter_queue" {
+  variables {
+    delete_non_empty = true # the cleanup need not wait for proof that the queues are empty
+  }
+
   assert {
     condition     = jsondecode(redeliver_sqs_topic.this.attributes.RedrivePolicy).deadLetterTargetArn == redeliver_sqs_dead_letter_queue.this.arn
     error_message = "The work queue must redrive to the dead-letter queue."
