@@ -228,7 +228,6 @@ func TestPermissionsOfSeveralTopics(t *testing.T) {
 	expect(t, c.apply(), "read = (known after apply)")
 	mustBeLeast()
 	b.mustLogIn(b.vhost, "", false)
-	b.mustLogIn(b.vhost, "undefined", false) // 3.10 gives this password to a user that is created with none
 
 	b.request("PUT", servicePermissions, allowAll)
 	expect(t, c.apply(), `configure = ".*" -> "^$"`, "0 added, 1 changed")

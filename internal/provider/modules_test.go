@@ -14,7 +14,11 @@ const modulesDir = "../../modules"
 func TestModules(t *testing.T) {
 	t.Parallel()
 	for module, open := range map[string]func(*testing.T) *commandLine{
-		"sqs-topic": func(t *testing.T) *commandLine { return sqsExampleLine(t, "") },
+		"sqs-topic": func(t *testing.T) *commandLine {
+			c := sqsExampleLine(t, "")
+			c.setenv("AWS_ENDPOINT_URL_STS="+c.getenv("AWS_ENDPOINT_URL_SQS"), "AWS_EC2_METADATA_DISABLED=true")
+			return c
+		},
 		"rabbitmq-topic": func(t *testing.T) *commandLine {
 			b := setup(t)
 			c := b.commandLine("")

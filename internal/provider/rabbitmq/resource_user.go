@@ -51,7 +51,7 @@ func (m *userModel) setsPassword(state *userModel, password types.String) bool {
 
 func (*userResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A RabbitMQ user. Its password is never stored in a plan or in the state." + needsAdministrator,
+		MarkdownDescription: "A RabbitMQ user. Its password is write-only and never stored in the state." + needsAdministrator,
 		Attributes: map[string]schema.Attribute{
 			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The import id: the name, percent-encoded."},
 			"name": schema.StringAttribute{
