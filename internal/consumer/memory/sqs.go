@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -25,7 +26,8 @@ type sqs struct {
 func newSQS(q *queue, from topology.ManifestQueue) model {
 	attributes := sqstopology.Attributes(from.Attributes)
 	s := &sqs{
-		queue: q, arn: from.ARN, fifo: from.Type == sqstopology.FIFO, visibility: attributes.VisibilityTimeout(), delay: attributes.Delay(),
+		queue: q, arn: from.ARN, fifo: from.Type == sqstopology.FIFO, delay: attributes.Delay(),
+		visibility: cmp.Or(attributes.VisibilityTimeout(), sqstopology.DefaultVisibilityTimeout),
 	}
 	if q.retention = sqstopology.MaxRetention; len(attributes) > 0 {
 		q.retention = attributes.Retention()

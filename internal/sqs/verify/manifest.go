@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 
 	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
@@ -32,6 +33,12 @@ func Manifest(ctx context.Context, read Read, m topology.Manifest) (verify.Repor
 	}
 	for _, q := range queues {
 		o, err := q.look(ctx, read, m)
+		if m.Convention == topology.Custom {
+			report.Warnings = append(report.Warnings, tolerate(&o)...)
+		}
+		if topology.Breaking(o.Differences) {
+			o.Status = verify.Drifted
+		}
 		if denied, _ := sqsapi.Denied(err); denied {
 			report.Unseen = append(report.Unseen, err.Error())
 		} else if err != nil {
@@ -70,10 +77,23 @@ func (q sqsQueue) look(ctx context.Context, read Read, m topology.Manifest) (ver
 	} else {
 		o.Differences = q.failureQueueDifferences(live.Attributes, m)
 	}
-	if topology.Breaking(o.Differences) {
-		o.Status = verify.Drifted
-	}
 	return o, nil
+}
+
+// tolerate removes the differences that a custom manifest does not state: the work queue's redrive allow policy, and the
+// retention of a dead-letter or parked queue. It returns a warning for a short retention.
+func tolerate(o *verify.Object) (warnings []string) {
+	o.Differences = slices.DeleteFunc(o.Differences, func(d topology.Difference) bool {
+		if o.Role == topology.RoleWork {
+			return d.Key == sqstopology.AttrRedriveAllowPolicy
+		}
+		if d.Key != sqstopology.AttrRetention {
+			return false
+		}
+		warnings = append(warnings, fmt.Sprintf("The retention of %s %q is %s seconds and should be %s: %s.", o.Role.Text(), o.Name, d.Live, d.Want, d.Explanation))
+		return true
+	})
+	return warnings
 }
 
 // workDifferences are those of the work queue's attributes, of which a manifest has all but the access policy.

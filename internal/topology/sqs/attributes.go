@@ -54,6 +54,9 @@ func (s Spec) Attributes() (Attributes, error) {
 		return nil, err
 	}
 	attributes := s.attributes(s.FIFO, DefaultRetention)
+	if s.Custom() {
+		delete(attributes, AttrRedriveAllowPolicy) // the queue may be another topic's dead-letter queue
+	}
 	if count := s.MaxReceiveCount(); count > 0 {
 		if !s.Placed() {
 			return nil, fmt.Errorf("topic %q: %w", s.Topic, errUnplaced)
@@ -69,9 +72,13 @@ func (e FailureQueue) Attributes() (Attributes, error) {
 	if err := e.Validate(); err != nil {
 		return nil, err
 	}
-	attributes := e.attributes(e.FIFO, MaxRetention)
-	if e.Role == topology.RoleParked {
-		attributes[AttrRedriveAllowPolicy] = topology.CanonicalJSON(map[string]any{redrivePermission: "denyAll"})
+	retention := MaxRetention
+	if e.Custom() {
+		retention = DefaultRetention
+	}
+	attributes := e.attributes(e.FIFO, retention)
+	if e.Sources == SourcesNone || e.Role == topology.RoleParked && !e.Custom() {
+		attributes[AttrRedriveAllowPolicy] = denyAllPolicy
 		return attributes, nil
 	}
 	if !e.Placed() {
@@ -87,7 +94,9 @@ func (e FailureQueue) Attributes() (Attributes, error) {
 		for _, name := range e.SourceQueueNames() {
 			arns = append(arns, e.ARN(name))
 		}
-		attributes[AttrRedriveAllowPolicy] = topology.CanonicalJSON(map[string]any{redrivePermission: "byQueue", redriveSources: sortedSet(arns)})
+		if len(arns) > 0 {
+			attributes[AttrRedriveAllowPolicy] = topology.CanonicalJSON(map[string]any{redrivePermission: "byQueue", redriveSources: sortedSet(arns)})
+		}
 	}
 	return attributes, nil
 }
@@ -100,7 +109,7 @@ func (e FailureQueue) SourceQueuesIn(live Attributes) []string {
 		Sources    []string `json:"sourceQueueArns"`
 	}
 	err := json.Unmarshal([]byte(live[AttrRedriveAllowPolicy]), &policy)
-	if err != nil || e.Role != topology.RoleDeadLetter || policy.Permission != "byQueue" {
+	if err != nil || e.Role != topology.RoleDeadLetter && !e.Custom() || policy.Permission != "byQueue" {
 		return nil
 	}
 	var names []string
@@ -111,7 +120,7 @@ func (e FailureQueue) SourceQueuesIn(live Attributes) []string {
 		}
 		names = append(names, name)
 	}
-	if len(names) == 1 && names[0] == e.WorkQueueName() {
+	if len(names) == 1 && names[0] == e.WorkQueueName() && !e.Custom() {
 		return nil
 	}
 	slices.Sort(names)
@@ -139,6 +148,9 @@ const (
 	redriveAllowAll   = "allowAll"
 )
 
+// denyAllPolicy is the redrive allow policy that allows no queue, in canonical form.
+const denyAllPolicy = `{"redrivePermission":"denyAll"}`
+
 // attributes are those of the settings, with no redrive policies.
 func (q QueueSettings) attributes(fifo bool, retention time.Duration) Attributes {
 	a := Attributes{
@@ -151,6 +163,9 @@ func (q QueueSettings) attributes(fifo bool, retention time.Duration) Attributes
 		AttrKMSKey:            "",
 		AttrPolicy:            "",
 		AttrRedrivePolicy:     "", AttrRedriveAllowPolicy: "",
+	}
+	if q.ZeroVisibility {
+		a[AttrVisibilityTimeout] = "0"
 	}
 	if q.MaxMessageSize != 0 {
 		a[AttrMaxMessageSize] = strconv.Itoa(q.MaxMessageSize)
@@ -206,6 +221,9 @@ func SettingsOf(have Attributes, role topology.Role) QueueSettings {
 		VisibilityTimeout: other(live.VisibilityTimeout(), DefaultVisibilityTimeout), Retention: other(live.Retention(), retention),
 		Delay: live.Delay(), ReceiveWait: live.seconds(AttrReceiveWait), KMSKey: live[AttrKMSKey], Policy: live[AttrPolicy],
 		ContentBasedDeduplication: live[AttrContentBasedDedup] == "true",
+	}
+	if _, err := CanonicalPolicy(q.Policy); err != nil {
+		q.Policy = "" // SQS leaves a policy without statements behind when the last permission is removed
 	}
 	if size := live.MaxMessageSize(); size != MaxMessageSize && size != OldMaxMessageSize {
 		q.MaxMessageSize = size

@@ -122,7 +122,7 @@ func validateQueue(q topology.ManifestQueue, kind topology.QueueType) error {
 // validateRedrive refuses a topic whose messages SQS would take away before their retries are spent, or never.
 func validateRedrive(m topology.Manifest) error {
 	attributes := Attributes(m.WorkQueue.Attributes)
-	if attributes.VisibilityTimeout() == 0 {
+	if attributes.VisibilityTimeout() == 0 && (m.Convention != topology.Custom || attributes[AttrVisibilityTimeout] != "0") {
 		return fmt.Errorf("work queue %q: attribute %s is %q and must be a number of seconds", m.WorkQueue.Name, AttrVisibilityTimeout, attributes[AttrVisibilityTimeout])
 	}
 	target, count, ok := attributes.RedriveTarget()

@@ -35,6 +35,11 @@ func (id Identity) names() topology.Names {
 	return topology.Names{Topic: id.Topic, Convention: id.Convention, ConsumerGroup: id.ConsumerGroup}
 }
 
+// Custom reports whether the queues follow no convention: no name or attribute is implied, and hazards are warnings.
+func (id Identity) Custom() bool { return id.Convention == topology.Custom }
+
+func (id Identity) allowsParkedQueue() bool { return id.Custom() || id.Convention.HasParkedQueue() }
+
 func (id Identity) queueType() topology.QueueType {
 	if id.FIFO {
 		return FIFO
@@ -115,8 +120,13 @@ func (id Identity) Validate(role topology.Role) error {
 		return fmt.Errorf("topic %q: %q ends the names of FIFO queues and is added to them; set fifo = true and call the topic %q",
 			id.Topic, fifoSuffix, strings.TrimSuffix(id.Topic, fifoSuffix))
 	}
-	if err := validateText("topic", id.Topic); err != nil {
-		return err
+	switch {
+	case id.Topic != "" || role == topology.RoleWork:
+		if err := validateText("topic", id.Topic); err != nil {
+			return err
+		}
+	case !id.Custom():
+		return fmt.Errorf("topic: a %s under the %s convention belongs to a topic; set topic, or set name and convention = %q", role.Text(), convention, topology.Custom)
 	}
 	if derived := (topology.Names{Topic: id.Topic, Convention: convention}).DeadLetterQueue(); strings.Contains(derived, ".") {
 		return fmt.Errorf("convention %q: it calls the dead-letter queue %q, and names on SQS have no dots; use one of %s", convention, derived, topology.QuotedList(Conventions()))
@@ -135,7 +145,7 @@ func (id Identity) Validate(role topology.Role) error {
 			return err
 		}
 	}
-	if role == topology.RoleParked && !convention.HasParkedQueue() {
+	if role == topology.RoleParked && !id.allowsParkedQueue() {
 		return noParkedQueue(convention)
 	}
 	for _, derived := range []string{id.WorkQueueName(), id.DeadLetterQueueName(), id.ParkedQueueName()} {
@@ -171,6 +181,8 @@ func validateText(kind, name string) error {
 func (id Identity) validateSQSQueue(kind, name string) error {
 	base, fifo := strings.CutSuffix(name, fifoSuffix)
 	switch {
+	case id.Topic == "" && name != "" && id.FIFO != fifo:
+		return fmt.Errorf("%s %q: fifo is %t, and only the names of FIFO queues end in %q; change the name, or set fifo = %t", kind, name, id.FIFO, fifoSuffix, fifo)
 	case id.FIFO && !fifo:
 		return fmt.Errorf("%s %q: topic %q is FIFO, and SQS has the dead ends of a FIFO queue be FIFO too, with names that end in %q; call it %q",
 			kind, name, id.Topic, fifoSuffix, name+fifoSuffix)
@@ -189,8 +201,14 @@ func (id Identity) validateSQSQueue(kind, name string) error {
 
 // validateFailureQueue refuses a dead-letter or parked queue's name that SQS cannot have or the topic has another use for.
 func (id Identity) validateFailureQueue(role topology.Role, name string) error {
+	if id.Custom() && name == "" {
+		return fmt.Errorf("%s: the %s convention derives no names; set name", role.Text(), topology.Custom)
+	}
 	if err := id.validateSQSQueue(role.Text(), name); err != nil {
 		return err
+	}
+	if id.Custom() && name != id.WorkQueueName() {
+		return nil // no suffix is reserved
 	}
 	return id.names().ValidateSetAside(role, strings.TrimSuffix(name, fifoSuffix))
 }

@@ -100,11 +100,13 @@ func DeduplicationScopes() []string { return []string{ScopeQueue, ScopeMessageGr
 func ThroughputLimits() []string { return []string{LimitPerQueue, LimitPerGroupID} }
 
 // QueueSettings are the settings that every queue has. Zero is AWS's default, but for the retention of a dead-letter
-// or parked queue, which is [MaxRetention].
+// or parked queue under a convention, which is [MaxRetention].
 type QueueSettings struct {
 	// VisibilityTimeout is how long a received message is not received again unless that is changed; 0 is
 	// [DefaultVisibilityTimeout].
 	VisibilityTimeout time.Duration
+	// ZeroVisibility sets a visibility timeout of zero. Only [topology.Custom] allows it.
+	ZeroVisibility bool
 	// Retention is how long SQS keeps a message; after that it is deleted, silently.
 	Retention time.Duration
 	// Delay is how long a sent message waits before it is received for the first time; 0 is none.
@@ -174,7 +176,8 @@ type FailureQueue struct {
 	SourceQueue string
 	// SourceQueues are the names of those queues if there are several.
 	SourceQueues []string
-	// Sources says who decides on them; "" is [SourcesListed].
+	// Sources says who decides on them; "" is [SourcesListed]. Under [topology.Custom], "" without source queues is no
+	// redrive allow policy.
 	Sources Sources
 }
 
@@ -189,10 +192,14 @@ const (
 	SourcesAll Sources = "all"
 	// SourcesUnmanaged leaves the queue's redrive-allow policy as it is.
 	SourcesUnmanaged Sources = "unmanaged"
+	// SourcesNone allows no queue. Only [topology.Custom] has it.
+	SourcesNone Sources = "none"
 )
 
 // SourceModes lists every way, the default first.
-func SourceModes() []Sources { return []Sources{SourcesListed, SourcesAll, SourcesUnmanaged} }
+func SourceModes() []Sources {
+	return []Sources{SourcesListed, SourcesAll, SourcesUnmanaged, SourcesNone}
+}
 
 // MaxSourceQueues is how many queues a redrive-allow policy can name.
 const MaxSourceQueues = 10
@@ -211,7 +218,7 @@ func (e FailureQueue) QueueName() string {
 
 // SourceQueueNames are the names of the queues whose messages SQS moves to a dead-letter queue, as far as they are listed.
 func (e FailureQueue) SourceQueueNames() []string {
-	if len(e.SourceQueues) > 0 {
+	if len(e.SourceQueues) > 0 || e.Custom() && e.SourceQueue == "" {
 		return e.SourceQueues
 	}
 	return []string{cmp.Or(e.SourceQueue, e.WorkQueueName())}

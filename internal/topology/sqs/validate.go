@@ -20,13 +20,16 @@ func (s Spec) Validate() error {
 	if err := s.Identity.Validate(topology.RoleWork); err != nil {
 		return err
 	}
-	if err := errors.Join(s.QueueSettings.validate(s.FIFO), s.validateFailureQueues(), s.validateHandlerTimeout()); err != nil {
+	if err := errors.Join(s.QueueSettings.validate(s.Identity), s.validateFailureQueues(), s.validateHandlerTimeout()); err != nil {
 		return err
 	}
 	if err := s.validateRetry(); err != nil {
 		return err
 	}
-	return errors.Join(s.validateReceives(), s.validateRetention(), s.validateDeadLetterSize())
+	if s.Custom() {
+		return s.validateReceives() // the other checks are warnings, so that existing queues can be adopted unchanged
+	}
+	return errors.Join(s.validateReceives(), cmp.Or(s.validateDeadLetterRetention(), s.validateRetention()), s.validateDeadLetterSize())
 }
 
 // Validate refuses a dead-letter or parked queue that SQS or the convention cannot have.
@@ -43,7 +46,7 @@ func (e FailureQueue) Validate() error {
 	if err := e.validateSources(); err != nil {
 		return err
 	}
-	return e.QueueSettings.validate(e.FIFO)
+	return e.QueueSettings.validate(e.Identity)
 }
 
 func (e FailureQueue) validateSources() error {
@@ -54,10 +57,14 @@ func (e FailureQueue) validateSources() error {
 	switch {
 	case e.SourceQueue != "" && len(e.SourceQueues) > 0:
 		return fmt.Errorf("source_queue %q and source_queues: they say the same thing; name all queues in source_queues", e.SourceQueue)
-	case e.Role == topology.RoleParked && (len(names) > 0 || e.Sources != ""):
+	case e.Role == topology.RoleParked && !e.Custom() && (len(names) > 0 || e.Sources != ""):
 		return fmt.Errorf("%s %s: SQS moves no messages to a parked queue, consumers send them there; leave it out", attribute, topology.QuotedList(names))
 	case e.Sources != "" && !slices.Contains(SourceModes(), e.Sources):
 		return fmt.Errorf("allowed_sources %q: use one of %s", e.Sources, topology.QuotedList(SourceModes()))
+	case e.Sources == SourcesNone && !e.Custom():
+		return fmt.Errorf("allowed_sources %q: topic %q could not redrive to its dead-letter queue; leave it out, or set convention = %q", e.Sources, e.Topic, topology.Custom)
+	case e.Sources == SourcesListed && len(e.SourceQueueNames()) == 0:
+		return fmt.Errorf("allowed_sources %q: queue %q lists no source queue; set source_queues, or leave allowed_sources out", e.Sources, e.Name)
 	case len(names) > 0 && e.Sources != "" && e.Sources != SourcesListed:
 		return fmt.Errorf("%s %s: under allowed_sources = %q no queue is listed; leave one of them out", attribute, topology.QuotedList(names), e.Sources)
 	case len(names) > MaxSourceQueues:
@@ -81,9 +88,13 @@ func (s Spec) validateFailureQueues() error {
 	case s.DeadLetterQueue == "" && s.DeadLetterVia != "":
 		return fmt.Errorf("dead_letter_via = %q: topic %q has no dead-letter queue for messages to reach; set dead_letter_queue, or leave dead_letter_via out", s.DeadLetterVia, s.Topic)
 	case s.DeadLetterQueue == "" && !s.AllowMessageLoss:
-		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue "+
-			"(%q is its name under this convention), or accept the loss with allow_message_loss = true", s.Topic, s.DeadLetterQueueName())
-	case s.ParkedQueue != "" && !s.Convention.HasParkedQueue():
+		derived := ""
+		if name := s.DeadLetterQueueName(); name != "" {
+			derived = fmt.Sprintf(" (%q is its name under this convention)", name)
+		}
+		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue%s, "+
+			"or accept the loss with allow_message_loss = true", s.Topic, derived)
+	case s.ParkedQueue != "" && !s.allowsParkedQueue():
 		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, and unreadable messages go to the dead-letter queue", s.ParkedQueue, s.Convention.OrDefault())
 	case s.DeadLetterQueue != "" && s.DeadLetterQueue == s.ParkedQueue:
 		return fmt.Errorf("topic %q: %q is both the dead-letter queue and the parked queue; leave parked_queue out to have unreadable messages dead-lettered", s.Topic, s.ParkedQueue)
@@ -116,7 +127,7 @@ func (s Spec) validateFailureQueues() error {
 }
 
 func (s Spec) validateHandlerTimeout() error {
-	visibility := cmp.Or(s.VisibilityTimeout, DefaultVisibilityTimeout)
+	visibility := s.attributes(s.FIFO, DefaultRetention).VisibilityTimeout()
 	switch {
 	case s.HandlerTimeout < 0:
 		return fmt.Errorf("handler_timeout %s: use a positive duration, or leave it out", topology.FormatDuration(s.HandlerTimeout))
@@ -212,13 +223,18 @@ func (s Spec) validateReceives() error {
 	return nil
 }
 
-// validateRetention refuses schedules that outlive the message, and dead-letter queues in which it would be dead on arrival.
-func (s Spec) validateRetention() error {
+// validateDeadLetterRetention refuses a dead-letter queue that may delete a message as it arrives.
+func (s Spec) validateDeadLetterRetention() error {
 	if s.DeadLetterQueue != "" && s.DeadLetterRetention != 0 && s.DeadLetterRetention < s.retention() && !s.FIFO {
 		return fmt.Errorf("dead-letter queue %q keeps messages for %s and topic %q for %s: SQS counts from when a message was first sent, also in the dead-letter queue of a standard queue, "+
-			"so that it may be deleted as it arrives; raise the dead-letter queue's retention to %s or more (%s is its default)",
+			"so that it may be deleted as it arrives; raise the dead-letter queue's retention to %s or more (up to %s)",
 			s.DeadLetterQueue, topology.FormatDuration(s.DeadLetterRetention), s.Topic, topology.FormatDuration(s.retention()), topology.FormatDuration(s.retention()), topology.FormatDuration(MaxRetention))
 	}
+	return nil
+}
+
+// validateRetention refuses schedules that outlive the message.
+func (s Spec) validateRetention() error {
 	longest := s.longestLife()
 	if longest < float64(WaitsUntil(s.retention())) {
 		return nil
@@ -291,7 +307,7 @@ func (s Spec) longestLife() float64 {
 }
 
 // validate refuses settings that SQS does not take for a queue of this type.
-func (q QueueSettings) validate(fifo bool) error {
+func (q QueueSettings) validate(id Identity) error {
 	for _, d := range []struct {
 		name        string
 		value       time.Duration
@@ -317,7 +333,7 @@ func (q QueueSettings) validate(fifo bool) error {
 	if _, err := CanonicalPolicy(q.Policy); err != nil {
 		return err
 	}
-	return errors.Join(q.validateEncryption(), q.validateFIFO(fifo), ValidateTags(q.Tags))
+	return errors.Join(q.validateEncryption(), q.validateFIFO(id.FIFO), id.validateTags(q.Tags))
 }
 
 func (q QueueSettings) validateEncryption() error {
@@ -368,8 +384,8 @@ const (
 	maxTagValue = 256
 )
 
-// ValidateTags refuses tags that a queue cannot have.
-func ValidateTags(tags map[string]string) error {
+// validateTags refuses tags that a queue cannot have. Under the custom convention SQS judges their characters.
+func (id Identity) validateTags(tags map[string]string) error {
 	if len(tags) > MaxQueueTags {
 		return fmt.Errorf("tags: there are %d and a queue has at most %d, default tags included; leave %d out", len(tags), MaxQueueTags, len(tags)-MaxQueueTags)
 	}
@@ -383,7 +399,7 @@ func ValidateTags(tags map[string]string) error {
 			return fmt.Errorf("tag %q: its key has %d characters and AWS allows %d; shorten it", key, len([]rune(key)), maxTagKey)
 		case len([]rune(value)) > maxTagValue:
 			return fmt.Errorf("tag %q: its value has %d characters and AWS allows %d; shorten it", key, len([]rune(value)), maxTagValue)
-		case strings.IndexFunc(key+value, notInTag) >= 0:
+		case !id.Custom() && strings.IndexFunc(key+value, notInTag) >= 0:
 			return fmt.Errorf("tag %q = %q: tags have letters, digits, spaces and _ . : / = + - @ only; replace the others", key, value)
 		}
 	}

@@ -96,7 +96,7 @@ func TestSQSSpecRefused(t *testing.T) {
 			s.FIFO, s.DeadLetterQueue = true, "orders-dlq.fifo"
 			s.Retry = topology.RetryPolicy{MaxRetries: 20, Delays: topologytest.Durations(t, "30m"), Jitter: 0.2}
 		}, []string{"retry.max_retries 20", "one receive", "up to 12h together", "11h59m may be used", "give_up_after"}},
-		"dead-letter retention": {func(s *Spec) { s.DeadLetterRetention = 3 * topology.Day }, []string{`"orders-dlq" keeps messages for 3d`, "for 4d", "first sent", "to 4d or more", "14d is its default"}},
+		"dead-letter retention": {func(s *Spec) { s.DeadLetterRetention = 3 * topology.Day }, []string{`"orders-dlq" keeps messages for 3d`, "for 4d", "first sent", "to 4d or more", "up to 14d"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -2,6 +2,7 @@ package sqs
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -23,11 +24,13 @@ const (
 	WarnInFlight      = "waiting_in_flight"
 	WarnShortDeadLife = "short_dead_letter_retention"
 	WarnFIFORedrive   = "fifo_redrive"
+	WarnShortLife     = "short_retention"
+	WarnSmallDeadSize = "small_dead_letter_queue"
 )
 
 // WarningIDs lists the ids of all warnings.
 func WarningIDs() []string {
-	return []string{WarnFewReceives, WarnInFlight, WarnShortDeadLife, WarnFIFORedrive}
+	return []string{WarnFewReceives, WarnInFlight, WarnShortDeadLife, WarnFIFORedrive, WarnShortLife, WarnSmallDeadSize}
 }
 
 // Warnings are what works and may not be meant. Those of a topic that [SQSSpec.Validate] refuses make no sense. Of a topic that
@@ -54,7 +57,17 @@ func (s Spec) Warnings(creating bool) []Warning {
 				"From %s failing messages a second on, the queue gives out no more messages until some are through.", s.Topic, topology.FormatWait(life), MaxInFlight, rate(life)),
 		})
 	}
-	if left := float64(s.DeadLetterRetention) - life; s.DeadLetterQueue != "" && s.DeadLetterRetention > 0 && !s.FIFO && left < float64(shortLook) {
+	hazard := func(id, summary string, err error) {
+		if err != nil {
+			text := err.Error()
+			out = append(out, Warning{id, summary, strings.ToUpper(text[:1]) + text[1:] + "."})
+		}
+	}
+	hazard(WarnShortLife, "Retries may outlast the queue's retention", s.validateRetention())
+	hazard(WarnSmallDeadSize, "The dead-letter queue takes smaller messages than the topic", s.validateDeadLetterSize())
+	if err := s.validateDeadLetterRetention(); err != nil {
+		hazard(WarnShortDeadLife, "A dead letter may be deleted as it arrives", err)
+	} else if left := float64(s.DeadLetterRetention) - life; s.DeadLetterQueue != "" && s.DeadLetterRetention > 0 && !s.FIFO && left < float64(shortLook) {
 		out = append(out, Warning{
 			WarnShortDeadLife, "A dead letter may be deleted soon after it arrives",
 			fmt.Sprintf("The retries of topic %q take up to %s, and its dead-letter queue %q keeps a message for %s from when it was first sent: what used up its retries is there for %s. "+
