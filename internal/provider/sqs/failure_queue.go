@@ -63,27 +63,27 @@ func (r *failureQueueResource) Metadata(_ context.Context, _ resource.MetadataRe
 }
 
 func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	description := "The dead-letter queue of a topic on Amazon SQS: messages that failed for good wait here (retries exhausted, too old, rejected). Only the topic's work queue may redrive to it. " +
+	description := "The dead-letter queue of a topic on Amazon SQS: messages that failed for good wait here (retries exhausted, too old, rejected). By default only the topic's work queue may redrive to it; under the `custom` convention any queue may. " +
 		"It is created before the topic that points at it and outlives it on destroy."
 	derived := "orders-dlq"
 	if r.role == topology.RoleParked {
-		description = "The parked queue of a topic on Amazon SQS: messages that nobody could read wait here (a body that does not decode, a version never taught). Consumers send them here; no queue may redrive to it. " +
-			"The convention `redeliver` has one."
+		description = "The parked queue of a topic on Amazon SQS: messages that nobody could read wait here (a body that does not decode, a version never taught). Consumers send them here. " +
+			"Under the `redeliver` convention no queue may redrive to it; under `custom` it has no implied attributes."
 		derived = "orders-parked"
 	}
 	resp.Schema = schema.Schema{
 		MarkdownDescription: description,
 		Attributes: sqsPartAttributes(ctx, "the "+r.noun(), "convention=...&consumer_group=...&topic=...", sqstopology.MaxRetention, map[string]schema.Attribute{
 			"topic": schema.StringAttribute{
-				Required: true, MarkdownDescription: "The topic's name. Changing it replaces the queue, unless `name` stays the same.",
+				Optional: true, MarkdownDescription: "The topic's name. Required unless the convention is `custom`. Changing it replaces the queue, unless `name` stays the same.",
 			},
 			"name": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1)},
-				MarkdownDescription: "The queue's name, with the suffix `.fifo` where it is a FIFO queue. Defaults to what the convention derives from the topic, such as `" + derived + "`. Changing it replaces the queue.",
+				MarkdownDescription: "The queue's name, with the suffix `.fifo` where it is a FIFO queue. Defaults to what the convention derives from the topic, such as `" + derived + "`; required under `custom`. Changing it replaces the queue.",
 			},
 			"source_queue": schema.StringAttribute{
 				Optional:            true,
-				MarkdownDescription: "The name of the only queue that may redrive to this one, where it is not the topic's work queue. A parked queue takes none.",
+				MarkdownDescription: "The name of the only queue that may redrive to this one, where it is not the topic's work queue. A parked queue takes none unless the convention is `custom`.",
 			},
 			"source_queues": schema.SetAttribute{
 				Optional: true, ElementType: types.StringType, Validators: []validator.Set{setvalidator.SizeAtLeast(1)},
@@ -91,8 +91,8 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 			},
 			"allowed_sources": schema.StringAttribute{
 				Optional: true, Validators: tfutil.OneOf(sqstopology.SourceModes()),
-				MarkdownDescription: "Which queues may redrive to this one: `listed` (those in `source_queues` or `source_queue`, else the topic's work queue; the default), `all` (every queue of the account and region) or " +
-					"`unmanaged` (the queue's `RedriveAllowPolicy` is left as it is).",
+				MarkdownDescription: "Which queues may redrive to this one: `listed` (those in `source_queues` or `source_queue`, else the topic's work queue; the default), `all` (every queue of the account and region), " +
+					"`unmanaged` (the queue's `RedriveAllowPolicy` is left as it is) or `none` (`custom` only). Under `custom`, a queue that lists no sources has no `RedriveAllowPolicy` by default.",
 			},
 		}),
 	}
@@ -126,7 +126,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 	if plan == nil {
 		r.rt.planDestroy(ctx, &state.partModel, &resp.Diagnostics)
 		if r.role == topology.RoleDeadLetter {
-			r.rt.refuseRedriven(ctx, state, state.identityOf(state.Topic).WorkQueueName(), &resp.Diagnostics)
+			r.rt.refuseRedriven(ctx, &state.partModel, state.Name.ValueString(), state.identityOf(state.Topic).WorkQueueName(), &resp.Diagnostics)
 		}
 		return
 	}
@@ -167,7 +167,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 	p.nameKnown(plan.Name, func() string { return r.importID(plan) })
 	p.settle(ctx, plan.Name.ValueString(), attributes)
 	if attributes != nil && r.role == topology.RoleDeadLetter {
-		if !plan.FIFO.ValueBool() {
+		if !plan.FIFO.ValueBool() && !plan.custom() { // a custom topic has a warning that can be acknowledged
 			for _, source := range r.spec(ctx, plan, p.place).SourceQueueNames() {
 				p.warnOfRetention(ctx, source, attributes.Retention())
 			}
@@ -241,10 +241,12 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 		return
 	}
 	if imported {
-		state.recogniseSettings(live.Attributes, r.role)
+		end := sqstopology.FailureQueueOf(place.in(state.identityOf(state.Topic)), r.role, state.Name.ValueString(), live.Attributes)
+		state.recogniseSettings(end.QueueSettings)
+		state.AllowedSources = tfutil.OptionalText(string(end.Sources))
 		state.recogniseTags(r.rt, live.Tags)
 		markImported(ctx, !state.AccessPolicy.IsNull(), resp)
-		switch sources := r.spec(ctx, &state, place).SourceQueuesIn(live.Attributes); len(sources) {
+		switch sources := end.SourceQueues; len(sources) {
 		case 0:
 		case 1:
 			state.SourceQueue = types.StringValue(sources[0])
@@ -292,17 +294,15 @@ func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRe
 
 func (r *failureQueueResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	m := sqsFailureQueueModel{partModel: nullSQSPart(), SourceQueues: types.SetNull(types.StringType)}
-	id := failureQueueForm.ImportText(ctx, req, &resp.Diagnostics)
-	topic, err := m.importSQS(ctx, r.rt, id, r.role)
-	if tfutil.AddError(&resp.Diagnostics, "Invalid import id", err); err != nil {
-		return
+	id, err := r.rt.resolveImport(ctx, failureQueueForm.ImportText(ctx, req, &resp.Diagnostics), r.role)
+	if tfutil.AddError(&resp.Diagnostics, "Invalid import id", err); err == nil {
+		resp.Diagnostics.Append(resp.State.Set(ctx, r.imported(id))...)
 	}
-	_, queue, err := sqstopology.ParseARN(m.ARN.ValueString())
-	if tfutil.AddError(&resp.Diagnostics, "Invalid import id", err); err != nil {
-		return
-	}
-	m.Topic, m.Name = topic, types.StringValue(queue)
-	m.ID = types.StringValue(r.importID(&m))
-	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
+}
+
+// imported is the state of an import before its first refresh.
+func (r *failureQueueResource) imported(q importedQueue) *sqsFailureQueueModel {
+	m := &sqsFailureQueueModel{partModel: q.part(), Topic: tfutil.OptionalText(q.Topic), Name: types.StringValue(q.name), SourceQueues: types.SetNull(types.StringType)}
+	m.ID = types.StringValue(r.importID(m))
+	return m
 }

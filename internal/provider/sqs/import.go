@@ -92,50 +92,62 @@ func parseSQSImport(text string, params ...string) (sqsImport, error) {
 	return id, nil
 }
 
-// importSQS reads an import id into the attributes of the identity, and says whose topic's the queue is.
-func (m *partModel) importSQS(ctx context.Context, rt *runtime, text string, role topology.Role) (topic types.String, err error) {
+// importedQueue is the queue that an import or a moved block names.
+type importedQueue struct {
+	sqstopology.Identity
+	name string
+}
+
+// part is a model that has only the queue's identity.
+func (q importedQueue) part() partModel {
+	m := nullSQSPart()
+	m.Convention, m.ConsumerGroup = types.StringValue(string(q.Convention)), tfutil.OptionalText(q.ConsumerGroup)
+	m.FIFO, m.ARN = types.BoolValue(q.FIFO), types.StringValue(q.ARN(q.name))
+	return m
+}
+
+// resolveImport finds the queue that an import id names.
+func (rt *runtime) resolveImport(ctx context.Context, text string, role topology.Role) (q importedQueue, err error) {
 	params := []string{"convention", "consumer_group"}
 	if role != topology.RoleWork {
 		params = append(params, "topic")
 	}
 	id, err := parseSQSImport(text, params...)
 	if err != nil {
-		return topic, err
+		return q, err
 	}
 	convention, err := topology.ParseConvention(id.params["convention"])
 	if err != nil {
-		return topic, err
+		return q, err
 	}
 	place, err := rt.sqsPlace(ctx)
 	if err != nil {
-		return topic, err
+		return q, err
 	}
 	if id.region != "" && id.region != place.where.Region || id.account != "" && id.account != place.where.Account {
-		return topic, fmt.Errorf("import id %q names a queue that is elsewhere: the provider works on region %s of account %s; use a provider for that place (provider = redeliver.ALIAS)",
+		return q, fmt.Errorf("import id %q names a queue that is elsewhere: the provider works on region %s of account %s; use a provider for that place (provider = redeliver.ALIAS)",
 			text, place.where.Region, place.where.Account)
 	}
-	arn := place.where.ARN(id.queue)
-	where, _, err := sqstopology.ParseARN(arn)
-	if err != nil {
-		return topic, err
+	return queueAt(place.where.ARN(id.queue), role, topology.Names{Topic: id.params["topic"], Convention: convention, ConsumerGroup: id.params["consumer_group"]})
+}
+
+// queueAt identifies the queue of an ARN. If given has no topic, the topic is read from the queue's name.
+func queueAt(arn string, role topology.Role, given topology.Names) (q importedQueue, err error) {
+	if q.Identity, q.name, err = sqstopology.ParseARN(arn); err != nil {
+		return q, err
 	}
-	group := id.params["consumer_group"]
-	name, is, _, ok := sqstopology.TopicOf(convention, group, id.queue)
-	switch given := id.params["topic"]; {
-	case given != "":
-		name = given
+	q.Topic, q.Convention, q.ConsumerGroup = given.Topic, given.Convention, given.ConsumerGroup
+	topic, is, _, ok := sqstopology.TopicOf(q.Convention, q.ConsumerGroup, q.name)
+	switch {
+	case q.Topic != "", q.Custom() && role != topology.RoleWork:
 	case ok && is == role:
+		q.Topic = topic
 	case ok && is != topology.RoleWork:
-		return topic, fmt.Errorf("queue %q is by its name the %s of topic %q: import it as that", id.queue, (&failureQueueResource{role: is}).typeName(), name)
+		return q, fmt.Errorf("queue %q is by its name the %s of topic %q: import it as that, or as %[1]s?convention=custom", q.name, (&failureQueueResource{role: is}).typeName(), topic)
 	case role == topology.RoleWork:
-		return topic, fmt.Errorf("queue %q cannot be the work queue of a topic under the %s convention", id.queue, convention)
+		return q, fmt.Errorf("queue %q cannot be the work queue of a topic under the %s convention; import it as %[1]s?convention=custom", q.name, q.Convention)
 	default:
-		return topic, fmt.Errorf("queue %q has no name that the %s convention derives from a topic; say whose it is: %s?topic=TOPIC", id.queue, convention, id.queue)
+		return q, fmt.Errorf("queue %q has no name that the %s convention derives from a topic; say whose it is: %[1]s?topic=TOPIC, or import it as %[1]s?convention=custom", q.name, q.Convention)
 	}
-	identity := sqstopology.Identity{Topic: name, Convention: convention, ConsumerGroup: group, FIFO: where.FIFO}
-	if err := identity.Validate(role); err != nil {
-		return topic, err
-	}
-	m.Convention, m.FIFO, m.ConsumerGroup, m.ARN = types.StringValue(string(convention)), types.BoolValue(where.FIFO), tfutil.OptionalText(group), types.StringValue(arn)
-	return types.StringValue(name), nil
+	return q, q.Validate(role)
 }

@@ -110,6 +110,10 @@ func (l *listResource) find(ctx context.Context, config tfsdk.Config, diags *dia
 		}
 		return nil
 	}
+	if part.custom() {
+		diags.AddError("Could not list", "Lists recognise queues by their names, and the custom convention derives none. Set another convention in the list, or run redeliver import-config --sqs.")
+		return nil
+	}
 	names, err := place.client.Names(ctx, m.NamePrefix.ValueString())
 	if tfutil.AddError(diags, "Could not list", err); err != nil {
 		return nil

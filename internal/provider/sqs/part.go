@@ -64,14 +64,19 @@ func sqsPartAttributes(ctx context.Context, object, params string, retention tim
 		}
 		return schema.StringAttribute{Optional: true, Validators: tfutil.DurationText(), MarkdownDescription: text}
 	}
+	retentionDefault := "`" + topology.FormatDuration(retention) + "`"
+	if retention != sqstopology.DefaultRetention {
+		retentionDefault += ", or under the `custom` convention to `" + topology.FormatDuration(sqstopology.DefaultRetention) + "`"
+	}
 	attributes := map[string]schema.Attribute{
 		"id": schema.StringAttribute{
 			Computed:            true,
 			MarkdownDescription: "The identifier the resource is imported by: the queue's ARN, with `?" + params + "` where needed. Its name or URL does as well.",
 		},
 		"convention": schema.StringAttribute{
-			Optional: true, Computed: true, Validators: tfutil.OneOf(topology.Conventions()),
-			MarkdownDescription: "The naming scheme: `redeliver` or `shove`; the others put dots into names, which SQS cannot hold. Defaults to the provider's. Changing it replaces the resource.",
+			Optional: true, Computed: true, Validators: tfutil.OneOf(topology.ConventionsAndCustom()),
+			MarkdownDescription: "The naming scheme: `redeliver`, `shove`, or `custom`, which implies no names or attributes; the others put dots into names, which SQS does not allow. " +
+				"Defaults to the provider's. Changing it replaces the resource, except to or from `custom`.",
 		},
 		"consumer_group": schema.StringAttribute{
 			Optional: true, Computed: true,
@@ -83,7 +88,7 @@ func sqsPartAttributes(ctx context.Context, object, params string, retention tim
 		},
 		"visibility_timeout": length("How long a message that was received is not received again, unless its consumer says otherwise. Consumers of this project extend it while a handler runs.", sqstopology.DefaultVisibilityTimeout),
 		"retention": length("How long SQS keeps a message, from when it was first sent (on a standard queue also in the dead-letter queue); then it is deleted silently. "+
-			"`"+topology.FormatDuration(sqstopology.MinRetention)+"` to `"+topology.FormatDuration(sqstopology.MaxRetention)+"`.", retention),
+			"`"+topology.FormatDuration(sqstopology.MinRetention)+"` to `"+topology.FormatDuration(sqstopology.MaxRetention)+"`. Defaults to "+retentionDefault+".", 0),
 		"delay":        length("How long a message that was sent waits before it is received for the first time, at most `"+topology.FormatDuration(sqstopology.MaxQueueDelay)+"`. Defaults to none.", 0),
 		"receive_wait": length("How long a receive that does not say so itself waits for a message, at most `"+topology.FormatDuration(sqstopology.MaxReceiveWait)+"`. Consumers of this project say it. Defaults to not at all.", 0),
 		"max_message_size": schema.Int64Attribute{
@@ -183,6 +188,9 @@ func (m *partModel) identityOf(topic types.String) sqstopology.Identity {
 	}
 }
 
+// custom reports whether the queue follows no convention.
+func (m *partModel) custom() bool { return m.Convention.ValueString() == string(topology.Custom) }
+
 // params are the import id's parameters that tell the identity from the default.
 func (m *partModel) params() map[string]string {
 	return tfutil.NamesParams(m.Convention, m.ConsumerGroup)
@@ -199,13 +207,18 @@ func (m *partModel) settings(ctx context.Context, diags *diag.Diagnostics) (q sq
 			return q, false
 		}
 	}
+	noZero := "every message would be received again at once"
+	if m.custom() || m.Convention.IsUnknown() {
+		noZero = ""
+	}
+	visibility := lengthOf(path.Root("visibility_timeout"), m.VisibilityTimeout, noZero, diags)
 	return sqstopology.QueueSettings{
-		VisibilityTimeout: lengthOf(path.Root("visibility_timeout"), m.VisibilityTimeout, "every message would be received again at once", diags),
-		Retention:         lengthOf(path.Root("retention"), m.Retention, "SQS keeps messages a minute at least", diags),
-		Delay:             lengthOf(path.Root("delay"), m.Delay, "", diags),
-		ReceiveWait:       lengthOf(path.Root("receive_wait"), m.ReceiveWait, "", diags),
-		MaxMessageSize:    int(m.MaxMessageSize.ValueInt64()),
-		SSE:               m.Encryption.ValueString(), KMSKey: m.KMSKey.ValueString(),
+		VisibilityTimeout: visibility, ZeroVisibility: visibility == 0 && !m.VisibilityTimeout.IsNull(),
+		Retention:      lengthOf(path.Root("retention"), m.Retention, "SQS keeps messages a minute at least", diags),
+		Delay:          lengthOf(path.Root("delay"), m.Delay, "", diags),
+		ReceiveWait:    lengthOf(path.Root("receive_wait"), m.ReceiveWait, "", diags),
+		MaxMessageSize: int(m.MaxMessageSize.ValueInt64()),
+		SSE:            m.Encryption.ValueString(), KMSKey: m.KMSKey.ValueString(),
 		KMSDataKeyReuse:           lengthOf(path.Root("kms_data_key_reuse"), m.KMSDataKeyReuse, "SQS uses a data key for a minute at least", diags),
 		ContentBasedDeduplication: m.ContentBasedDeduplication.ValueBool(),
 		DeduplicationScope:        m.DeduplicationScope.ValueString(), ThroughputLimit: m.ThroughputLimit.ValueString(),
@@ -229,8 +242,7 @@ func lengthOf(at path.Path, text types.String, noZero string, diags *diag.Diagno
 }
 
 // recogniseSettings fills in the settings of a queue that is being imported: those that are not what they are by default.
-func (m *partModel) recogniseSettings(live sqstopology.Attributes, role topology.Role) {
-	q := sqstopology.SettingsOf(live, role)
+func (m *partModel) recogniseSettings(q sqstopology.QueueSettings) {
 	length := func(d time.Duration) types.String {
 		if d == 0 {
 			return types.StringNull()
@@ -238,6 +250,9 @@ func (m *partModel) recogniseSettings(live sqstopology.Attributes, role topology
 		return types.StringValue(topology.FormatDuration(d))
 	}
 	m.VisibilityTimeout, m.Retention, m.Delay = length(q.VisibilityTimeout), length(q.Retention), length(q.Delay)
+	if q.ZeroVisibility {
+		m.VisibilityTimeout = types.StringValue(topology.FormatDuration(0))
+	}
 	m.ReceiveWait, m.KMSDataKeyReuse = length(q.ReceiveWait), length(q.KMSDataKeyReuse)
 	if q.MaxMessageSize != 0 {
 		m.MaxMessageSize = types.Int64Value(int64(q.MaxMessageSize))

@@ -48,9 +48,12 @@ func (rt *runtime) beginSQSPlan(ctx context.Context, req resource.ModifyPlanRequ
 	plan.TagsAll = rt.mergedTags(plan.Tags)
 	p.known = plan.resolve(rt, before)
 	if before != nil {
-		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{
-			"convention": {before.Convention, plan.Convention}, "consumer_group": {before.ConsumerGroup, plan.ConsumerGroup}, "fifo": {before.FIFO, plan.FIFO},
-		})
+		replacing := map[string][2]attr.Value{"fifo": {before.FIFO, plan.FIFO}}
+		if !before.custom() && !plan.custom() { // a queue enters or leaves a convention in place, if its name stays
+			replacing["convention"] = [2]attr.Value{before.Convention, plan.Convention}
+			replacing["consumer_group"] = [2]attr.Value{before.ConsumerGroup, plan.ConsumerGroup}
+		}
+		tfutil.ReplaceChanged(resp, replacing)
 		if sameAccessPolicy(before.AccessPolicy, plan.AccessPolicy) {
 			plan.AccessPolicy = before.AccessPolicy // it is written in another way
 		}
@@ -120,7 +123,12 @@ func (p *planning) settle(ctx context.Context, name string, attributes sqstopolo
 	}
 	managed := attributes.Managed()
 	if p.before != nil {
-		managed = attributes.ManagedOn(tfutil.MapOf(ctx, p.before.Attributes))
+		had := tfutil.MapOf(ctx, p.before.Attributes)
+		managed = attributes.ManagedOn(had)
+		const allow = sqstopology.AttrRedriveAllowPolicy
+		if _, set := attributes[allow]; !set && p.plan.custom() && had[allow] != "" && len(p.resp.RequiresReplace) == 0 {
+			managed[allow] = had[allow] // shown, and left as it is
+		}
 	}
 	p.plan.Attributes = tfutil.StringMap(managed)
 	if p.place.client == nil || p.before != nil || !p.rt.AsksLive(false) {

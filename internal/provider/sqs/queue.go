@@ -11,6 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
@@ -162,7 +163,8 @@ func (rt *runtime) readSQS(ctx context.Context, m *partModel, name string, diags
 	rt.noteSQS(address.ARN, live.Attributes)
 	m.ARN, m.URL = types.StringValue(address.ARN), types.StringValue(address.URL)
 	shown := live.Attributes.Managed()
-	if imported := m.Attributes.IsNull(); m.AccessPolicy.IsNull() && !imported {
+	importsPolicy := m.Attributes.IsNull() && sqstopology.SettingsOf(live.Attributes, topology.RoleWork).Policy != ""
+	if m.AccessPolicy.IsNull() && !importsPolicy {
 		delete(shown, sqstopology.AttrPolicy) // somebody else's
 	}
 	m.Attributes, m.TagsAll = tfutil.StringMap(shown), tfutil.StringMap(live.Tags)

@@ -3,6 +3,7 @@ package sqs
 import (
 	"context"
 
+	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -19,6 +20,7 @@ func Service() tfutil.Service {
 			return rt, rt.configureSQS(ctx, object, s.Version)
 		},
 		Resources:     []func() resource.Resource{newTopicResource, newDeadLetterQueueResource, newParkedQueueResource},
+		DataSources:   []func() datasource.DataSource{newQueueDataSource, newTopologyDataSource},
 		ListResources: listResources(),
 	}
 }

@@ -35,6 +35,7 @@ func newTopicResource() resource.Resource { return &topicResource{} }
 
 func (*topicResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
 	resp.TypeName = topicTypeName
+	resp.ResourceBehavior.MutableIdentity = true // which names the convention
 }
 
 func (r *topicResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
@@ -50,6 +51,9 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	}
 	if plan == nil {
 		r.rt.planDestroy(ctx, &state.partModel, &resp.Diagnostics)
+		if state.custom() { // it may be the dead-letter queue of other topics
+			r.rt.refuseRedriven(ctx, &state.partModel, state.workQueue().ValueString(), "", &resp.Diagnostics)
+		}
 		return
 	}
 	var before *partModel
@@ -227,6 +231,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		state.recogniseTags(r.rt, live.Tags)
 		markImported(ctx, !state.AccessPolicy.IsNull(), resp)
 		r.recogniseParked(ctx, place, &state)
+		r.recogniseDeadLetterKey(ctx, place, &state)
 		if spec, known := state.spec(ctx, place, &resp.Diagnostics); known && spec.Validate() == nil {
 			r.fill(&state, spec, &resp.Diagnostics)
 		}
@@ -244,6 +249,16 @@ func (r *topicResource) recogniseParked(ctx context.Context, place location, sta
 	}
 	if _, err := place.client.Attributes(ctx, place.address(parked)); err == nil {
 		state.ParkedQueue = types.StringValue(parked)
+	}
+}
+
+// recogniseDeadLetterKey finds the KMS key of the dead-letter queue of a custom topic that is being imported.
+func (r *topicResource) recogniseDeadLetterKey(ctx context.Context, place location, state *topicModel) {
+	if !state.custom() || state.DeadLetterQueue.IsNull() {
+		return
+	}
+	if live, err := place.client.Attributes(ctx, place.address(state.DeadLetterQueue.ValueString())); err == nil {
+		state.DeadLetterKMSKey = tfutil.OptionalText(live.Attributes[sqstopology.AttrKMSKey])
 	}
 }
 
@@ -278,14 +293,18 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 
 func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	m := topicModel{
-		partModel: nullSQSPart(), Retry: types.ObjectNull(sqsRetryAttrTypes), AllowMessageLoss: types.BoolValue(false), AcknowledgeWarnings: types.SetNull(types.StringType),
+	id, err := r.rt.resolveImport(ctx, topicForm.ImportText(ctx, req, &resp.Diagnostics), topology.RoleWork)
+	if tfutil.AddError(&resp.Diagnostics, "Invalid import id", err); err == nil {
+		resp.Diagnostics.Append(resp.State.Set(ctx, r.imported(id))...)
 	}
-	topic, err := m.importSQS(ctx, r.rt, topicForm.ImportText(ctx, req, &resp.Diagnostics), topology.RoleWork)
-	if tfutil.AddError(&resp.Diagnostics, "Invalid import id", err); err != nil {
-		return
+}
+
+// imported is the state of an import before its first refresh.
+func (r *topicResource) imported(q importedQueue) *topicModel {
+	m := &topicModel{
+		partModel: q.part(), Name: types.StringValue(q.Topic), Retry: types.ObjectNull(sqsRetryAttrTypes),
+		AllowMessageLoss: types.BoolValue(false), AcknowledgeWarnings: types.SetNull(types.StringType),
 	}
-	m.Name = topic
-	m.ID = types.StringValue(r.importID(&m))
-	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
+	m.ID = types.StringValue(r.importID(m))
+	return m
 }

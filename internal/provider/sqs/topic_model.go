@@ -59,7 +59,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			},
 			"dead_letter_queue": schema.StringAttribute{
 				Optional: true,
-				MarkdownDescription: "The name of the queue for messages that failed for good: the `name` of a `redeliver_sqs_dead_letter_queue`. " +
+				MarkdownDescription: "The name of the queue for messages that failed for good: the `name` of a `redeliver_sqs_dead_letter_queue`, or of a `custom` topic's queue. " +
 					"A topic without one is refused unless `allow_message_loss` is true.",
 			},
 			"parked_queue": schema.StringAttribute{
@@ -176,29 +176,16 @@ func (m *topicModel) workQueue() types.String {
 	return types.StringValue(m.identityOf(m.Name).WorkQueueName())
 }
 
-// recognise fills in what SQS tells about a topic that is being imported. Delays are in no queue: what is chosen is what a
-// message waits that nobody does anything about, so that the configuration which the command line writes down is valid, and
-// says what to look at: cut to what as many retries can wait.
+// recognise fills in what SQS tells about a topic that is being imported.
 func (m *topicModel) recognise(live sqstopology.Attributes) {
-	m.recogniseSettings(live, topology.RoleWork)
-	arn, count, ok := live.RedriveTarget()
-	if !ok {
-		m.AllowMessageLoss, m.Retry = types.BoolValue(true), sqsRetried(0, "")
-		return
-	}
-	if _, queue, err := sqstopology.ParseARN(arn); err == nil {
-		m.DeadLetterQueue = types.StringValue(queue)
-	}
-	m.Retry = sqsRetried(count-1, topology.FormatDuration(live.IdleWait(max(1, count-1), topology.DefaultJitter)))
-}
-
-// sqsRetried is the retry policy of a topic whose messages are retried so often, after this delay.
-func sqsRetried(maxRetries int, delay string) types.Object {
+	spec := sqstopology.SpecOf(m.identityOf(m.Name), live)
+	m.recogniseSettings(spec.QueueSettings)
+	m.DeadLetterQueue, m.AllowMessageLoss = tfutil.OptionalText(spec.DeadLetterQueue), types.BoolValue(spec.AllowMessageLoss)
 	delays := types.ListNull(types.StringType)
-	if maxRetries > 0 {
-		delays = types.ListValueMust(types.StringType, []attr.Value{types.StringValue(delay)})
+	if len(spec.Retry.Delays) > 0 {
+		delays = types.ListValueMust(types.StringType, []attr.Value{types.StringValue(topology.FormatDuration(spec.Retry.Delays[0]))})
 	}
-	return types.ObjectValueMust(sqsRetryAttrTypes, map[string]attr.Value{
-		"max_retries": types.Int64Value(int64(maxRetries)), "delays": delays, "give_up_after": types.StringNull(), "jitter": types.Float64Null(),
+	m.Retry = types.ObjectValueMust(sqsRetryAttrTypes, map[string]attr.Value{
+		"max_retries": types.Int64Value(int64(spec.Retry.MaxRetries)), "delays": delays, "give_up_after": types.StringNull(), "jitter": types.Float64Null(),
 	})
 }
