@@ -15,6 +15,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
@@ -23,10 +24,14 @@ import (
 // imports has the command line plan what import-config wrote: it imports n resources and changes nothing.
 func (b *onSQS) imports(n int, config string) {
 	b.t.Helper()
-	out := b.planAt(fmt.Sprintf("{\n  sqs = { region = %q, account_id = %q }\n}", b.service.Region(), b.service.Account()), config)
+	out := b.planAt(b.providerBlock(), config)
 	if want := fmt.Sprintf("Plan: %d to import, 0 to add, 0 to change, 0 to destroy", n); !strings.Contains(out, want) {
 		b.t.Errorf("%q is not in:\n%s\n%s", want, out, config)
 	}
+}
+
+func (b *onSQS) providerBlock() string {
+	return fmt.Sprintf("{\n  sqs = { region = %q, account_id = %q }\n}", b.service.Region(), b.service.Account())
 }
 
 // found runs import-config for the queues of the test.
@@ -111,31 +116,22 @@ func TestImportConfigSQSOfAnAccount(t *testing.T) {
 	put("-twin", redrive(b.spec.Topic+"-twin-failed"))
 	// One that takes the messages of a queue that is not the topic's after which it is named.
 	put("-lent-dlq", takes("-mails"))
-	r := b.found().exits(0).says("7 topics in region", "?topic=", fmt.Sprintf("source_queue = %q", b.spec.Topic+"-mails"), `"eu"`, b.spec.Topic+"_2").lacks("#", "-alone")
-	b.imports(14, r.out)
+	r := b.found().exits(0).says("8 topics in region", "15 of 15 queues", "?topic=", fmt.Sprintf("source_queue = %q", b.spec.Topic+"-mails"), `"eu"`, b.spec.Topic+"_2").lacks("#")
+	b.imports(15, r.out)
 
-	// Two topics share one that takes everything: it cannot be imported without a change, and they can.
-	put("-both", sqstopology.Attributes{sqstopology.AttrRetention: "1209600"})
-	put("-one", redrive(b.spec.Topic+"-both"))
-	put("-two", redrive(b.spec.Topic+"-both"))
-	// One whose dead letters die before they can be looked at cannot be imported at all.
-	put("-short-dlq", sqstopology.Attributes{sqstopology.AttrRetention: "60"})
-	put("-short", redrive(b.spec.Topic+"-short-dlq"))
-	r = b.found().exits(0).says("10 topics in region")
-	for _, want := range []string{`-both" is left out: as a redeliver_sqs_dead_letter_queue`, "RedriveAllowPolicy", `-short" is left out`, "retention"} {
-		if !strings.Contains(r.err, want) || !strings.Contains(r.out, want) {
-			t.Errorf("%q is not said twice:\n%s\n%s", want, r.out, r.err)
-		}
-	}
-	b.imports(16, r.out)
-
+	// Without the custom convention, the other queues are listed.
 	r = b.found("--convention", "shove", "-o", "json").exits(0)
 	var said struct {
-		Region, Account, Config string
-		Topics, Notes           []string
+		Region, Account string
+		Queues          []string
+		Skipped         []importconfig.Skipped
 	}
-	if err := json.Unmarshal([]byte(r.out), &said); err != nil || said.Region != b.service.Region() || said.Account != b.service.Account() || len(said.Notes) == 0 || len(said.Topics) < 5 {
-		t.Errorf("%v: %+v", err, said)
+	err := json.Unmarshal([]byte(r.out), &said)
+	if err != nil || said.Region != b.service.Region() || said.Account != b.service.Account() || len(said.Queues) != 13 || len(said.Skipped) != 2 {
+		t.Fatalf("%v: %+v", err, said)
+	}
+	if first := said.Skipped[0]; first.Queue != b.spec.Topic+"-alone" || !strings.Contains(first.Reason, "--convention custom") {
+		t.Errorf("the first skipped queue is %+v", first)
 	}
 }
 
@@ -143,9 +139,9 @@ func TestImportConfigSQSOfAnAccount(t *testing.T) {
 func TestImportConfigSQSDenied(t *testing.T) {
 	b := setupSQS(t, sqstest.Local(t))
 	denying := func(action, of string) string { return "--endpoint=" + denied(t, b.service.Endpoint(), action, of) }
-	r := b.found(denying("GetQueueAttributes", "-parked")).exits(0).says("# cannot read", b.m.Parked.Name, "sqs:GetQueueAttributes", "1 topic in").lacks("redeliver_sqs_parked_queue")
+	r := b.found(denying("GetQueueAttributes", "-parked")).exits(0).says("may not read", b.m.Parked.Name, "sqs:GetQueueAttributes", "1 topic in", "2 of 3 queues").lacks("redeliver_sqs_parked_queue")
 	b.imports(2, r.out)
-	r = b.found(denying("ListQueueTags", "-dlq")).exits(0).says("tags cannot be read", b.m.DeadLetter.Name, "sqs:ListQueueTags").lacks("redeliver_sqs_dead_letter_queue")
+	r = b.found(denying("ListQueueTags", "-dlq")).exits(0).says("may not read", b.m.DeadLetter.Name, "sqs:ListQueueTags").lacks("redeliver_sqs_dead_letter_queue")
 	b.imports(2, r.out)
 	b.found(denying("ListQueues", "")).exits(2).says("listing the queues of region us-east-1", "AccessDenied", "the credentials lack sqs:ListQueues").lacks("Terraform")
 }

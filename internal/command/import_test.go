@@ -33,6 +33,12 @@ func (b *bundle) plan(config string) string {
 // planAt does with a provider that is configured.
 func (b *bundle) planAt(block, config string) string {
 	b.t.Helper()
+	return b.terraform(block, config, "plan", "-no-color", "-input=false")
+}
+
+// terraform runs the command line on a configuration, with this provider block.
+func (b *bundle) terraform(block, config string, args ...string) string {
+	b.t.Helper()
 	terraform := os.Getenv("TF_ACC_TERRAFORM_PATH")
 	for _, name := range []string{"terraform", "tofu"} {
 		if terraform == "" {
@@ -54,7 +60,7 @@ func (b *bundle) planAt(block, config string) string {
 	b.write("cli.tfrc", []byte(fmt.Sprintf("provider_installation {\n  dev_overrides { \"redeliver/redeliver\" = %q }\n  direct {}\n}\n", filepath.Dir(binary))))
 	b.write("main.tf", []byte("terraform {\n  required_providers {\n    redeliver = { source = \"redeliver/redeliver\" }\n  }\n}\nprovider \"redeliver\" "+block+"\n"))
 	b.write("imported.tf", []byte(config))
-	cmd := exec.CommandContext(b.t.Context(), terraform, "plan", "-no-color", "-input=false")
+	cmd := exec.CommandContext(b.t.Context(), terraform, args...)
 	cmd.Dir = b.dir
 	for _, variable := range b.env {
 		if !strings.HasPrefix(variable, "TF_") {
@@ -64,7 +70,7 @@ func (b *bundle) planAt(block, config string) string {
 	cmd.Env = append(cmd.Env, "TF_CLI_CONFIG_FILE="+filepath.Join(b.dir, "cli.tfrc"), "CHECKPOINT_DISABLE=1")
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		b.t.Fatalf("terraform plan: %v\n%s\n%s", err, out, config)
+		b.t.Fatalf("terraform %s: %v\n%s\n%s", args[0], err, out, config)
 	}
 	return string(out)
 }

@@ -140,7 +140,7 @@ func (v *regionState) others(all []foundTopic) {
 			if t.work == "" || v.queues[target] == nil || owner[target] != nil {
 				continue
 			}
-			if _, differs := v.end(t.Identity, topology.RoleDeadLetter, target); fits && differs != "" {
+			if fits && v.failureQueue(t.Identity, topology.RoleDeadLetter, target).mismatch != nil {
 				continue
 			}
 			t.other, owner[target] = target, t
@@ -151,55 +151,4 @@ func (v *regionState) others(all []foundTopic) {
 			t.deadLetter = ""
 		}
 	}
-}
-
-// end is a dead-letter or parked queue as it would be configured, and why it cannot be, where it cannot.
-func (v *regionState) end(id sqstopology.Identity, role topology.Role, name string) (end sqstopology.FailureQueue, differs string) {
-	live := v.queues[name]
-	end = sqstopology.FailureQueue{Identity: id, QueueSettings: sqstopology.SettingsOf(live, role), Role: role}
-	if name != end.QueueName() {
-		end.Name = name
-	}
-	end.SourceQueues = end.SourceQueuesIn(live)
-	attributes, err := end.Attributes()
-	if err != nil {
-		return end, err.Error()
-	}
-	return end, differences(attributes, live)
-}
-
-// spec is a topic as it would be configured, and why it cannot be, where it cannot.
-func (v *regionState) spec(t foundTopic) (spec sqstopology.Spec, differs string) {
-	live := v.queues[t.work]
-	spec = sqstopology.Spec{Identity: t.Identity, QueueSettings: sqstopology.SettingsOf(live, topology.RoleWork)}
-	spec.Retry.Jitter = topology.DefaultJitter
-	arn, count, ok := live.RedriveTarget()
-	if spec.AllowMessageLoss = !ok; ok {
-		if _, queue, err := sqstopology.ParseARN(arn); err == nil {
-			spec.DeadLetterQueue = queue
-		}
-		if spec.Retry.MaxRetries = count - 1; count > 1 {
-			spec.Retry.Delays = append(spec.Retry.Delays, live.IdleWait(count-1, topology.DefaultJitter))
-		}
-		if end := v.queues[v.target(t.work)]; end != nil {
-			spec.DeadLetterRetention, spec.DeadLetterMessageSize = end.Retention(), end.MaxMessageSize()
-		}
-	}
-	if parked := t.ParkedQueueName(); v.urls[parked] != "" {
-		spec.ParkedQueue = parked
-	}
-	attributes, err := spec.Attributes()
-	if err != nil {
-		return spec, err.Error()
-	}
-	return spec, differences(attributes, live)
-}
-
-// differences are those of a live queue from its configuration, on one line; "" is none.
-func differences(want, live sqstopology.Attributes) string {
-	var lines []string
-	for _, d := range sqstopology.DiffAttributes(want, live) {
-		lines = append(lines, d.String())
-	}
-	return strings.Join(lines, "; ")
 }

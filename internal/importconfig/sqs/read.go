@@ -1,5 +1,3 @@
-// Package sqs writes Terraform configuration for the topics of an account in a region: read.go reads its queues, find.go recognises
-// topics by them, and write.go writes.
 package sqs
 
 import (
@@ -15,73 +13,47 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
 	ops "github.com/redeliver/terraform-provider-redeliver/internal/ops/sqs"
 	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
 	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
-
-// Write recognises the topics of a region by its queues, and writes their configuration.
-func Write(ctx context.Context, broker *ops.Broker, o importconfig.Options) (*importconfig.File, error) {
-	chosen, err := o.Chosen(sqstopology.Conventions())
-	if err != nil {
-		return nil, err
-	}
-	region, err := broker.Region(ctx, "")
-	if err != nil {
-		return nil, err
-	}
-	v, err := read(ctx, region, o.Prefix)
-	if err != nil {
-		return nil, err
-	}
-	w := &configWriter{v: v, File: importconfig.NewFile()}
-	w.Notes = v.unread
-	for _, t := range v.topics(chosen, o.Group) {
-		if err := w.topic(ctx, t); err != nil {
-			return nil, err
-		}
-		w.Topics = append(w.Topics, t.Topic)
-	}
-	w.Where, w.Place = "region "+v.Name, map[string]any{"region": v.Name, "account": v.where.Account}
-	if v.where.Account != "" {
-		w.Where += " of account " + v.where.Account
-	}
-	return w.File, nil
-}
 
 // regionState is what an account has in a region, as far as topics are recognised by it.
 type regionState struct {
 	*ops.Region
 	// where has region, account and partition; nothing where no queue was listed, which tells the account.
 	where sqstopology.Identity
-	// queues are those that could be read, by name, without their tags, and urls those of all.
+	// queues and tags are those of the queues that could be read, by name, and urls those of all.
 	queues map[string]sqstopology.Attributes
+	tags   map[string]map[string]string
 	urls   map[string]string
-	// unread says what could not, a sentence each.
-	unread []string
+	// unread has the reason for each queue that the credentials may not read.
+	unread map[string]string
 }
 
 // read reads the queues whose names start with a prefix, and those that they redrive to.
 func read(ctx context.Context, region *ops.Region, prefix string) (*regionState, error) {
-	v := &regionState{Region: region, queues: map[string]sqstopology.Attributes{}, urls: map[string]string{}}
+	v := &regionState{
+		Region: region, queues: map[string]sqstopology.Attributes{}, tags: map[string]map[string]string{}, urls: map[string]string{}, unread: map[string]string{},
+	}
 	if err := v.list(ctx, prefix); err != nil {
 		return nil, err
 	}
-	if err := v.read(ctx, slices.Collect(maps.Keys(v.urls))); err != nil {
-		return nil, err
-	}
-	var targets []string
-	for name := range v.queues {
-		target := v.target(name)
-		if _, listed := v.urls[target]; target != "" && !listed {
-			v.urls[target] = strings.TrimSuffix(v.urls[name], name) + target
-			targets = append(targets, target)
+	for names := slices.Collect(maps.Keys(v.urls)); len(names) > 0; {
+		if err := v.read(ctx, names); err != nil {
+			return nil, err
 		}
+		var targets []string
+		for _, name := range names {
+			if target := v.target(name); target != "" && v.urls[target] == "" {
+				v.urls[target] = strings.TrimSuffix(v.urls[name], name) + target
+				targets = append(targets, target)
+			}
+		}
+		names = targets
 	}
-	return v, v.read(ctx, targets)
+	return v, nil
 }
 
 // list finds the URLs of queues, which tell the account too.
@@ -114,32 +86,34 @@ func (v *regionState) list(ctx context.Context, prefix string) error {
 	return nil
 }
 
-// read reads queues. What is gone by now is left out, and so is, with a note, what the credentials do not reach.
+// readers is how many queues are read at a time.
+const readers = 16
+
+// read reads queues with their tags. A queue that no longer exists is ignored.
 func (v *regionState) read(ctx context.Context, names []string) error {
 	var mu sync.Mutex
 	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(readers)
 	for _, name := range names {
-		q := topology.ManifestQueue{Name: name, URL: v.urls[name], ARN: v.where.ARN(name)}
+		address := sqsadmin.Address{Name: name, URL: v.urls[name], ARN: v.where.ARN(name)}
 		group.Go(func() error {
-			live, err := v.Attributes(ctx, q)
+			live, err := v.Admin.Queue(ctx, address)
 			denied, _ := sqsapi.Denied(err)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
 			case errors.Is(err, sqsadmin.ErrNotFound):
 			case denied:
-				v.unread = append(v.unread, err.Error())
+				v.unread[name] = fmt.Sprintf("the credentials may not read it; allow %s and %s on %s", sqstopology.ActionGetAttributes, sqstopology.ActionListTags, address.ARN)
 			case err != nil:
 				return err
 			default:
-				v.queues[name] = live.Attributes
+				v.queues[name], v.tags[name] = live.Attributes, live.Tags
 			}
 			return nil
 		})
 	}
-	err := group.Wait()
-	slices.Sort(v.unread)
-	return err
+	return group.Wait()
 }
 
 // target is the name of the queue that a queue redrives to; "" where it is elsewhere or there is none.

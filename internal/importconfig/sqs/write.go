@@ -1,83 +1,129 @@
+// Package sqs writes Terraform configuration for the queues of an account in a region. read.go reads the queues, find.go
+// recognises conventions by their names, resources.go chooses a resource for each queue, and write.go writes them.
 package sqs
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
-	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
-	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
+	ops "github.com/redeliver/terraform-provider-redeliver/internal/ops/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
-// Types of the provider's resources on Amazon SQS.
-const (
-	typeDeadLetter = "redeliver_sqs_dead_letter_queue"
-	typeParked     = "redeliver_sqs_parked_queue"
-	typeTopic      = "redeliver_sqs_topic"
-)
+// resourceTypes are the provider's resources on Amazon SQS, by the role of their queue.
+var resourceTypes = map[topology.Role]string{
+	topology.RoleWork: "redeliver_sqs_topic", topology.RoleDeadLetter: "redeliver_sqs_dead_letter_queue", topology.RoleParked: "redeliver_sqs_parked_queue",
+}
 
-// configWriter writes topics of Amazon SQS.
+// Write reads the queues of a region and writes their configuration.
+func Write(ctx context.Context, broker *ops.Broker, o importconfig.Options) (*importconfig.File, error) {
+	chosen, err := o.Chosen(append(sqstopology.Conventions(), topology.Custom))
+	if err != nil {
+		return nil, err
+	}
+	region, err := broker.Region(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	v, err := read(ctx, region, o.Prefix)
+	if err != nil {
+		return nil, err
+	}
+	w := &configWriter{File: importconfig.NewFile(), v: v, written: map[string]address{}}
+	w.write(v.resources(chosen, o.Group))
+	w.Where, w.Place = "region "+v.Name, map[string]any{"region": v.Name, "account": v.where.Account}
+	if v.where.Account != "" {
+		w.Where += " of account " + v.where.Account
+	}
+	return w.File, nil
+}
+
+// configWriter writes resources of Amazon SQS.
 type configWriter struct {
 	*importconfig.File
 	v *regionState
+	// written are the resources so far, by the name of their queue.
+	written map[string]address
 }
 
-// topic writes everything that belongs to a topic, and what imports it.
-func (w *configWriter) topic(ctx context.Context, t foundTopic) error {
-	label := w.Label(t.Topic)
-	names := map[string]hclwrite.Tokens{} // of dead ends that are written, by name
-	for _, end := range []struct {
-		role       topology.Role
-		kind, name string
-	}{{topology.RoleDeadLetter, typeDeadLetter, t.deadLetter}, {topology.RoleDeadLetter, typeDeadLetter, t.other}, {topology.RoleParked, typeParked, t.parked}} {
-		if end.name == "" {
+// address is where a resource is in the configuration.
+type address struct {
+	role  topology.Role
+	label string
+}
+
+// write writes each group of resources under one label, and lists the queues that are left out.
+func (w *configWriter) write(groups [][]resource) {
+	skipped := maps.Clone(w.v.unread)
+	for name := range w.v.queues {
+		skipped[name] = "it matches none of the chosen conventions; add --convention custom to adopt it"
+	}
+	for _, group := range groups {
+		first := group[0]
+		if first.mismatch != nil {
+			skipped[first.queue] = first.mismatch.Error()
 			continue
 		}
-		own := label
-		if end.name == t.other && t.deadLetter != "" {
-			own = w.Label(end.name)
+		label := w.Label(cmp.Or(first.id.Topic, strings.TrimSuffix(first.queue, ".fifo")))
+		for i, r := range group {
+			if i > 0 && group[i-1].role == r.role {
+				w.resource(r, w.Label(r.queue))
+			} else {
+				w.resource(r, label)
+			}
+			delete(skipped, r.queue)
 		}
-		written, err := w.failureQueue(ctx, t, end.role, end.kind, own, end.name)
-		if err != nil {
-			return err
-		}
-		if written {
-			names[end.name] = hclwrite.TokensForTraversal(importconfig.Traversal(end.kind, own, "name"))
+		if first.id.Topic != "" {
+			w.Topics = append(w.Topics, first.id.Topic)
 		}
 	}
-	if t.work == "" {
-		return nil
+	w.Adopted = slices.Sorted(maps.Keys(w.written))
+	for _, name := range slices.Sorted(maps.Keys(skipped)) {
+		w.Skip(name, skipped[name])
 	}
-	return w.work(ctx, t, label, names)
 }
 
-// failureQueue writes a dead-letter or a parked queue. written is false where it is left out.
-func (w *configWriter) failureQueue(ctx context.Context, t foundTopic, role topology.Role, kind, label, name string) (written bool, err error) {
-	end, differs := w.v.end(t.Identity, role, name)
-	topic := ""
-	if end.Name != "" {
-		topic = t.Topic
+// resource writes a resource and the block that imports it.
+func (w *configWriter) resource(r resource, label string) {
+	topic := "" // which the import id needs if the queue's name does not tell it
+	if r.failure.Name != "" {
+		topic = r.id.Topic
 	}
-	id := w.importID(t, name, topic)
-	tags, ok, err := w.tags(ctx, t, kind, name, id, differs)
-	if err != nil || !ok {
-		return false, err
+	body := w.Import(resourceTypes[r.role], label, importconfig.ImportID(r.id.ARN(r.queue), r.id.Convention, r.id.ConsumerGroup, "topic", topic))
+	if r.role == topology.RoleWork {
+		setText(body, "name", r.id.Topic)
+	} else {
+		setText(body, "topic", r.id.Topic)
+		setText(body, "name", r.failure.Name)
 	}
-	body := w.resource(t, kind, label, id, "topic")
-	if end.Name != "" {
-		body.SetAttributeValue("name", importconfig.Text(end.Name))
+	w.Scheme(body, r.id.Convention, r.id.ConsumerGroup)
+	if r.id.FIFO {
+		body.SetAttributeValue("fifo", cty.True)
 	}
-	switch names := end.SourceQueues; len(names) {
+	if r.role == topology.RoleWork {
+		w.topic(body, r.spec)
+	} else {
+		failureQueue(body, r.failure)
+	}
+	w.written[r.queue] = address{r.role, label}
+}
+
+func failureQueue(body *hclwrite.Body, e sqstopology.FailureQueue) {
+	switch names := e.SourceQueues; len(names) {
 	case 0:
+		setText(body, "allowed_sources", string(e.Sources))
 	case 1:
-		body.SetAttributeValue("source_queue", importconfig.Text(names[0]))
+		setText(body, "source_queue", names[0])
 	default:
 		list := make([]cty.Value, len(names))
 		for i, name := range names {
@@ -85,84 +131,56 @@ func (w *configWriter) failureQueue(ctx context.Context, t foundTopic, role topo
 		}
 		body.SetAttributeValue("source_queues", cty.TupleVal(list))
 	}
-	w.settings(body, end.QueueSettings, tags)
-	return true, nil
+	settings(body, e.QueueSettings)
 }
 
-// work writes the topic's own part.
-func (w *configWriter) work(ctx context.Context, t foundTopic, label string, names map[string]hclwrite.Tokens) error {
-	s, differs := w.v.spec(t)
-	id := w.importID(t, t.work, "")
-	tags, ok, err := w.tags(ctx, t, typeTopic, t.work, id, differs)
-	if err != nil || !ok {
-		return err
-	}
-	body := w.resource(t, typeTopic, label, id, "name")
-	for _, end := range []struct{ attribute, name string }{{"dead_letter_queue", s.DeadLetterQueue}, {"parked_queue", s.ParkedQueue}} {
-		switch tokens, written := names[end.name]; {
-		case end.name == "":
-		case written:
-			body.SetAttributeRaw(end.attribute, tokens)
-		default:
-			body.SetAttributeValue(end.attribute, importconfig.Text(end.name))
-		}
-	}
-	if s.DeadLetterQueue != "" && w.v.urls[s.DeadLetterQueue] != "" && w.v.queues[s.DeadLetterQueue] == nil {
-		w.Note(t.Topic, "it redrives to queue %q, which is not there or cannot be read", s.DeadLetterQueue)
-	}
-	if s.AllowMessageLoss {
+func (w *configWriter) topic(body *hclwrite.Body, s sqstopology.Spec) {
+	w.refer(body, "dead_letter_queue", s.DeadLetterQueue)
+	w.refer(body, "parked_queue", s.ParkedQueue)
+	setText(body, "dead_letter_kms_key", s.DeadLetterKMSKey)
+	switch target := w.v.queues[s.DeadLetterQueue]; {
+	case s.DeadLetterQueue == "":
 		body.SetAttributeValue("allow_message_loss", cty.True)
+	case target == nil:
+		w.Note(s.Topic, "it redrives to queue %q, which is not there or cannot be read", s.DeadLetterQueue)
+	case !target.Allows(s.ARN(s.WorkQueueName())):
+		w.Note(s.Topic, "it redrives to queue %q, whose redrive allow policy excludes it; allow it there, or its manifest does not verify", s.DeadLetterQueue)
 	}
 	retry := map[string]cty.Value{"max_retries": cty.NumberIntVal(int64(s.Retry.MaxRetries))}
 	if len(s.Retry.Delays) > 0 {
 		retry["delays"] = importconfig.Durations(s.Retry.Delays)
 	}
 	body.SetAttributeValue("retry", cty.ObjectVal(retry))
-	w.settings(body, s.QueueSettings, tags)
-	return nil
+	settings(body, s.QueueSettings)
 }
 
-// importID is what a queue is imported by; topic is whose it is, where its name does not tell.
-func (w *configWriter) importID(t foundTopic, name, topic string) string {
-	return importconfig.ImportID(w.v.where.ARN(name), t.Convention, t.ConsumerGroup, "topic", topic)
+// refer sets an attribute to the name of a queue. It refers only to resources that are already written, so a cycle of
+// redrive policies is no cycle for Terraform.
+func (w *configWriter) refer(body *hclwrite.Body, attribute, queue string) {
+	to, written := w.written[queue]
+	if !written {
+		setText(body, attribute, queue)
+		return
+	}
+	name := hclwrite.TokensForTraversal(importconfig.Traversal(resourceTypes[to.role], to.label, "name"))
+	if to.role == topology.RoleWork && w.v.queues[queue].FIFO() { // a topic's name lacks the suffix
+		name = hclwrite.TokensForFunctionCall("format", hclwrite.TokensForValue(importconfig.Text("%s.fifo")), name)
+	}
+	body.SetAttributeRaw(attribute, name)
 }
 
-// tags are those of a queue that is to be written. ok is false, and a note is made, where it is left out: because it differs,
-// because its tags cannot be read, or because it has gone.
-func (w *configWriter) tags(ctx context.Context, t foundTopic, kind, name, id, differs string) (tags map[string]string, ok bool, err error) {
-	leave := func(format string, args ...any) {
-		w.Note(t.Topic, "queue %q is left out: "+format, append([]any{name}, args...)...)
+// setText sets an attribute unless its value is empty.
+func setText(body *hclwrite.Body, attribute, value string) {
+	if value != "" {
+		body.SetAttributeValue(attribute, importconfig.Text(value))
 	}
-	if differs != "" {
-		leave("as a %s with the import id %q the plan would change it, or refuse it: %s", kind, id, differs)
-		return nil, false, nil
-	}
-	live, err := w.v.Admin.Queue(ctx, sqsadmin.Address{Name: name, URL: w.v.urls[name], ARN: w.v.where.ARN(name)})
-	denied, _ := sqsapi.Denied(err)
-	switch {
-	case errors.Is(err, sqsadmin.ErrNotFound):
-		leave("it was deleted just now")
-		return nil, false, nil
-	case denied:
-		leave("its tags cannot be read, for which the credentials need %s", sqstopology.ActionListTags)
-		return nil, false, nil
-	}
-	return live.Tags, err == nil, err
-}
-
-// resource begins a resource with the attributes of the identity, behind what imports it.
-func (w *configWriter) resource(t foundTopic, kind, label, id, topicAttribute string) *hclwrite.Body {
-	body := w.Import(kind, label, id)
-	body.SetAttributeValue(topicAttribute, importconfig.Text(t.Topic))
-	w.Scheme(body, t.Convention, t.ConsumerGroup)
-	if t.FIFO {
-		body.SetAttributeValue("fifo", cty.True)
-	}
-	return body
 }
 
 // settings writes those of a queue's settings that are not what they are by default.
-func (w *configWriter) settings(body *hclwrite.Body, q sqstopology.QueueSettings, tags map[string]string) {
+func settings(body *hclwrite.Body, q sqstopology.QueueSettings) {
+	if q.ZeroVisibility {
+		setText(body, "visibility_timeout", topology.FormatDuration(0))
+	}
 	for _, length := range []struct {
 		attribute string
 		value     time.Duration
@@ -177,13 +195,10 @@ func (w *configWriter) settings(body *hclwrite.Body, q sqstopology.QueueSettings
 			body.SetAttributeValue(length.attribute, importconfig.Text(topology.FormatDuration(length.value)))
 		}
 	}
-	for _, word := range []struct{ attribute, value string }{
-		{"encryption", q.SSE}, {"kms_key", q.KMSKey}, {"deduplication_scope", q.DeduplicationScope}, {"throughput_limit", q.ThroughputLimit},
-	} {
-		if word.value != "" {
-			body.SetAttributeValue(word.attribute, importconfig.Text(word.value))
-		}
-	}
+	setText(body, "encryption", q.SSE)
+	setText(body, "kms_key", q.KMSKey)
+	setText(body, "deduplication_scope", q.DeduplicationScope)
+	setText(body, "throughput_limit", q.ThroughputLimit)
 	if q.MaxMessageSize != 0 {
 		body.SetAttributeValue("max_message_size", cty.NumberIntVal(int64(q.MaxMessageSize)))
 	}
@@ -193,9 +208,9 @@ func (w *configWriter) settings(body *hclwrite.Body, q sqstopology.QueueSettings
 	if q.Policy != "" {
 		body.SetAttributeRaw("policy", policyTokens(q.Policy))
 	}
-	if len(tags) > 0 {
+	if len(q.Tags) > 0 {
 		values := map[string]cty.Value{}
-		for key, value := range tags {
+		for key, value := range q.Tags {
 			values[key] = importconfig.Text(value)
 		}
 		body.SetAttributeValue("tags", cty.ObjectVal(values))
