@@ -121,7 +121,7 @@ func newWorld(t *testing.T, p place, change ...func(*sqstopology.Spec)) *world {
 	for _, f := range change {
 		f(&w.spec)
 	}
-	if !w.spec.AllowMessageLoss {
+	if !w.spec.AllowMessageLoss && !w.spec.Custom() {
 		w.spec.DeadLetterQueue = w.spec.DeadLetterQueueName()
 	}
 	var err error
@@ -136,7 +136,7 @@ func newWorld(t *testing.T, p place, change ...func(*sqstopology.Spec)) *world {
 		name string
 	}{{topology.RoleDeadLetter, w.spec.DeadLetterQueue}, {topology.RoleParked, w.spec.ParkedQueue}} {
 		if end.name != "" {
-			attributes, err := sqstopology.FailureQueue{Identity: w.spec.Identity, Role: end.role}.Attributes()
+			attributes, err := sqstopology.FailureQueue{Identity: w.spec.Identity, Role: end.role, Name: end.name}.Attributes()
 			w.create(end.name, attributes, err)
 		}
 	}
