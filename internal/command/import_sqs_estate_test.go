@@ -13,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
@@ -136,4 +137,18 @@ func TestImportConfigSQSOfAnEstate(t *testing.T) {
 		b.run("graph", "m-first.json").exits(0).says("-second-dlq")
 		b.run("permissions", "mStack-JobsA1B2-7HZP.json", "--role", "operator").exits(0).says("alias/failed")
 	})
+}
+
+// TestSharedCustomDeadLetterQueue replays only a topic's own dead letters, although the other topic's name looks derived from it.
+func TestSharedCustomDeadLetterQueue(t *testing.T) {
+	b := setupSQS(t, sqstest.Faux(t))
+	spec := b.spec
+	spec.Convention = topology.Custom
+	b.write("custom.json", must(spec.Manifest())(t).Encode())
+	b.putOne(b.m.DeadLetter.URL, "own", map[string]string{topology.HeaderFailedIn: spec.Topic})
+	b.putOne(b.m.DeadLetter.URL, "other", map[string]string{topology.HeaderFailedIn: spec.Topic + "-retry"})
+	b.run("dlq", "replay", "custom.json", "--limit", "2").exits(0).says("1 replayed")
+	if work, dead := b.taken(b.m.WorkQueue.URL), b.taken(b.m.DeadLetter.URL); fmt.Sprint(work, dead) != "[own] [other]" {
+		t.Errorf("the work queue has %q and the dead-letter queue %q", work, dead)
+	}
 }
