@@ -1,9 +1,9 @@
 package routes
 
 import (
+	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
@@ -18,24 +18,26 @@ type Route struct {
 	KeepsKey bool
 }
 
+// String describes the route for diagnostics.
+func (r Route) String() string {
+	exchange, key := fmt.Sprintf("exchange %q", r.Exchange), fmt.Sprintf("with the routing key %q", r.Key)
+	if r.Exchange == "" {
+		exchange = "the default exchange"
+	}
+	if r.KeepsKey {
+		key = "with the routing keys that messages came with"
+	}
+	return exchange + " " + key
+}
+
 // DeadLetterRoute is where a queue dead-letters to by its arguments and the policies of the vhost. live is the name of the
 // policy that the broker says applies to it, "" where it does not say. ok is false if dead letters are discarded.
 func (m *Map) DeadLetterRoute(q rabbitmq.Queue, live string) (route Route, ok bool) {
-	policies := m.policies
-	if own, ok := m.ownPolicies[q.Name]; ok {
-		policies = append(slices.Clone(policies), own)
-	}
-	set := map[string]string{}
-	for _, e := range q.Effects(policies, live) {
-		if e.Key == rabbitmq.ArgDeadLetterExchange || e.Key == rabbitmq.ArgDeadLetterKey {
-			set[e.Key] = e.Effective
-		}
-	}
-	applies := q.Settings()
-	if byPolicy, err := topology.ParseCanonical(set); err == nil && len(set) > 0 {
-		applies = applies.Clone()
-		maps.Copy(applies, byPolicy)
-	}
+	return RouteOf(m.Settings(q, live))
+}
+
+// RouteOf is the dead-letter route in the result of [Map.Settings].
+func RouteOf(applies topology.Arguments) (route Route, ok bool) {
 	exchange, ok := applies[rabbitmq.ArgDeadLetterExchange].(string)
 	key, hasKey := applies[rabbitmq.ArgDeadLetterKey].(string)
 	return Route{Exchange: exchange, Key: key, KeepsKey: !hasKey}, ok
@@ -76,17 +78,41 @@ func has(sorted []string, name string) bool {
 	return found
 }
 
+// Key is the routing key of messages that a binding routes to a queue.
+type Key struct {
+	// Text is the key. If the binding accepts many keys, Open is true and Text is an example that no other binding names.
+	Text string
+	Open bool
+	// Exchange is the source of the binding.
+	Exchange string
+}
+
+// Keys returns one key for each binding of a queue.
+func (m *Map) Keys(queue string) []Key {
+	var out []Key
+	for _, b := range m.inbound[queue] {
+		text := b.RoutingKey
+		switch m.exchanges[b.Source].Type {
+		case "direct":
+		case "topic":
+			text = example(text)
+		default:
+			text = example(anyWords)
+		}
+		out = append(out, Key{Text: text, Open: text != b.RoutingKey, Exchange: b.Source})
+	}
+	return out
+}
+
 // keysOf are the messages that can be in a queue, by their routing keys: its own name, by which the default exchange leads to
 // it, and what its bindings take.
 func (m *Map) keysOf(queue string) []Message {
 	keys := map[string]bool{queue: true}
-	for _, b := range m.inbound[queue] {
-		switch kind := m.exchanges[b.Source].Type; {
-		case kind == "direct", kind == "topic" && !strings.ContainsAny(b.RoutingKey, oneWord+anyWords):
-			keys[b.RoutingKey] = true
-		default:
+	for _, key := range m.Keys(queue) {
+		if key.Open {
 			return []Message{{AnyKey: true, AnyHeaders: true}}
 		}
+		keys[key.Text] = true
 	}
 	var out []Message
 	for _, key := range slices.Sorted(maps.Keys(keys)) {

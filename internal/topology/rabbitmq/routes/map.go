@@ -1,9 +1,6 @@
 package routes
 
 import (
-	"cmp"
-	"maps"
-	"slices"
 	"sync"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -38,11 +35,8 @@ type Map struct {
 	exchanges map[string]*exchange
 	queues    map[string]bool
 	// inbound are the bindings by the queue that they lead to.
-	inbound map[string][]rabbitmq.Binding
-	// ownPolicies are those that apply to one queue alone, by queue: there may be as many. policies are the others, and
-	// exchangePolicies those of them that can apply to exchanges, the first of them first.
-	ownPolicies                map[string]rabbitmq.Policy
-	policies, exchangePolicies []rabbitmq.Policy
+	inbound  map[string][]rabbitmq.Binding
+	policies policyIndex
 
 	mu sync.Mutex
 	// anything is where a message gets of which nothing is known, by exchange.
@@ -56,12 +50,15 @@ type exchange struct {
 	// byKey has the bindings of a direct exchange, and words those of a topic exchange.
 	byKey map[string][]rabbitmq.Binding
 	words *words
+	// forwards: a binding routes to another exchange.
+	forwards bool
 }
 
 // New returns the map of a vhost.
 func New(v VHost) *Map {
 	m := &Map{
-		exchanges: map[string]*exchange{}, queues: map[string]bool{}, inbound: map[string][]rabbitmq.Binding{}, ownPolicies: map[string]rabbitmq.Policy{},
+		exchanges: map[string]*exchange{}, queues: map[string]bool{}, inbound: map[string][]rabbitmq.Binding{},
+		policies: policyIndex{byPrefix: map[string][]int{}},
 	}
 	m.Add(v)
 	return m
@@ -97,25 +94,21 @@ func (m *Map) Add(v VHost) {
 		}
 	}
 	for _, p := range v.Policies {
-		if own := rabbitmq.OwnPolicies([]rabbitmq.Policy{p}); len(own) > 0 {
-			maps.Copy(m.ownPolicies, own)
-			continue
-		}
-		m.policies = append(m.policies, p)
-		if !p.Operator && (p.ApplyTo == "all" || p.ApplyTo == "exchanges" || p.ApplyTo == "") {
-			m.exchangePolicies = append(m.exchangePolicies, p)
-		}
+		m.policies.add(p)
 	}
-	slices.SortStableFunc(m.exchangePolicies, func(a, b rabbitmq.Policy) int { return cmp.Compare(b.Priority, a.Priority) })
 }
 
 func (e *exchange) bind(b rabbitmq.Binding) {
 	e.bindings = append(e.bindings, b)
+	e.forwards = e.forwards || b.DestinationType == rabbitmq.BindingToExchange
 	e.byKey[b.RoutingKey] = append(e.byKey[b.RoutingKey], b)
 	if e.Type == "topic" {
 		e.words.add(b)
 	}
 }
+
+// Exists reports whether the vhost has an exchange. The default exchange, "", always exists.
+func (m *Map) Exists(exchange string) bool { return exchange == "" || m.exchanges[exchange].exists() }
 
 // exists: bindings may have been added before their exchange.
 func (e *exchange) exists() bool { return e != nil && e.Type != "" }

@@ -25,6 +25,9 @@ type Reached struct {
 	Unknown string
 }
 
+// Nowhere reports whether the message certainly reaches no queue.
+func (r Reached) Nowhere() bool { return len(r.Certain)+len(r.Possible) == 0 }
+
 // match says whether a message takes a step.
 type match int
 
@@ -46,6 +49,9 @@ type step struct {
 // Publish says where a message gets that is published to an exchange, the default one being "". Without such an exchange it
 // gets nowhere. Callers do not change the answer, which others may get too.
 func (m *Map) Publish(exchange string, message Message) Reached {
+	if m.ignoresKey(exchange) {
+		message.Key, message.AnyKey = "", true
+	}
 	if !message.AnyKey || !message.AnyHeaders {
 		return m.follow(exchange, message)
 	}
@@ -58,6 +64,12 @@ func (m *Map) Publish(exchange string, message Message) Reached {
 		m.anything[exchange] = reached
 	}
 	return reached
+}
+
+// ignoresKey reports whether the answer for an exchange is the same for all routing keys.
+func (m *Map) ignoresKey(name string) bool {
+	e := m.exchanges[name]
+	return e.exists() && e.Type != "direct" && e.Type != "topic" && !e.forwards && len(m.alternates(e)) == 0
 }
 
 func (m *Map) follow(exchange string, message Message) Reached {
@@ -201,11 +213,8 @@ func (m *Map) alternates(e *exchange) []step {
 	}
 	var out []step
 	how, unknown := always, ""
-	for _, p := range m.exchangePolicies { // the first that matches applies alone
-		matches, known := p.MatchesName(e.Name)
-		if known && !matches {
-			continue
-		}
+	for _, p := range m.ExchangePolicies(e.Name) { // the first that matches applies alone
+		_, known := p.MatchesName(e.Name)
 		if !known {
 			how, unknown = maybe, fmt.Sprintf("the pattern of policy %q cannot be read here, which may give exchange %q an alternate exchange", p.Name, e.Name)
 		}

@@ -73,6 +73,20 @@ func split(key string) []string {
 	return strings.Split(key, ".")
 }
 
+// example returns a routing key that matches a topic pattern, with placeholders for its wildcards.
+func example(pattern string) string {
+	words := split(pattern)
+	for i, word := range words {
+		switch word {
+		case oneWord:
+			words[i] = "<word>"
+		case anyWords:
+			words[i] = "<any>.<words>"
+		}
+	}
+	return strings.Join(words, ".")
+}
+
 // takesAll reports whether a topic exchange's binding takes every routing key.
 func takesAll(key string) bool {
 	for _, word := range split(key) {
