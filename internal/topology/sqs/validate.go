@@ -225,7 +225,7 @@ func (s Spec) validateReceives() error {
 
 // validateDeadLetterRetention refuses a dead-letter queue that may delete a message as it arrives.
 func (s Spec) validateDeadLetterRetention() error {
-	if s.DeadLetterQueue != "" && s.DeadLetterRetention != 0 && s.DeadLetterRetention < s.retention() && !s.FIFO {
+	if s.DeadLetterQueue != "" && s.DeadLetterRetention != 0 && expiresOnArrival(s.retention(), s.DeadLetterRetention, s.FIFO) {
 		return fmt.Errorf("dead-letter queue %q keeps messages for %s and topic %q for %s: SQS counts from when a message was first sent, also in the dead-letter queue of a standard queue, "+
 			"so that it may be deleted as it arrives; raise the dead-letter queue's retention to %s or more (up to %s)",
 			s.DeadLetterQueue, topology.FormatDuration(s.DeadLetterRetention), s.Topic, topology.FormatDuration(s.retention()), topology.FormatDuration(s.retention()), topology.FormatDuration(MaxRetention))

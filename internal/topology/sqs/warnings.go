@@ -67,12 +67,12 @@ func (s Spec) Warnings(creating bool) []Warning {
 	hazard(WarnSmallDeadSize, "The dead-letter queue takes smaller messages than the topic", s.validateDeadLetterSize())
 	if err := s.validateDeadLetterRetention(); err != nil {
 		hazard(WarnShortDeadLife, "A dead letter may be deleted as it arrives", err)
-	} else if left := float64(s.DeadLetterRetention) - life; s.DeadLetterQueue != "" && s.DeadLetterRetention > 0 && !s.FIFO && left < float64(shortLook) {
+	} else if left, short := timeToInspect(s.DeadLetterRetention, life, s.FIFO); s.DeadLetterQueue != "" && s.DeadLetterRetention > 0 && short {
 		out = append(out, Warning{
 			WarnShortDeadLife, "A dead letter may be deleted soon after it arrives",
 			fmt.Sprintf("The retries of topic %q take up to %s, and its dead-letter queue %q keeps a message for %s from when it was first sent: what used up its retries is there for %s. "+
 				"Raise the dead-letter queue's retention (up to %s).", s.Topic, topology.FormatWait(life), s.DeadLetterQueue, topology.FormatDuration(s.DeadLetterRetention),
-				topology.FormatWait(max(0, left)), topology.FormatDuration(MaxRetention)),
+				topology.FormatWait(left), topology.FormatDuration(MaxRetention)),
 		})
 	}
 	if s.FIFO && s.MaxReceiveCount() > 1 && s.deadLetterVia() == ViaRedrive {

@@ -1,0 +1,83 @@
+package audit_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/audit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/definitions"
+)
+
+// snapshotOf has consumers on all queues but hold queues.
+func snapshotOf(objects rabbitmq.Objects, version string) definitions.Snapshot {
+	s := definitions.Snapshot{Version: version, Bindings: objects.Bindings}
+	for _, e := range objects.Exchanges {
+		s.Exchanges = append(s.Exchanges, definitions.Exchange{Name: e.Name, Type: e.Type, Durable: true})
+	}
+	for _, q := range objects.Queues {
+		defined := definitions.Queue{Name: q.Name, Type: q.Type, Durable: true, Arguments: q.Arguments}
+		if q.Role != topology.RoleHold {
+			defined.Consumers = new(1)
+		}
+		s.Queues = append(s.Queues, defined)
+		if q.Policy != nil {
+			s.Policies = append(s.Policies, *q.Policy)
+		}
+	}
+	return s
+}
+
+// TestOwnTopology checks that the provider's topology has only the findings that its plan warns about. The default
+// convention has none.
+func TestOwnTopology(t *testing.T) {
+	t.Parallel()
+	for _, c := range []topology.Convention{topology.Redeliver, topology.Shove, topology.AceMQ, topology.RabbitKit, topology.Queuey} {
+		t.Run(string(c), func(t *testing.T) {
+			t.Parallel()
+			spec := rabbitmq.Spec{Identity: rabbitmq.Identity{Topic: "orders", VHost: "/", Convention: c}}
+			spec.DeadLetterQueue = spec.DeadLetterQueueName()
+			if c.HasParkedQueue() {
+				spec.ParkedQueue = spec.ParkedQueueName()
+			}
+			if c != topology.Queuey {
+				spec.HoldDelays = []time.Duration{time.Minute, 2 * time.Minute}
+				spec.Retry = topology.RetryPolicy{Strategy: topology.Republish, MaxRetries: 2}
+			}
+			objects, err := spec.Build()
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, version := range []string{"", "3.10.8", "4.3.6"} {
+				var want []string
+				for _, q := range objects.Queues {
+					if c != topology.Redeliver && (rabbitmq.Deliveries{Queue: q}).Warning(version) != "" {
+						want = append(want, "delivery-limit-drops:"+q.Name)
+					}
+				}
+				for _, variant := range []rabbitmq.Objects{objects, objects.ViaPolicy()} {
+					if got := ids(snapshotOf(variant, version)); !slices.Equal(got, want) {
+						t.Errorf("version %q: got %q, want %q", version, got, want)
+					}
+				}
+			}
+			for i, q := range objects.Queues {
+				s := snapshotOf(objects, "3.10.8")
+				s.Queues[i].Consumers = new(1)
+				if found := slices.Contains(ids(s), "hold-queue-consumed:"+q.Name); found != (q.Role == topology.RoleHold) {
+					t.Errorf("%s %q is taken for a hold queue: %t", q.Role.Text(), q.Name, found)
+				}
+			}
+		})
+	}
+}
+
+func ids(s definitions.Snapshot) []string {
+	var out []string
+	for _, f := range audit.Run(s) {
+		out = append(out, f.ID())
+	}
+	return out
+}

@@ -1,0 +1,13 @@
+// Package audit finds the places where a RabbitMQ vhost loses messages or leaves them stuck. It is pure, and needs no
+// manifest: it infers hold queues and dead-letter queues from routes and names.
+//
+//	audit.go     the rule names, and [Run]
+//	queue.go     a queue's effective settings and its role
+//	names.go     the roles that names suggest
+//	trace.go     the path of dead letters through hold queues
+//	routing.go   rules about dead-letter routes, hold queues and loops
+//	limits.go    rules about limits and expiry
+//	policies.go  rules about policies
+//
+// Plan checks use the same functions of packages rabbitmq and routes for routes, delivery limits and policies.
+package audit

@@ -1,0 +1,97 @@
+package audit
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+// deliveries describes the queue to the delivery limit checks that plans use. They warn only about failure queues.
+func (q *queue) deliveries() rabbitmq.Deliveries {
+	return rabbitmq.Deliveries{Queue: rabbitmq.Queue{Role: topology.RoleDeadLetter, Name: q.Name, Type: q.Type, Arguments: q.settings}}
+}
+
+// deliveryLimit returns the queue's delivery limit, and whether a message can reach it.
+func (v *vhost) deliveryLimit(q *queue) (limit int64, low bool) {
+	limit, _ = q.deliveries().Limit(v.Version)
+	return limit, q.deliveries().Check(v.Version) != nil
+}
+
+func (v *vhost) checkDeliveryLimit(q *queue) {
+	if q.hold || q.deliveries().Warning(v.Version) == "" {
+		return
+	}
+	limit, _ := v.deliveryLimit(q)
+	_, stated := q.settings[rabbitmq.ArgDeliveryLimit]
+	severity, which, fix := topology.SeverityError, "its delivery limit", "Set a dead-letter exchange by policy, and bind a dead-letter queue to it."
+	if q.dlq {
+		fix = "Set delivery-limit to 1000000 by policy, and remove any lower limit."
+	}
+	switch {
+	case !stated && v.Version == "":
+		severity, which = topology.SeverityWarning, "RabbitMQ 4's default delivery limit"
+	case !stated:
+		which = "the default delivery limit"
+	case !q.dlq:
+		severity = topology.SeverityWarning
+	}
+	v.report(RuleDeliveryLimit, severity, q.Name,
+		fmt.Sprintf("Quorum %s discards a message that exceeds %s of %d, because it has no dead-letter exchange.", q, which, limit), fix)
+}
+
+func (v *vhost) checkExpiry(q *queue) {
+	if q.hasTTL && !q.routed {
+		v.report(RuleExpires, topology.SeverityWarning, q.Name,
+			fmt.Sprintf("Dead-letter %s discards its messages after %s.", q, duration(q.ttl)),
+			"Remove the message TTL from its arguments or policy, or alert on its depth well within that time.")
+	}
+}
+
+func (v *vhost) checkOverflow(q *queue) {
+	capacity := q.capacity()
+	limit := fmt.Sprintf("%d messages", capacity.Messages)
+	if capacity.Messages == rabbitmq.Unlimited {
+		limit = fmt.Sprintf("%d bytes", capacity.Bytes)
+	}
+	var loss string
+	switch {
+	case capacity.Messages == rabbitmq.Unlimited && capacity.Bytes == rabbitmq.Unlimited:
+		return
+	case !capacity.Refuses && !q.routed:
+		loss = "discards its oldest messages"
+	case capacity.Refuses && q.lossySource != nil && (!q.routed || q.settings[rabbitmq.ArgOverflow] != "reject-publish-dlx"):
+		loss = fmt.Sprintf("discards new dead letters of %s", q.lossySource)
+	default:
+		return
+	}
+	v.report(RuleOverflows, topology.SeverityWarning, q.Name,
+		fmt.Sprintf("Dead-letter %s %s when it reaches its length limit of %s.", q, loss, limit),
+		"Remove the limit, or combine overflow reject-publish with at-least-once dead-lettering from quorum queues.")
+}
+
+func (v *vhost) checkTemporary(q *queue) {
+	var when string
+	switch expires, ok := q.settings[rabbitmq.ArgExpires].(int64); {
+	case ok:
+		when = fmt.Sprintf("after %s without use, and new dead letters do not count as use", duration(expires))
+	case q.Exclusive:
+		when = "when its connection closes"
+	case q.AutoDelete:
+		when = "when its last consumer leaves"
+	case !q.Durable:
+		when = "when its node restarts"
+	default:
+		return
+	}
+	v.report(RuleTemporary, topology.SeverityError, q.Name,
+		fmt.Sprintf("RabbitMQ deletes dead-letter %s with its messages %s.", q, when),
+		"Use a durable queue that is not exclusive or auto-delete, and has no expiry by argument or policy.")
+}
+
+// duration formats milliseconds.
+func duration(ms int64) string {
+	return topology.FormatDuration(time.Duration(min(max(ms, 0), math.MaxInt64/int64(time.Millisecond))) * time.Millisecond)
+}
