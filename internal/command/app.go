@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"strings"
 	"time"
 
@@ -89,12 +90,21 @@ func (a *app) printf(format string, args ...any) { fmt.Fprintf(a.out, format, ar
 // say tells people something that is no result.
 func (a *app) say(format string, args ...any) { fmt.Fprintf(a.err, format+"\n", args...) }
 
+// printJSON escapes the control characters that package json leaves in strings: a terminal may act on them.
 func (a *app) printJSON(value any) error {
-	enc := json.NewEncoder(a.out)
+	var text strings.Builder
+	enc := json.NewEncoder(&text)
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
-	return enc.Encode(value)
+	if err := enc.Encode(value); err != nil {
+		return err
+	}
+	_, err := io.WriteString(a.out, controls.ReplaceAllStringFunc(text.String(), func(c string) string { return fmt.Sprintf(`\u%04x`, []rune(c)[0]) }))
+	return err
 }
+
+// controls are DEL, the C1 controls, and the characters that reorder text.
+var controls = regexp.MustCompile(`[\x{7f}-\x{9f}\x{202a}-\x{202e}\x{2066}-\x{2069}]`)
 
 // confirm asks a question on the terminal. Where nobody can answer it is an error that says what to do.
 func (a *app) confirm(ctx context.Context, question, otherwise string) (bool, error) {

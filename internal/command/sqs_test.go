@@ -75,7 +75,7 @@ func must[T any](value T, err error) func(*testing.T) T {
 
 // reach has the command reach SQS at an address.
 func (b *onSQS) reach(endpoint string) {
-	b.env = append(b.env, "AWS_ENDPOINT_URL_SQS="+endpoint)
+	b.env = append(b.env, "AWS_ENDPOINT_URL_SQS="+endpoint, "AWS_ENDPOINT_URL="+endpoint, "AWS_ENDPOINT_URL_STS="+endpoint)
 }
 
 func (b *onSQS) makeQueue(name string, attributes sqstopology.Attributes) {

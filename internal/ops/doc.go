@@ -5,6 +5,7 @@
 //	status.go   the state of a topic's queues, and what in it needs a human
 //	message.go  a message that failed, and its JSON
 //	filter.go   which messages are wanted
+//	audit.go    the result of an audit, which needs no topic
 //	view.go     the JSON of the other results
 //	text.go     numbers in words
 //

@@ -4,6 +4,7 @@
 //	broker.go    the clients, one for each region
 //	status.go    Verify and Status
 //	messages.go  Peek, Move and Purge
+//	audit.go     Audit
 package sqs
 
 import (

@@ -152,20 +152,25 @@ func (c *Client) PointingAt(ctx context.Context, q Address) ([]string, error) {
 
 // Names are the names of all queues of the account in the region that start with prefix, in order.
 func (c *Client) Names(ctx context.Context, prefix string) ([]string, error) {
+	urls, err := c.URLs(ctx, prefix)
+	return slices.Sorted(maps.Keys(urls)), err
+}
+
+// URLs are the URLs of the queues that [Client.Names] lists, by name.
+func (c *Client) URLs(ctx context.Context, prefix string) (map[string]string, error) {
 	in := &sqs.ListQueuesInput{MaxResults: aws.Int32(1000)}
 	if prefix != "" {
 		in.QueueNamePrefix = aws.String(prefix)
 	}
-	var names []string
+	urls := map[string]string{}
 	for pages := sqs.NewListQueuesPaginator(c.sqs, in); pages.HasMorePages(); {
 		page, err := pages.NextPage(ctx)
 		if err != nil {
 			return nil, failure(sqstopology.ActionListQueues, err)
 		}
 		for _, url := range page.QueueUrls {
-			names = append(names, url[strings.LastIndexByte(url, '/')+1:])
+			urls[url[strings.LastIndexByte(url, '/')+1:]] = url
 		}
 	}
-	slices.Sort(names)
-	return names, nil
+	return urls, nil
 }

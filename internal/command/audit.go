@@ -1,0 +1,144 @@
+package command
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+type auditFlags struct {
+	vhost, file, prefix string
+	allVHosts, sqs      bool
+	ignore              []string
+}
+
+func (a *app) auditCommand() *cobra.Command {
+	var f auditFlags
+	var rules []string
+	for _, rule := range brokers.AuditRules() {
+		rules = append(rules, string(rule))
+	}
+	cmd := &cobra.Command{
+		Use:   "audit {--vhost VHOST | --all-vhosts | --definitions FILE | --sqs}",
+		Short: "Find where a broker can lose messages or leave them stuck",
+		Long: `Audit checks a RabbitMQ broker, a definitions file or an Amazon SQS region for topology that loses
+messages or leaves them stuck. It needs no Terraform and no manifest, and changes nothing.
+
+Each finding has a severity, an id, a consequence and a fix. The id is RULE:OBJECT@SCOPE, and the
+scope is the vhost or the region. --ignore takes a whole id, RULE:OBJECT or a RULE.
+
+On RabbitMQ, audit needs the user tag "management" and any permission in the vhost.
+On Amazon SQS, it needs sqs:ListQueues and sqs:GetQueueAttributes.
+
+The exit code is 0 without findings, 1 with findings, and 2 if a vhost or queue cannot be read.`,
+		Example: `  redeliver audit --definitions definitions.json
+  redeliver audit --vhost shop --ignore dlq-expires:orders.dlq
+  redeliver audit --sqs --region eu-west-1 --output json`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return usagef("unexpected argument %q: name a definitions file with --definitions", args[0])
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			for _, id := range f.ignore {
+				if rule, _, _ := strings.Cut(id, ":"); !slices.Contains(rules, rule) {
+					return usagef("--ignore %q names no rule: use one of %s", id, strings.Join(rules, ", "))
+				}
+			}
+			result, err := a.audit(cmd.Context(), f)
+			if err != nil {
+				return err
+			}
+			for _, id := range result.Ignore(f.ignore) {
+				result.Notes = append(result.Notes, fmt.Sprintf("--ignore %q matches no finding.", id))
+			}
+			return a.printAudit(result)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&f.vhost, "vhost", "", "the RabbitMQ vhost to audit")
+	flags.BoolVar(&f.allVHosts, "all-vhosts", false, "audit every vhost that the user can see")
+	flags.StringVar(&f.file, "definitions", "", "audit a RabbitMQ definitions `FILE`; - is stdin")
+	flags.BoolVar(&f.sqs, "sqs", false, "audit the queues of an Amazon SQS region")
+	flags.StringVar(&f.prefix, "name-prefix", "", "with --sqs, audit only queues with this name prefix")
+	flags.StringSliceVar(&f.ignore, "ignore", nil, "ignore findings by `ID` or rule; repeatable")
+	_ = cmd.RegisterFlagCompletionFunc("ignore", cobra.FixedCompletions(rules, cobra.ShellCompDirectiveNoFileComp))
+	a.connects(cmd)
+	flags.Lookup("region").Usage = "the Amazon SQS region (default: from the AWS configuration)"
+	return cmd
+}
+
+func (a *app) audit(ctx context.Context, f auditFlags) (ops.Audit, error) {
+	switch onRabbitMQ := f.vhost != "" || f.allVHosts || f.file != ""; {
+	case onRabbitMQ == f.sqs || f.vhost != "" && f.allVHosts:
+		return ops.Audit{}, usagef("choose one source: --vhost VHOST, --all-vhosts, --definitions FILE or --sqs")
+	case f.sqs:
+		return a.brokers.SQS.Audit(ctx, f.prefix)
+	case f.prefix != "":
+		return ops.Audit{}, usagef("--name-prefix works only with --sqs")
+	case f.file == "":
+		return a.brokers.RabbitMQ.Audit(ctx, f.vhost)
+	}
+	result, err := ops.Await(ctx, func() (ops.Audit, error) {
+		if f.file == "-" {
+			return rabbitmq.AuditFile(a.std.In, f.vhost)
+		}
+		file, err := os.Open(f.file)
+		if err != nil {
+			return ops.Audit{}, err
+		}
+		defer file.Close()
+		return rabbitmq.AuditFile(file, f.vhost)
+	})
+	if err != nil {
+		err = fmt.Errorf("cannot audit %s: %w", shown(fileName(f.file)), err)
+	}
+	return result, err
+}
+
+func (a *app) printAudit(result ops.Audit) error {
+	if !a.json() {
+		a.printFindings(result)
+	} else if err := a.printJSON(result); err != nil {
+		return err
+	}
+	switch {
+	case len(result.Unchecked) > 0:
+		return fmt.Errorf("the audit is incomplete: %s", shown(result.Unchecked[0]))
+	case len(result.Findings) > 0:
+		return errFindings
+	}
+	return nil
+}
+
+var severityStyles = map[topology.Severity]style{topology.SeverityError: bad, topology.SeverityWarning: warned}
+
+func (a *app) printFindings(result ops.Audit) {
+	counts := map[topology.Severity]int{}
+	for _, f := range result.Findings {
+		counts[f.Severity]++
+		a.printf("%s %s\n         %s\n         Fix: %s\n\n",
+			a.styled(severityStyles[f.Severity], fmt.Sprintf("%-8s", f.Severity)), a.styled(bold, f.ID), shown(f.Consequence), shown(f.Fix))
+	}
+	for _, text := range result.Unchecked {
+		a.printf("%s %s\n", a.styled(warned, "not checked:"), shown(text))
+	}
+	for _, text := range result.Notes {
+		a.printf("%s %s\n", a.styled(dim, "note:"), shown(text))
+	}
+	a.printf("Checked %s: %s, %s", counted(result.Queues, "queue"), counted(counts[topology.SeverityError], "error"), counted(counts[topology.SeverityWarning], "warning"))
+	if n := len(result.Ignored); n > 0 {
+		a.printf(", %s ignored", ops.Count(n))
+	}
+	a.printf(".\n")
+}
