@@ -58,7 +58,8 @@ func (v *vhost) checkHoldConsumers(q *queue) {
 }
 
 func (v *vhost) checkHoldReturn(q *queue) {
-	severity, fate, cause, fix := topology.SeverityError, q.fate(), "", ""
+	severity, fate := topology.SeverityError, q.fate()
+	var cause, fix string
 	expires, temporary := q.settings[rabbitmq.ArgExpires].(int64)
 	switch key := v.lostKey(q); {
 	case !q.routed:
