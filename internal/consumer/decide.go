@@ -108,13 +108,14 @@ const (
 //	                    broker_delayed: given back at once, and the broker delays it.
 //	                    republish: copied to the tier's hold queue with the count + 1.
 //	                    hybrid: as in_place below hold_from, as republish from there on
+//	                    dead_letter_loop: rejected, and the hold queue sends it back.
 //	                    If the broker can delay a requeued message, it is requeued at once with the delay; a deferred one
 //	                    too, and that counts there. If the wait would outlast the queue's retention, it is given up
 //	Retry, budget       given up: the queue's dead-letter exchange carries it; published where the manifest says so;
 //	spent, too old or   discarded where there is no dead-letter queue
 //	a permanent error
 //	Reject              given up
-//	Defer               in_place: held for the first tier's delay (or the one asked for), then handed to a handler here.
+//	Defer               in_place, dead_letter_loop: held for the first tier's delay (or the one asked for), then handed to a handler here.
 //	                    broker_delayed: given back, uncounted. republish, hybrid: as a retry of the first tier, the count
 //	                    unchanged. In a sequenced topic: as Retry
 //	Park                published to the parked queue where the manifest says so, else given up
@@ -238,6 +239,10 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 	switch {
 	case asked > 0 && len(p.Holds) > 0 && (asked >= p.HoldFrom || asked > remaining):
 		return p.asked(asked, a)
+	case p.Strategy == topology.DeadLetterLoop && a.Fate == FateRetried && asked-p.Delays[0] <= remaining:
+		// The hold queue's delay follows the wait here.
+		a.Verb, a.Hold, a.Delay = VerbDeadLetter, max(0, asked-p.Delays[0]), max(asked, p.Delays[0])
+		return a
 	case asked > remaining:
 		return p.final(CauseDelayTooLong, &redeliver.DelayError{Asked: asked, Possible: remaining, Err: o.Err()})
 	case asked > 0 && p.delaysRequeue():

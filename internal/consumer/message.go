@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -14,6 +15,10 @@ func (c *Consumer) complete(m *redeliver.Message) {
 	m.OriginalExchange, m.OriginalRoutingKey = m.Exchange, m.RoutingKey
 	if route, ok := c.policy.Headers.RecordedRoute(m.Headers); ok {
 		m.OriginalExchange, m.OriginalRoutingKey = route.Exchange, route.RoutingKey
+	} else if c.policy.Strategy == topology.DeadLetterLoop {
+		if origin := rmqtopology.OriginOf(m.Headers, c.policy.Headers); origin.KeyKnown {
+			m.OriginalExchange, m.OriginalRoutingKey = origin.Exchange, origin.RoutingKey
+		}
 	}
 }
 

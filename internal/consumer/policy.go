@@ -24,6 +24,8 @@ type Policy struct {
 	topology.Capabilities
 	// Strategy says where a message waits; "" is in_place.
 	Strategy topology.Strategy
+	// Queue is the work queue, whose rejections x-death counts under dead_letter_loop.
+	Queue string
 	// MaxRetries is the number of Retry outcomes that are honoured.
 	MaxRetries int
 	// Delays are the tiers, shortest first. Under broker_delayed, which has none, the broker waits DelayMin for every
@@ -70,6 +72,7 @@ func NewPolicy(m topology.Manifest, can topology.Capabilities, cfg redeliver.Con
 	p := Policy{
 		Capabilities: can,
 		Strategy:     m.Retry.Strategy,
+		Queue:        m.WorkQueue.Name,
 		MaxRetries:   cfg.EffectiveMaxRetries(m.Retry.MaxRetries),
 		Delays:       make([]time.Duration, len(m.Retry.Delays)),
 		DelayMin:     time.Duration(m.Retry.DelayMin),
@@ -126,7 +129,7 @@ func holdTiers(m topology.Manifest) []holdTier {
 	for _, q := range m.HoldQueues {
 		tiers[q.Tier] = append(tiers[q.Tier], holdShard{
 			delay:  time.Duration(q.Delay),
-			target: &topology.ManifestTarget{ManifestQueue: q.ManifestQueue, Exchange: m.RetryExchange, RoutingKey: q.Name},
+			target: m.HoldTarget(q),
 		})
 	}
 	return tiers
@@ -162,6 +165,8 @@ func (p *Policy) RetryCount(d *Delivery) int {
 	var count int64
 	if p.republishes() {
 		count = p.headerCount(d.Message.Headers)
+	} else if p.Strategy == topology.DeadLetterLoop {
+		count = rmqtopology.Rejections(d.Message.Headers, p.Queue)
 	}
 	// In a sequenced topic retries happen here, and what the broker counts as requeued are sessions that ended. If it counts
 	// every delivery, it also dead-letters by that count, and the handler has to know it.

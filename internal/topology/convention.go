@@ -114,7 +114,7 @@ func holdByDelay(base string, _ int, d time.Duration) string {
 var ownHeaders = Headers{RetryCount: "x-redeliver-retry-count", FirstSeen: "x-redeliver-first-seen", Error: "x-redeliver-error"}
 
 var namings = map[Convention]naming{
-	Custom: {headers: ownHeaders},
+	Custom: {numbered: true, headers: ownHeaders},
 	Redeliver: {
 		deadLetter: Suffix("-dlq"),
 		parked:     Suffix("-parked"),
@@ -184,7 +184,7 @@ func (c Convention) OrDefault() Convention {
 func (c Convention) Headers() Headers { return c.naming().headers }
 
 // HasParkedQueue reports whether the convention has a parked queue.
-func (c Convention) HasParkedQueue() bool { return c.naming().parked != nil }
+func (c Convention) HasParkedQueue() bool { return c == Custom || c.naming().parked != nil }
 
 // HasConsumerGroups reports whether derived names may carry a consumer group.
 func (c Convention) HasConsumerGroups() bool { return c.naming().groups }

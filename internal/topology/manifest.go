@@ -75,8 +75,9 @@ const (
 type ManifestQueue struct {
 	// Name is the queue's name.
 	Name string `json:"name"`
-	// Type is the queue's type: "classic" or "quorum" on RabbitMQ, "standard" or "fifo" on SQS.
-	Type QueueType `json:"type"`
+	// Type is the queue's type: "classic" or "quorum" on RabbitMQ, "standard" or "fifo" on SQS. Under the custom
+	// convention it is absent for RabbitMQ queues other than the work queue.
+	Type QueueType `json:"type,omitempty"`
 	// URL is where SQS has the queue; absent on RabbitMQ.
 	URL string `json:"url,omitempty"`
 	// ARN is the queue's Amazon Resource Name; absent on RabbitMQ.
@@ -111,6 +112,24 @@ type ManifestHoldQueue struct {
 	// the one that messages go home to.
 	Tier  int `json:"tier"`
 	Shard int `json:"shard"`
+	// Route leads to the queue; absent if the retry exchange does, by the queue's name.
+	Route *ManifestRoute `json:"route,omitempty"`
+}
+
+// ManifestRoute is an exchange and a routing key.
+type ManifestRoute struct {
+	// Exchange is the exchange to publish to; empty is the default exchange.
+	Exchange string `json:"exchange"`
+	// RoutingKey is the key to publish with.
+	RoutingKey string `json:"routing_key"`
+}
+
+// HoldTarget is a hold queue with the route that leads to it.
+func (m Manifest) HoldTarget(q ManifestHoldQueue) *ManifestTarget {
+	if q.Route != nil {
+		return &ManifestTarget{ManifestQueue: q.ManifestQueue, Exchange: q.Route.Exchange, RoutingKey: q.Route.RoutingKey}
+	}
+	return &ManifestTarget{ManifestQueue: q.ManifestQueue, Exchange: m.RetryExchange, RoutingKey: q.Name}
 }
 
 // ManifestTarget is a queue that messages are set aside in and the route that leads there.

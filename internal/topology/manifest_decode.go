@@ -189,6 +189,8 @@ func (r ManifestRetry) validate(m Manifest) error {
 		return fmt.Errorf("retry.consumer_timeout %s is not positive", r.ConsumerTimeout)
 	case (r.Strategy == Republish || r.Strategy == Hybrid) && r.MaxRetries > 0 && len(m.HoldQueues) == 0:
 		return fmt.Errorf("retry.strategy %q waits in hold queues and there are none", r.Strategy)
+	case r.Strategy == DeadLetterLoop && (m.Convention != Custom || len(m.HoldQueues) != 1 || m.DeadLetter != nil && m.Final != FinalPublish):
+		return fmt.Errorf("retry.strategy %q needs the %s convention, one hold queue, and dead letters that are published", r.Strategy, Custom)
 	}
 	return nil
 }

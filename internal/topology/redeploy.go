@@ -102,6 +102,7 @@ func (v consumerView) problemsOn(live consumerView) []string {
 	}
 	add(len(missing) > 0, "publish to queues that the topic lacks or that have a shorter delay: %s", QuotedList(missing))
 	add(v.Retry.Strategy == BrokerDelayed && live.Retry.Strategy != BrokerDelayed, "expect the broker to delay retries, and it does not")
+	add(v.Retry.Strategy == DeadLetterLoop && live.Retry.Strategy != DeadLetterLoop, "reject messages to retry them, and rejected messages no longer come back")
 	brokerCounts := v.Counts == CountsDeliveries || v.Counts == CountsRequeues && v.Sequence == nil && v.Retry.Strategy != Republish
 	add(brokerCounts && live.Counts == CountsNothing, "expect the queue to count retries, and it does not")
 	add(brokerCounts && live.Limited && live.Redeliveries < int64(v.Retry.MaxRetries),
@@ -122,7 +123,7 @@ func (v consumerView) settings() string {
 }
 
 // route is how a queue is reached.
-type route struct{ queue, url, exchange string }
+type route struct{ queue, url, exchange, key string }
 
 // target is a queue that consumers can publish to. Only hold queues have a delay.
 type target struct {
@@ -172,7 +173,8 @@ func (v consumerView) writes() []string {
 func (v consumerView) holds() []target {
 	holds := make([]target, len(v.HoldQueues))
 	for i, q := range v.HoldQueues {
-		holds[i] = target{route{queue: q.Name, exchange: v.RetryExchange}, time.Duration(q.Delay)}
+		to := v.HoldTarget(q)
+		holds[i] = target{route{queue: q.Name, exchange: to.Exchange, key: to.RoutingKey}, time.Duration(q.Delay)}
 	}
 	return holds
 }
@@ -183,5 +185,5 @@ func targetOf(t *ManifestTarget) []target {
 	if t == nil {
 		return nil
 	}
-	return []target{{route: route{t.Name, t.URL, t.Exchange}}}
+	return []target{{route: route{t.Name, t.URL, t.Exchange, t.RoutingKey}}}
 }

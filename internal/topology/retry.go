@@ -53,10 +53,12 @@ const (
 	BrokerDelayed Strategy = "broker_delayed"
 	Republish     Strategy = "republish"
 	Hybrid        Strategy = "hybrid"
+	// DeadLetterLoop rejects a message into a hold queue that dead-letters it back. Only [Custom] topics have such a loop.
+	DeadLetterLoop Strategy = "dead_letter_loop"
 )
 
 // Strategies lists every strategy, the default first.
-func Strategies() []Strategy { return []Strategy{InPlace, BrokerDelayed, Republish, Hybrid} }
+func Strategies() []Strategy { return []Strategy{InPlace, BrokerDelayed, Republish, Hybrid, DeadLetterLoop} }
 
 // ParkMode says how Park is carried out where messages settle in place.
 type ParkMode string

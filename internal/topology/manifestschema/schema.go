@@ -70,7 +70,7 @@ func scalars() map[reflect.Type]*jsonschema.Schema {
 		reflect.TypeFor[topology.Duration]():      {Type: "string", Pattern: durationPattern, MinLength: &one, Examples: []any{"500ms", "30s", "1h30m"}},
 		reflect.TypeFor[topology.Arguments]():     {Type: "object", AdditionalProperties: &jsonschema.Schema{}},
 		reflect.TypeFor[sqstopology.Attributes](): {Type: "object", AdditionalProperties: &jsonschema.Schema{Type: "string"}},
-		reflect.TypeFor[topology.Convention]():    {Type: "string", Enum: values(topology.Conventions()...)},
+		reflect.TypeFor[topology.Convention]():    {Type: "string", Enum: values(topology.ConventionsAndCustom()...)},
 		reflect.TypeFor[topology.QueueType]():     {Type: "string", Enum: values(rmqtopology.Classic, rmqtopology.Quorum, sqstopology.Standard, sqstopology.FIFO)},
 		reflect.TypeFor[topology.Strategy]():      {Type: "string", Enum: values(topology.Strategies()...)},
 		reflect.TypeFor[topology.ParkMode]():      {Type: "string", Enum: values(topology.ParkReject, topology.ParkPublish)},

@@ -32,6 +32,12 @@ func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities
 		c.Counts = topology.CountsRequeues
 	}
 	_, c.NativeDeadLetter = m.WorkQueue.Arguments[ArgDeadLetterExchange]
+	if m.Convention == topology.Custom { // a policy may set the exchange, and the exchange may lead elsewhere
+		c.NativeDeadLetter = m.DeadLetter != nil && m.Final == topology.FinalBroker
+	}
+	if m.Retry.Strategy == topology.DeadLetterLoop { // x-death counts, and a rejected message comes back
+		c.Counts, c.DiscardByAck = topology.CountsNothing, true
+	}
 	top, _ := m.WorkQueue.Arguments[ArgMaxPriority].(int64)
 	c.MaxPriority = uint8(max(0, min(top, math.MaxUint8)))
 	return c

@@ -24,6 +24,8 @@ type Queue struct {
 	// Tier (from 0) and Shard (from 0) place a hold queue in its ladder. Shard is also that of a sequenced topic's work
 	// queue.
 	Tier, Shard int
+	// Custom leaves the settings that the queue does not state to policies.
+	Custom bool
 }
 
 // Exchange is one exchange. Every exchange of the contract is durable.
@@ -174,7 +176,7 @@ func (s Spec) work() Objects {
 	if s.Sequenced {
 		args[ArgSingleActiveConsumer] = true
 	}
-	work := Queue{Role: topology.RoleWork, Name: s.WorkQueueName(), Type: s.queueType(), Arguments: args}
+	work := Queue{Role: topology.RoleWork, Name: s.WorkQueueName(), Type: s.queueType(), Arguments: args, Custom: s.custom()}
 	if s.SequenceShards > 0 {
 		out.add(s.shards(work))
 	} else {
@@ -224,6 +226,9 @@ func (s Spec) deliveryLimit() int {
 }
 
 func (s Spec) ladder() Objects {
+	if s.custom() {
+		return s.customLadder()
+	}
 	scheme := schemeOf(s.Convention)
 	var out Objects
 	for tier, delay := range s.HoldDelays {
@@ -261,6 +266,9 @@ func (s Spec) ladder() Objects {
 }
 
 func (s Spec) failureQueue(role topology.Role, name string) Objects {
+	if s.custom() { // only its own resource knows more
+		return Objects{Queues: []Queue{{Role: role, Name: name, Arguments: topology.Arguments{}, Custom: true}}}
+	}
 	scheme := schemeOf(s.Convention)
 	kind := scheme.deadType
 	if kind == "" {
@@ -319,8 +327,8 @@ func (s Spec) withExtra(o Objects) (Objects, error) {
 		args := q.Arguments.Clone()
 		for _, key := range slices.Sorted(maps.Keys(extra)) {
 			if computed, taken := args[key]; taken {
-				return Objects{}, fmt.Errorf("extra_arguments %q: queue %q has it from the contract, as %s; change what it is computed from, or leave it out",
-					key, q.Name, topology.CanonicalJSON(computed))
+				return Objects{}, fmt.Errorf("extra_arguments %q: queue %q has it from the contract, as %s; change what it is computed from%s, or leave it out",
+					key, q.Name, topology.CanonicalJSON(computed), map[string]string{ArgQueueType: " (queue_type)", ArgMessageTTL: " (delays)"}[key])
 			}
 			args[key] = extra[key]
 		}

@@ -68,6 +68,7 @@ var schemes = map[topology.Convention]scheme{
 		holdType:      Quorum,
 		deadType:      Quorum,
 	},
+	topology.Custom: {workTypes: []topology.QueueType{Classic, Quorum}},
 	topology.Shove: {
 		shardExchange: topology.Suffix("-seq-hash"),
 		shard:         func(base string, i int) string { return fmt.Sprintf("%s-seq-%d", base, i) },
@@ -113,5 +114,5 @@ func QueueTypes(c topology.Convention) []topology.QueueType { return schemeOf(c)
 // NeedsWorkQueueType reports whether a dead-letter or parked queue has this type only if work_queue_type says so.
 func NeedsWorkQueueType(c topology.Convention, kind topology.QueueType) bool {
 	scheme := schemeOf(c)
-	return scheme.deadType == "" && slices.Index(scheme.workTypes, kind) > 0
+	return c != topology.Custom && scheme.deadType == "" && slices.Index(scheme.workTypes, kind) > 0
 }

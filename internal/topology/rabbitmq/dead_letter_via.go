@@ -16,10 +16,11 @@ const (
 	ViaPublish DeadLetterVia = "publish"
 )
 
-// final returns the manifest's final mode. Consumers publish if they republish retries anyway, and if the work queue
-// has no dead-letter exchange.
+// final returns the manifest's final mode. Consumers publish if they republish retries anyway, if a reject is a retry,
+// and if the convention has no dead-letter exchange. A custom topic can get its exchange from a policy.
 func (s Spec) final() topology.FinalMode {
-	must := schemeOf(s.Convention).deadExchange == nil || s.Retry.StrategyOrDefault() == topology.Republish
+	must := schemeOf(s.Convention).deadExchange == nil && !s.custom() ||
+		s.Retry.Strategy == topology.Republish || s.Retry.Strategy == topology.DeadLetterLoop
 	if s.DeadLetterQueue != "" && (must || s.DeadLetterVia == ViaPublish) {
 		return topology.FinalPublish
 	}

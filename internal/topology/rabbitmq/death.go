@@ -84,6 +84,19 @@ func death(table map[string]any) Death {
 	return d
 }
 
+// Rejections is how often a message was rejected from a queue, according to its x-death.
+func Rejections(headers map[string]any, queue string) int64 {
+	if _, live := headers[topology.HeaderDeath]; !live {
+		return 0 // what a move kept of the history is over
+	}
+	for _, d := range Deaths(headers) {
+		if d.Queue == queue && d.Reason == "rejected" {
+			return d.Count
+		}
+	}
+	return 0
+}
+
 // Origin is where a message of a dead-letter or parked queue failed.
 type Origin struct {
 	// Queue is the queue that it failed in, and Route what it was first published with. Both are empty if unknown.

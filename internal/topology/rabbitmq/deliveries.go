@@ -26,16 +26,18 @@ type Deliveries struct {
 	// Policies are those of its vhost, and Policy is the one that the broker says it applies.
 	Policies []Policy
 	Policy   string
+	// Unstated: the manifest does not state the queue's type, so it counts as a quorum queue.
+	Unstated bool
 }
 
 // DeliveriesOf is what the manifest alone knows.
 func DeliveriesOf(q topology.ManifestQueue) Deliveries {
-	return Deliveries{Queue: Queue{Name: q.Name, Type: q.Type, Arguments: q.Arguments}}
+	return Deliveries{Queue: Queue{Name: q.Name, Type: q.Type, Arguments: q.Arguments}, Unstated: q.Type == "" && q.Arguments != nil}
 }
 
 // Limit is the delivery limit on a version of RabbitMQ. 0 is a limit, and before 4.0 a negative one is that too.
 func (d Deliveries) Limit(version string) (limit int64, limited bool) {
-	if d.Queue.Type != Quorum {
+	if d.Queue.Type != Quorum && !d.Unstated {
 		return 0, false
 	}
 	limit, stated := d.Queue.Settings()[ArgDeliveryLimit].(int64)
@@ -60,6 +62,10 @@ func (d Deliveries) Check(version string) error {
 	limit, limited := d.Limit(version)
 	if !limited || limit >= enoughDeliveries {
 		return nil
+	}
+	if d.Unstated {
+		return fmt.Errorf("reading queue %q %w: the manifest does not state its type, and a quorum queue of RabbitMQ %s drops a message after %d deliveries by default. "+
+			"A classic queue is safe, and so is a high delivery limit", d.Queue.Name, ErrMayLose, version, limit)
 	}
 	return fmt.Errorf("reading queue %q %w: this quorum queue of RabbitMQ %s drops a message after %d deliveries, one that is given back (it was looked at, could not be moved, or the run was interrupted) was delivered, "+
 		"and what was delivered by the topic's own queue counts too. Give the queue a limit that nobody reaches, which a policy can where no argument sets a lower one (definition {\"delivery-limit\":%d} for pattern %q)",

@@ -12,6 +12,9 @@ import (
 //
 // It finds nothing to repair in what a plan leaves as it is: see [Queue.leavesOpen].
 func (q Queue) Drift(c topology.Convention, live LiveQueue, policies []Policy, applies string) (differences []topology.Difference, overriddenBy []Effect) {
+	if q.Type == "" {
+		q.Type = live.Type
+	}
 	set := map[string]string{}
 	for _, e := range (Queue{Name: live.Name, Type: live.Type, Arguments: live.Arguments}).Effects(policies, applies) {
 		if _, wanted := q.Arguments[e.Key]; wanted && e.Argument == "" {
@@ -48,6 +51,9 @@ func (q Queue) leavesOpen(c topology.Convention, d topology.Difference, live Liv
 	switch {
 	case q.Role == topology.RoleWork:
 		return false
+	case q.Custom:
+		_, stated := q.Arguments[d.Key]
+		return !stated
 	case d.Key == ArgQueueType:
 		return q.Role != topology.RoleHold && schemeOf(c).deadType == "" && slices.Contains(schemeOf(c).workTypes, live.Type)
 	case d.Want != "":

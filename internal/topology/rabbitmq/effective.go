@@ -238,7 +238,7 @@ func (q Queue) Contradictions(effects []Effect) []Effect {
 	var out []Effect
 	for _, e := range effects {
 		switch {
-		case e.Key == ArgConsumerTimeout:
+		case e.Key == ArgConsumerTimeout, q.Custom && e.Argument == "":
 		case e.Key == ArgOverflow && e.Argument == "":
 			// To drop is the default, and a queue that refuses what it has no room for loses nothing.
 		case e.Key == ArgDeadLetterStrategy && e.Argument == "":

@@ -86,10 +86,13 @@ func drawRetries(g *topology.Graph, m topology.Manifest, work []string, consumer
 			home = work[q.Shard]
 		}
 		hold := g.Node(q.Name, "hold queue "+q.Delay.String(), topology.ShapeQueue, "hold", argumentDetails(q.ManifestQueue, ArgMessageTTL, ArgDeadLetterExchange, ArgDeadLetterKey)...)
-		if m.RetryExchange != "" {
+		switch {
+		case m.RetryExchange != "":
 			g.Edge(source, hold, "")
-		} else if publishes {
-			g.Edge(source, hold, "retry, a copy")
+		case publishes:
+			drawRoute(g, source, hold, m.HoldTarget(q), "retry, a copy")
+		case m.Retry.Strategy == topology.DeadLetterLoop:
+			drawRoute(g, home, hold, rejectRoute(m), "retry, rejected, "+budget)
 		}
 		after := "after " + q.Delay.String()
 		if through, _ := q.Arguments[ArgDeadLetterExchange].(string); through != "" {
@@ -106,19 +109,22 @@ func drawRetries(g *topology.Graph, m topology.Manifest, work []string, consumer
 func drawSetAside(g *topology.Graph, m topology.Manifest, work []string, consumer string) {
 	if m.DeadLetter == nil {
 		gone := g.Node("discarded", "", topology.ShapeRound, "gone")
-		for _, queue := range work {
-			g.Edge(queue, gone, "rejected or retries spent")
+		if m.Retry.Strategy == topology.DeadLetterLoop {
+			work = []string{consumer}
+		}
+		for _, from := range work {
+			g.Edge(from, gone, "rejected or retries spent")
 		}
 	} else {
 		dlq := g.Node(m.DeadLetter.Name, "dead-letter queue", topology.ShapeQueue, "dead", argumentDetails(m.DeadLetter.ManifestQueue)...)
 		if m.Final == topology.FinalPublish {
 			drawRoute(g, consumer, dlq, m.DeadLetter, "rejected or retries spent, published")
-			if limit, limited := m.WorkQueue.Arguments[ArgDeliveryLimit]; limited {
+			if limit, limited := m.WorkQueue.Arguments[ArgDeliveryLimit]; limited && m.Convention != topology.Custom {
 				drawRoute(g, work[0], dlq, m.DeadLetter, "over the delivery limit of "+topology.CanonicalJSON(limit))
 			}
 		} else {
 			for _, queue := range work {
-				drawRoute(g, queue, dlq, m.DeadLetter, "rejected or retries spent")
+				drawRoute(g, queue, dlq, rejectRoute(m), "rejected or retries spent")
 			}
 		}
 	}
@@ -131,6 +137,13 @@ func drawSetAside(g *topology.Graph, m topology.Manifest, work []string, consume
 			g.Edge(exchange, parked, m.Parked.RoutingKey)
 		}
 	}
+}
+
+// rejectRoute is the route that the work queue's arguments give a rejected message.
+func rejectRoute(m topology.Manifest) *topology.ManifestTarget {
+	exchange, _ := m.WorkQueue.Arguments[ArgDeadLetterExchange].(string)
+	key, _ := m.WorkQueue.Arguments[ArgDeadLetterKey].(string)
+	return &topology.ManifestTarget{Exchange: exchange, RoutingKey: key}
 }
 
 // drawRoute draws the way to a target through its exchange, or straight where that is the default one.
@@ -146,7 +159,10 @@ func drawRoute(g *topology.Graph, from, to string, target *topology.ManifestTarg
 
 // argumentDetails are the type and the arguments of a queue, one a line, without those that the picture shows anyway.
 func argumentDetails(q topology.ManifestQueue, drawn ...string) []string {
-	details := []string{string(q.Type)}
+	var details []string
+	if q.Type != "" {
+		details = append(details, string(q.Type))
+	}
 	for _, key := range slices.Sorted(maps.Keys(q.Arguments)) {
 		if key != ArgQueueType && !slices.Contains(drawn, key) {
 			details = append(details, key+" = "+showText(topology.CanonicalJSON(q.Arguments[key])))

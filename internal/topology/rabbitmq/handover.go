@@ -18,6 +18,8 @@ type HoldRef struct {
 	Delay time.Duration
 	// Shard is 0, or the sub-queue's number where a tier is split.
 	Shard int
+	// Route leads to the hold queue of a custom topic; nil is the default exchange.
+	Route *topology.ManifestRoute
 }
 
 // HoldRefs are the hold queues of objects, to hand over to a topic.
@@ -38,10 +40,16 @@ func (o Objects) HoldRefs() []HoldRef {
 // topic's ladder are the topic's.
 func (s Spec) WithHoldQueues(refs []HoldRef) (Spec, error) {
 	s.HoldDelays, s.shardDelays, s.JitterShards, s.JitterFactor = nil, nil, 0, 0
+	if s.custom() {
+		return s.withCustomHolds(refs)
+	}
 	var tiers [][]time.Duration
 	for i, ref := range refs {
 		last := len(tiers) - 1
 		switch {
+		case ref.Route != nil:
+			return Spec{}, fmt.Errorf("hold queue %d (%q) has an exchange or a routing key, which the %s convention computes; leave them out, or set convention = %q",
+				i+1, ref.Name, s.Convention.OrDefault(), topology.Custom)
 		case ref.Shard == 0:
 			s.HoldDelays = append(s.HoldDelays, ref.Delay)
 			tiers = append(tiers, []time.Duration{ref.Delay})

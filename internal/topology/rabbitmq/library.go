@@ -10,8 +10,8 @@ import (
 // LibraryMismatch compares the queue's arguments with those that the convention's library declares by default. extra
 // are only on the queue. missing are only in the library's declaration, because the queue has them in its policy.
 func (q Queue) LibraryMismatch(c topology.Convention) (extra, missing []string) {
-	if c.OrDefault() == topology.Redeliver {
-		return nil, nil // its library declares nothing
+	if c.OrDefault() == topology.Redeliver || c == topology.Custom {
+		return nil, nil // no library declares its queues
 	}
 	scheme := schemeOf(c)
 	declared := []string{ArgQueueType}

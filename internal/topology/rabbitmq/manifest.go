@@ -54,7 +54,11 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 				m.Sequence.Shards = append(m.Sequence.Shards, queue)
 			}
 		case topology.RoleHold:
-			m.HoldQueues = append(m.HoldQueues, topology.ManifestHoldQueue{ManifestQueue: queue, Delay: topology.Duration(q.Delay), Tier: q.Tier, Shard: q.Shard})
+			hold := topology.ManifestHoldQueue{ManifestQueue: queue, Delay: topology.Duration(q.Delay), Tier: q.Tier, Shard: q.Shard}
+			if s.custom() {
+				hold.Route = s.customHolds[q.Tier].Route
+			}
+			m.HoldQueues = append(m.HoldQueues, hold)
 		case topology.RoleDeadLetter:
 			m.DeadLetter = target
 		case topology.RoleParked:

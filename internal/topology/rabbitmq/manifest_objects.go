@@ -25,7 +25,9 @@ func ObjectsOf(m topology.Manifest) Objects {
 		}
 	}
 	for _, hold := range m.HoldQueues {
-		out.Queues = append(out.Queues, Queue{Role: topology.RoleHold, Name: hold.Name, Delay: time.Duration(hold.Delay), Tier: hold.Tier, Shard: hold.Shard})
+		out.Queues = append(out.Queues, Queue{
+			Role: topology.RoleHold, Name: hold.Name, Delay: time.Duration(hold.Delay), Tier: hold.Tier, Shard: hold.Shard, Custom: s.custom(),
+		})
 		out.state(hold.ManifestQueue)
 		if m.RetryExchange != "" {
 			out.addExchange(scheme.exchange(m.RetryExchange))

@@ -32,7 +32,8 @@ func validateQueues(m topology.Manifest) error {
 		if q.Name == "" {
 			return errors.New("one of its queues has no name")
 		}
-		if q.Type != Classic && q.Type != Quorum {
+		unstated := q.Type == "" && m.Convention == topology.Custom && q.Name != m.WorkQueue.Name
+		if q.Type != Classic && q.Type != Quorum && !unstated {
 			return fmt.Errorf("queue %q: type %q is not known: use %q or %q", q.Name, q.Type, Classic, Quorum)
 		}
 		if q.Arguments == nil {

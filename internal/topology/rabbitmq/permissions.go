@@ -31,8 +31,8 @@ func Permissions(m topology.Manifest, role topology.AccessRole) (topology.Permis
 			write = []string{entryOf(m)}
 			notes = append(notes, fmt.Sprintf("Topic %q has no bindings: publishers reach its %s.", m.Topic, wayTo(m)))
 		}
-		if role == topology.AccessDelayedPublisher && len(m.HoldQueues) > 0 && m.Sequence == nil {
-			write = append(write, m.RetryExchange)
+		if role == topology.AccessDelayedPublisher && len(m.HoldQueues) > 0 && m.Sequence == nil && m.Retry.Strategy != topology.DeadLetterLoop {
+			write = append(write, holdExchanges(m)...)
 			if m.RetryExchange != "" {
 				notes = append(notes, fmt.Sprintf("Write on %q reaches the hold queues, and also the topic's dead-letter and parked queues.", m.RetryExchange))
 			}
@@ -86,14 +86,23 @@ func workQueueNames(m topology.Manifest) []string {
 // unreadable messages are published.
 func consumerWrites(m topology.Manifest) []string {
 	var exchanges []string
-	if (m.Retry.Strategy == topology.Republish || m.Retry.Strategy == topology.Hybrid) && len(m.HoldQueues) > 0 {
-		exchanges = append(exchanges, m.RetryExchange)
+	if m.Retry.Strategy == topology.Republish || m.Retry.Strategy == topology.Hybrid {
+		exchanges = holdExchanges(m)
 	}
 	if m.Final == topology.FinalPublish && m.DeadLetter != nil {
 		exchanges = append(exchanges, m.DeadLetter.Exchange)
 	}
 	if m.Park == topology.ParkPublish && m.Parked != nil {
 		exchanges = append(exchanges, m.Parked.Exchange)
+	}
+	return exchanges
+}
+
+// holdExchanges lead to the hold queues.
+func holdExchanges(m topology.Manifest) []string {
+	var exchanges []string
+	for _, q := range m.HoldQueues {
+		exchanges = append(exchanges, m.HoldTarget(q).Exchange)
 	}
 	return exchanges
 }

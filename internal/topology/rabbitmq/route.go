@@ -95,6 +95,10 @@ func matches(pattern, key []string) bool {
 // makes. That needs a consumer that republishes and reads the not-before header. Other conventions' libraries do not read
 // it, and would handle the message early.
 func holdRoute(m *topology.Manifest, p topology.Publishing) (topology.Destination, error) {
+	if m.Retry.Strategy == topology.DeadLetterLoop {
+		return topology.Destination{}, fmt.Errorf("%w of %s: under retry strategy %q only rejected messages reach its hold queue; use %q",
+			topology.ErrUnsupportedDelay, p.Delay, topology.DeadLetterLoop, topology.Republish)
+	}
 	var tiers []*topology.ManifestHoldQueue
 	var delays []time.Duration
 	for i, q := range m.HoldQueues {
@@ -117,5 +121,6 @@ func holdRoute(m *topology.Manifest, p topology.Publishing) (topology.Destinatio
 	default:
 		p.Headers[topology.HeaderNotBefore] = p.Due.Add(time.Millisecond - 1).UnixMilli()
 	}
-	return topology.Destination{Queue: hold.Name, Exchange: m.RetryExchange, RoutingKey: hold.Name}, nil
+	to := m.HoldTarget(*hold)
+	return topology.Destination{Queue: hold.Name, Exchange: to.Exchange, RoutingKey: to.RoutingKey}, nil
 }

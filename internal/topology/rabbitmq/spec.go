@@ -30,6 +30,8 @@ type Spec struct {
 	JitterFactor float64
 	// shardDelays are the delays of every tier's shards where a ladder handed them over; nil where they are computed.
 	shardDelays [][]time.Duration
+	// customHolds are the hold queues of a custom topic, one for each of HoldDelays.
+	customHolds []HoldRef
 	// DeliveryLimit is the work queue's x-delivery-limit; 0 lets the convention say.
 	DeliveryLimit int
 	// MaxPriority is the work queue's x-max-priority; nil lets the convention say, 0 leaves it out.

@@ -33,8 +33,12 @@ func (s Spec) validateQueueType() error {
 
 func (s Spec) validateFailureQueues() error {
 	if s.DeadLetterQueue == "" && !s.AllowMessageLoss {
-		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue "+
-			"(%q is its name under this convention), or accept the loss with allow_message_loss = true", s.Topic, s.DeadLetterQueueName())
+		derived := ""
+		if name := s.DeadLetterQueueName(); name != "" {
+			derived = fmt.Sprintf(" (%q is its name under this convention)", name)
+		}
+		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue%s, "+
+			"or accept the loss with allow_message_loss = true", s.Topic, derived)
 	}
 	if err := s.ValidateFailureQueue(topology.RoleDeadLetter, s.DeadLetterQueue); err != nil {
 		return err
@@ -88,6 +92,9 @@ func (s Spec) ValidateLadder() error {
 	}
 	if err := s.Convention.ValidateDelays(s.HoldDelays); err != nil {
 		return err
+	}
+	if s.custom() && len(s.HoldDelays) != len(s.customHolds) {
+		return fmt.Errorf("the %s convention derives no names for hold queues; name them in hold_queues", topology.Custom)
 	}
 	if s.JitterShards < 0 || s.JitterShards > 100 {
 		return fmt.Errorf("jitter_shards %d: use 1 (not split) to 100", s.JitterShards)

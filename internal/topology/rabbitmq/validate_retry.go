@@ -36,6 +36,9 @@ func (s Spec) validateRetry() error {
 			return err
 		}
 	}
+	if strategy == topology.DeadLetterLoop {
+		return s.validateLoop()
+	}
 	if (strategy == topology.Republish || strategy == topology.Hybrid) && len(s.HoldDelays) == 0 && r.MaxRetries > 0 {
 		return fmt.Errorf("retry strategy %q waits in hold queues and topic %q was handed none; set hold_queues, or use %q", strategy, s.Topic, topology.InPlace)
 	}
@@ -175,7 +178,15 @@ func (s Spec) validateLimits() error {
 	quorum := s.queueType() == Quorum
 	// Where a retry is a requeue the broker counts it; a republished copy starts again at zero, and one of a sequenced
 	// topic stays with the consumer.
-	counts := s.Retry.StrategyOrDefault() != topology.Republish && !s.Sequenced
+	counts := s.Retry.Strategy != topology.Republish && s.Retry.Strategy != topology.DeadLetterLoop && !s.Sequenced
+	if extra, _ := s.extra(topology.RoleWork); s.custom() && quorum && s.DeliveryLimit == 0 {
+		switch limit, stated := extra[ArgDeliveryLimit].(int64); {
+		case limit > 0:
+			s.DeliveryLimit = int(limit)
+		case stated: // the broker's version decides what it means
+			counts = false
+		}
+	}
 	switch {
 	case s.DeliveryLimit < 0:
 		return fmt.Errorf("delivery_limit %d: a negative limit drops a message after one delivery on RabbitMQ 3.10; use a large one, such as 1000000", s.DeliveryLimit)
