@@ -126,9 +126,13 @@ func (p *policyFlags) manifest() (topology.Manifest, error) {
 			return topology.Manifest{}, err
 		}
 	}
-	if s.Retry.Strategy == topology.Republish || s.Retry.Strategy == topology.Hybrid {
-		s.HoldDelays = delays
-	} else {
+	switch s.Retry.Strategy {
+	case topology.DeadLetterLoop:
+		s.Convention = topology.Custom
+		s = s.WithExampleHolds(delays)
+	case topology.Republish, topology.Hybrid:
+		s = s.WithExampleHolds(delays)
+	default:
 		s.Retry.Delays = delays
 	}
 	m, err := s.Manifest()

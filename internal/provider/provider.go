@@ -61,7 +61,7 @@ func (p *redeliverProvider) Schema(_ context.Context, _ provider.SchemaRequest, 
 				Optional: true,
 				MarkdownDescription: "The naming and argument scheme of resources that name none: `redeliver` (the default), `shove`, `acemq`, `rabbitkit` " +
 					"or `queuey`. The others are those of the libraries they are named after, so that their topology can be moved into Terraform without renaming a queue.",
-				Validators: tfutil.OneOf(topology.Conventions()),
+				Validators: tfutil.OneOf(topology.ConventionsAndCustom()),
 			},
 			"consumer_group": schema.StringAttribute{
 				Optional:            true,

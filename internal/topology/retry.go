@@ -58,7 +58,9 @@ const (
 )
 
 // Strategies lists every strategy, the default first.
-func Strategies() []Strategy { return []Strategy{InPlace, BrokerDelayed, Republish, Hybrid, DeadLetterLoop} }
+func Strategies() []Strategy {
+	return []Strategy{InPlace, BrokerDelayed, Republish, Hybrid, DeadLetterLoop}
+}
 
 // ParkMode says how Park is carried out where messages settle in place.
 type ParkMode string

@@ -40,6 +40,8 @@ const (
 	KeyMigrating = "migrating"
 	// KeyRedriveTarget: a queue of Amazon SQS leads to a dead-letter queue that is not there.
 	KeyRedriveTarget = "redrive_target"
+	// KeyRoute: messages of a custom topic do not reach the next queue of their route.
+	KeyRoute = "route"
 	// KeyType and KeyInternal are properties of an exchange.
 	KeyType     = "type"
 	KeyInternal = "internal"

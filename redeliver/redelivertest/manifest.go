@@ -3,6 +3,7 @@ package redelivertest
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -21,16 +22,18 @@ type Topic struct {
 	Broker string
 	// Name is the topic's. Defaults to "orders".
 	Name string
-	// Convention names the queues: "redeliver", "shove", "acemq", "rabbitkit" or "queuey". Defaults to "redeliver".
+	// Convention names the queues: "redeliver", "shove", "acemq", "rabbitkit", "queuey" or "custom". Defaults to
+	// "redeliver", or to "custom" under the strategy "dead_letter_loop".
 	Convention string
 	// QueueType is "quorum" or "classic". Defaults to the convention's.
 	QueueType string
-	// Strategy is how retries wait: "in_place", "broker_delayed", "republish" or "hybrid". Defaults to "in_place".
+	// Strategy is how retries wait: "in_place", "broker_delayed", "republish", "hybrid" or "dead_letter_loop". Defaults to
+	// "in_place".
 	Strategy string
 	// MaxRetries is how many retries are honoured; redeliver.NoRetries is none. Defaults to 10.
 	MaxRetries int
 	// Delays are the delays of retries; the last one repeats. Under "republish" and "hybrid" each has a hold queue.
-	// Defaults to 5s, 30s and 2m, or none under "broker_delayed".
+	// Defaults to 5s, 30s and 2m, to 5s under "dead_letter_loop", or to none under "broker_delayed".
 	Delays []time.Duration
 	// DelayMin and DelayMax are the waits of "broker_delayed": DelayMin times the number of retries, at most DelayMax.
 	// Default to 5s and 2m there.
@@ -105,10 +108,10 @@ func (topic Topic) onSQS(spec rmqtopology.Spec) sqstopology.Spec {
 	}
 	s.Retry.LastDelayRepeats = false // it does on SQS, without being told
 	if !topic.NoDeadLetterQueue {
-		s.DeadLetterQueue = s.DeadLetterQueueName()
+		s.DeadLetterQueue = cmp.Or(s.DeadLetterQueueName(), spec.DeadLetterQueue)
 	}
 	if topic.ParkedQueue {
-		s.ParkedQueue = s.ParkedQueueName()
+		s.ParkedQueue = cmp.Or(s.ParkedQueueName(), spec.ParkedQueue)
 	}
 	return s
 }
@@ -149,18 +152,27 @@ func (topic Topic) spec() rmqtopology.Spec {
 			s.Retry.Delays = delays
 		}
 	}
-	if s.Retry.Strategy == topology.Republish || s.Retry.Strategy == topology.Hybrid {
-		s.HoldDelays = s.Retry.Delays
+	if s.Retry.Strategy == topology.DeadLetterLoop {
+		s.Convention = cmp.Or(s.Convention, topology.Custom)
+		if len(topic.Delays) == 0 {
+			s.Retry.Delays = delays[:1]
+		}
+	}
+	if slices.Contains([]topology.Strategy{topology.Republish, topology.Hybrid, topology.DeadLetterLoop}, s.Retry.Strategy) {
+		s = s.WithExampleHolds(s.Retry.Delays)
 	}
 	if topic.MaxPriority > 0 {
 		s.MaxPriority = &topic.MaxPriority
 	}
 	s.AllowMessageLoss = topic.NoDeadLetterQueue
 	if !topic.NoDeadLetterQueue {
-		s.DeadLetterQueue = s.DeadLetterQueueName()
+		s.DeadLetterQueue = cmp.Or(s.DeadLetterQueueName(), s.Topic+"-dlq")
 	}
 	if topic.ParkedQueue {
 		s.ParkedQueue, s.Park = s.ParkedQueueName(), topology.ParkPublish
+		if s.Convention == topology.Custom {
+			s.ParkedQueue = s.Topic + "-parked"
+		}
 	}
 	return s
 }

@@ -79,12 +79,16 @@ func (b *Broker) Provision(m topology.Manifest) error {
 	if m.Retry.Strategy == topology.BrokerDelayed && b.version < v43 && b.declared[m.WorkQueue.Name] == nil {
 		return fmt.Errorf("topic %q has the strategy %s, which needs RabbitMQ %s: emulate that version", m.Topic, topology.BrokerDelayed, rmqtopology.BrokerDelayedSince)
 	}
+	if m.Convention == topology.Custom && m.VHost != "" {
+		m = withDirectRoutes(m)
+	}
 	for _, q := range m.WorkQueues() {
 		b.declare(m.Broker, q)
 	}
 	for _, q := range m.HoldQueues {
 		b.declare(m.Broker, q.ManifestQueue)
-		b.bind(m.RetryExchange, q.Name, q.Name)
+		to := m.HoldTarget(q)
+		b.bind(to.Exchange, to.RoutingKey, q.Name)
 		home, _ := q.Arguments[rmqtopology.ArgDeadLetterExchange].(string)
 		key, _ := q.Arguments[rmqtopology.ArgDeadLetterKey].(string)
 		b.bind(home, key, key) // through which a message that expired goes home

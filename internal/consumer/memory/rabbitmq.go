@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"slices"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
@@ -202,4 +203,21 @@ func (r *rabbitMQ) giveUp(m *message, reason string) {
 		dead.Exchange, dead.RoutingKey = r.deadExchange, key
 		r.broker.arrive(target, &dead)
 	}
+}
+
+// withDirectRoutes gives a custom topic's queues the routes that its manifest relies on and does not state. They all
+// take the default exchange.
+func withDirectRoutes(m topology.Manifest) topology.Manifest {
+	route := func(q *topology.ManifestQueue, to string) {
+		q.Arguments = q.Arguments.Clone()
+		q.Arguments[rmqtopology.ArgDeadLetterExchange], q.Arguments[rmqtopology.ArgDeadLetterKey] = "", to
+	}
+	if to := rmqtopology.RejectsTo(m); to != "" {
+		route(&m.WorkQueue, to)
+	}
+	m.HoldQueues = slices.Clone(m.HoldQueues)
+	for i := range m.HoldQueues {
+		route(&m.HoldQueues[i].ManifestQueue, m.WorkQueue.Name)
+	}
+	return m
 }

@@ -161,6 +161,9 @@ func (t *topic) guard(ctx context.Context, queue topology.ManifestQueue, options
 			return options, notes, fmt.Errorf("what is moved to a queue may be deleted with it, and %s; wait for that, %s", text, elseAccept)
 		}
 	}
+	if client, err := t.Admin(ctx); err == nil {
+		options.RouteChecked = client.View().ReplaysSafely(ctx, t.m)
+	}
 	return rabbitmqtransfer.Guarded(t.m, queue, options, t.known(ctx)), notes, nil
 }
 

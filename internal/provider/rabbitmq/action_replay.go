@@ -163,6 +163,7 @@ func (a *replayAction) options(ctx context.Context, m *replayModel, diags *diag.
 		Dial: broker.Dial, Source: from.Name, Own: rabbitmqtransfer.Own(manifest), Limit: int(m.Limit.ValueInt64()), Rate: m.Rate.ValueFloat64(), DryRun: m.DryRun.ValueBool(),
 	}, m.KeepCount.ValueBool())
 	if !m.AcceptLoss.ValueBool() {
+		options.RouteChecked = client.View().ReplaysSafely(ctx, manifest)
 		options = rabbitmqtransfer.Guarded(manifest, from.ManifestQueue, options, func(q topology.ManifestQueue) rmqtopology.Deliveries {
 			known, err := client.View().Deliveries(ctx, manifest.VHost, q)
 			AddBrokerError(diags, "Could not read the queue's limits", err)

@@ -110,6 +110,7 @@ func (o object) refuse(before, contradicts claim, diags *diag.Diagnostics) {
 
 // unbinds notes the bindings that a topic gives up: a resource of their own may take them over.
 func (rt *Runtime) unbinds(vhost string, bindings []rmqtopology.Binding, what claim) {
+	rt.routingOf(vhost).remove(bindings)
 	for _, b := range bindings {
 		rt.claims.Add(tfutil.ObjectKey("binding", vhost, bindingID(vhost, b)), what)
 	}

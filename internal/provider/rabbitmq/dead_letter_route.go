@@ -4,12 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/routes"
@@ -17,63 +15,6 @@ import (
 
 // warningRoute: dead letters are known to arrive, although their route cannot be followed.
 const warningRoute = "dead_letter_route"
-
-// routing is where messages go in a vhost: as it is, and as this run has planned it so far.
-type routing struct {
-	mu sync.Mutex
-	// live is nil until somebody asks; planned is what is not in it yet.
-	live    *routes.Map
-	planned []routes.VHost
-}
-
-func (rt *Runtime) routingOf(vhost string) *routing {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	if rt.routing[vhost] == nil {
-		rt.routing[vhost] = &routing{}
-	}
-	return rt.routing[vhost]
-}
-
-// plan adds what is about to exist.
-func (r *routing) plan(v routes.VHost) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.planned = append(r.planned, v)
-}
-
-func (r *routing) planObjects(objects rmqtopology.Objects) {
-	v := routes.VHost{Queues: objects.Queues, Bindings: objects.Bindings}
-	for _, e := range objects.Exchanges {
-		v.Exchanges = append(v.Exchanges, routes.Exchange{Name: e.Name, Type: e.Type})
-	}
-	r.plan(v)
-}
-
-// deadLetters says how a queue dead-letters and where that leads. routed is false if dead letters are discarded.
-func (r *routing) deadLetters(ctx context.Context, view *rabbitmqadmin.View, vhost string, q rmqtopology.Queue) (route routes.Route, routed bool, reached routes.Reached, err error) {
-	live, _, err := view.FindQueue(ctx, vhost, q.Name)
-	if err != nil {
-		return route, false, reached, err
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.live == nil {
-		v, err := view.Routes(ctx, vhost)
-		if err != nil {
-			return route, false, reached, err
-		}
-		r.live = routes.New(v)
-	}
-	for _, v := range r.planned {
-		r.live.Add(v)
-	}
-	r.planned = nil
-	if route, routed = r.live.DeadLetterRoute(q, live.Policy); routed {
-		reached = r.live.DeadLetters(q.Name, route)
-	}
-	return route, routed, reached, nil
-}
 
 // checkRoutes refuses queues whose dead letters do not get where the convention has them go, because ignore_arguments has the
 // queues keep another route: those of the work queue to deadLetterQueue, and those of hold queues back to the topic. queues are
@@ -83,7 +24,7 @@ func (rt *Runtime) checkRoutes(ctx context.Context, vhost, deadLetterQueue strin
 		return
 	}
 	for _, q := range queues {
-		if sameRoute(q, planned[q.Name]) {
+		if q.Custom || sameRoute(q, planned[q.Name]) {
 			continue
 		}
 		what, to := fmt.Sprintf("Dead letters of queue %q", q.Name), deadLetterQueue
@@ -91,20 +32,20 @@ func (rt *Runtime) checkRoutes(ctx context.Context, vhost, deadLetterQueue strin
 			what = fmt.Sprintf("Messages of hold queue %q", q.Name)
 			to, _ = q.Settings()[rmqtopology.ArgDeadLetterKey].(string)
 		}
-		view, err := rt.view()
-		if err != nil {
-			rt.sayUnchecked(diags, err)
-			return
-		}
-		q.Arguments = mirrored(q.Name, planned[q.Name]).Arguments
-		route, routed, reached, err := rt.routingOf(vhost).deadLetters(ctx, view, vhost, q)
-		if err != nil {
-			rt.sayUnchecked(diags, err)
+		var route routes.Route
+		var routed bool
+		var reached routes.Reached
+		rt.routingOf(vhost).plan(asPlanned(q, planned[q.Name]))
+		if !rt.followRoutes(ctx, vhost, diags, func(m *routes.Map, settings routes.SettingsOf) {
+			if route, routed = routes.RouteOf(settings(q.Name)); routed {
+				reached = m.DeadLetters(q.Name, route)
+			}
+		}) {
 			return
 		}
 		way := "has no dead-letter exchange, by argument or by policy"
 		if routed {
-			way = fmt.Sprintf("dead-letters to %s, which leads to %s", describeRoute(route), describeReached(reached))
+			way = fmt.Sprintf("dead-letters to %s, which leads to %s", route, reached)
 		}
 		switch {
 		case slices.Contains(reached.Certain, to):
@@ -136,24 +77,52 @@ func sameRoute(want rmqtopology.Queue, planned map[string]string) bool {
 	return settings[rmqtopology.ArgDeadLetterExchange] == computed[rmqtopology.ArgDeadLetterExchange] && settings[rmqtopology.ArgDeadLetterKey] == computed[rmqtopology.ArgDeadLetterKey]
 }
 
-func describeRoute(route routes.Route) string {
-	exchange, key := fmt.Sprintf("exchange %q", route.Exchange), fmt.Sprintf("with the routing key %q", route.Key)
-	if route.Exchange == "" {
-		exchange = "the default exchange"
-	}
-	if route.KeepsKey {
-		key = "with the routing keys that messages came with"
-	}
-	return exchange + " " + key
+// asPlanned is a queue with the arguments that the plan shows, which include ignored ones.
+func asPlanned(q rmqtopology.Queue, planned map[string]string) routes.VHost {
+	q.Arguments = mirrored(q.Name, planned).Arguments
+	return routes.VHost{Queues: []rmqtopology.Queue{q}}
 }
 
-func describeReached(reached routes.Reached) string {
-	switch all := slices.Concat(reached.Certain, reached.Possible); len(all) {
-	case 0:
-		return "no queue"
-	case 1, 2, 3:
-		return quoted(all)
-	default:
-		return fmt.Sprintf("%s and %d more queues", quoted(all[:2]), len(all)-2)
+// checkCustomRoutes refuses a custom topic whose rejected or retried messages do not reach their queues.
+func (rt *Runtime) checkCustomRoutes(ctx context.Context, spec rmqtopology.Spec, work rmqtopology.Queue, planned map[string]string, acknowledged []string, diags *diag.Diagnostics) {
+	manifest, err := spec.Manifest()
+	if err != nil || rt.Applying.Load() {
+		return
 	}
+	rt.routingOf(spec.VHost).plan(asPlanned(work, planned))
+	var breaks []routes.Break
+	rt.followRoutes(ctx, spec.VHost, diags, func(m *routes.Map, settings routes.SettingsOf) { breaks = m.Breaks(manifest, settings) })
+	for _, b := range breaks {
+		problem := fmt.Sprintf("In vhost %q, %s. Route these messages to queue %q with %s in extra_arguments, a policy or bindings. "+
+			"An exchange or binding of this configuration counts only if the topic depends on it.", spec.VHost, b.Why, b.To, rmqtopology.ArgDeadLetterExchange)
+		switch {
+		case b.Unpublishable:
+			diags.AddAttributeError(path.Root("hold_queues"), fmt.Sprintf("Retries do not reach hold queue %q", b.To),
+				fmt.Sprintf("In vhost %q, %s. Take the name from the hold queue's resource, and check exchange and routing_key against its bindings.", spec.VHost, b.Why))
+		case b.Certain && !spec.AllowMessageLoss:
+			if b.To == spec.DeadLetterQueue {
+				problem += fmt.Sprintf(" If consumers publish their failures, set dead_letter_via = %q.", rmqtopology.ViaPublish)
+			}
+			diags.AddError(fmt.Sprintf("Dead letters of queue %q are lost", b.From), problem+" To accept the loss, set allow_message_loss = true.")
+		case !slices.Contains(acknowledged, warningRoute):
+			diags.AddWarning(fmt.Sprintf("Dead letters of queue %q may be lost", b.From), fmt.Sprintf("%s To accept the risk, set acknowledge_warnings = [%q].", problem, warningRoute))
+		}
+	}
+}
+
+// checkSharedQueue warns before a create that an apply would refuse: the convention's exchange has no binding to a
+// dead-letter queue that belongs to another topic. A binding resource may still be planned.
+func (rt *Runtime) checkSharedQueue(ctx context.Context, spec rmqtopology.Spec, diags *diag.Diagnostics) {
+	manifest, err := spec.Manifest()
+	to := manifest.DeadLetter
+	if err != nil || rt.Applying.Load() || to == nil || to.Exchange == "" || to.Name == spec.DeadLetterQueueName() {
+		return
+	}
+	rt.followRoutes(ctx, spec.VHost, diags, func(m *routes.Map, _ routes.SettingsOf) {
+		if !slices.Contains(m.Publish(to.Exchange, routes.Message{Key: to.RoutingKey}).Certain, to.Name) {
+			diags.AddAttributeWarning(path.Root("dead_letter_queue"), fmt.Sprintf("Queue %q is not bound for topic %q", to.Name, spec.Topic),
+				fmt.Sprintf("The topic dead-letters to exchange %q with the key %q, and apply fails unless a %s routes that to the queue. "+
+					"To share a dead-letter queue between topics, use convention = %q.", to.Exchange, to.RoutingKey, bindingTypeName, topology.Custom))
+		}
+	})
 }

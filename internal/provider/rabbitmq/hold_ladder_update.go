@@ -88,7 +88,11 @@ func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequ
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 
-	if err := r.apply(ctx, admin, request, old, change, plan.DeleteNonEmpty.ValueBool()); err != nil {
+	err = r.apply(ctx, admin, request, old, change, plan.DeleteNonEmpty.ValueBool())
+	if err == nil && !tfutil.WasImported(ctx, req.Private) {
+		err = r.rt.unbind(ctx, request.vhost, bindingsTo(state.dropped(&state.partModel, objects), queueNames(change.kept)...))
+	}
+	if err != nil {
 		r.rt.addFailure(&resp.Diagnostics, "Could not update the hold ladder", err)
 		// What is owned by now is kept in state, so that the next apply goes on from here.
 		afterwards, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
@@ -122,7 +126,7 @@ func (r *holdLadderResource) apply(ctx context.Context, admin *rabbitmqadmin.Cli
 	if len(change.replaced) > 0 {
 		names := queueNames(change.replaced)
 		err := r.rt.remove(ctx, rabbitmqadmin.SafeDelete{
-			VHost: request.vhost, Queues: names, OwnBindings: ladderRoutes(old, names), DeleteNonEmpty: deleteNonEmpty,
+			VHost: request.vhost, Queues: names, OwnBindings: ladderRoutes(old, names), NotPointedAt: old.Queues[0].Custom, DeleteNonEmpty: deleteNonEmpty,
 		}, nil)
 		if err != nil {
 			return err
@@ -138,7 +142,9 @@ func (r *holdLadderResource) apply(ctx context.Context, admin *rabbitmqadmin.Cli
 	if len(change.removed) == 0 {
 		return nil
 	}
-	removal := rabbitmqadmin.SafeDelete{VHost: request.vhost, Queues: change.removed, OwnBindings: ladderRoutes(old, change.removed), DeleteNonEmpty: deleteNonEmpty}
+	removal := rabbitmqadmin.SafeDelete{
+		VHost: request.vhost, Queues: change.removed, OwnBindings: ladderRoutes(old, change.removed), NotPointedAt: old.Queues[0].Custom, DeleteNonEmpty: deleteNonEmpty,
+	}
 	if deleteNonEmpty {
 		return r.rt.remove(ctx, removal, nil)
 	}
@@ -218,6 +224,9 @@ func longestDelay(arguments, policies map[string]map[string]string, queues []str
 
 // ladderRoutes are the bindings that lead to hold queues, whether or not their tiers are among objects.
 func ladderRoutes(objects rmqtopology.Objects, queues []string) []rmqtopology.Binding {
+	if objects.Queues[0].Custom {
+		return bindingsTo(objects.Bindings, queues...)
+	}
 	var routes []rmqtopology.Binding
 	var sources []string
 	for _, b := range objects.Bindings {

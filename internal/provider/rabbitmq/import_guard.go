@@ -31,7 +31,7 @@ func (m *topicModel) warnOfKeptBindings(ctx context.Context, state *topicModel, 
 	if !tfutil.WasImported(ctx, req.Private) || m.Bindings.IsUnknown() {
 		return
 	}
-	kept := without(state.bindings(ctx), m.bindings(ctx))
+	kept := without(state.bindings(), m.bindings())
 	if len(kept) == 0 {
 		return
 	}

@@ -19,7 +19,7 @@ import (
 // importDelays fills in the tiers of a ladder whose import id says them: where the convention numbers its hold queues, one
 // that is missing leaves a gap whose delay only people know. What is missing then shows as drift, and is made in place.
 func (r *holdLadderResource) importDelays(ctx context.Context, m *holdLadderModel, text string) error {
-	if text == "" {
+	if text == "" || m.custom() {
 		return nil
 	}
 	delays := strings.Split(text, ",")
@@ -67,4 +67,19 @@ func delayTexts(delays []time.Duration) []string {
 		out[i] = topology.FormatDuration(delay)
 	}
 	return out
+}
+
+// recogniseCustom fills in a custom hold queue that is being imported. It returns false if there is no such queue.
+func (r *holdLadderResource) recogniseCustom(ctx context.Context, admin broker, m *holdLadderModel) (bool, error) {
+	live, err := readArguments(ctx, admin, m.VHost.ValueString(), []string{m.Name.ValueString()})
+	if err != nil || len(live) == 0 {
+		return false, err
+	}
+	q, err := m.importCustom(ctx, r.rt, &m.partModel, topology.RoleHold)
+	if err == nil && q.Delay == 0 {
+		err = fmt.Errorf("queue %q has no message TTL, so it delays nothing; import it as a dead-letter queue or a topic", q.Name)
+	}
+	m.Delays = types.ListValueMust(types.StringType, []attr.Value{types.StringValue(topology.FormatDuration(q.Delay))})
+	m.Queues = holdRefList([]rmqtopology.HoldRef{{Name: q.Name, Delay: q.Delay}})
+	return true, err
 }

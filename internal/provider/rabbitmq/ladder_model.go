@@ -15,7 +15,7 @@ import (
 
 type holdLadderModel struct {
 	partModel
-	Topic               types.String   `tfsdk:"topic"`
+	sideQueueModel
 	AcknowledgeWarnings types.Set      `tfsdk:"acknowledge_warnings"`
 	AllowMessageLoss    types.Bool     `tfsdk:"allow_message_loss"`
 	Delays              types.List     `tfsdk:"delays"`
@@ -25,14 +25,7 @@ type holdLadderModel struct {
 	Queues              types.List     `tfsdk:"queues"`
 	Arguments           types.Map      `tfsdk:"arguments"`
 	Policies            types.Map      `tfsdk:"policies"`
-	Bindings            types.Set      `tfsdk:"bindings"`
 	Timeouts            timeouts.Value `tfsdk:"timeouts"`
-}
-
-type holdRefModel struct {
-	Delay types.String `tfsdk:"delay"`
-	Name  types.String `tfsdk:"name"`
-	Shard types.Int64  `tfsdk:"shard"`
 }
 
 var holdRefType = types.ObjectType{AttrTypes: map[string]attr.Type{

@@ -29,8 +29,8 @@ type listResource struct {
 	description string
 	// found are the import ids of what is there.
 	found func(ctx context.Context, admin *rabbitmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error)
-	// byConvention: it is recognised by a convention, and not for what it is.
-	byConvention bool
+	// role is that of its queues, which a convention recognises; "" if it has none.
+	role topology.Role
 }
 
 var (
@@ -50,21 +50,21 @@ type listModel struct {
 
 // listResources are the lists that the provider has.
 func listResources() []func() list.ListResource {
-	byConvention := func(managed tfutil.ManagedResource, form tfutil.IdentityForm, what string, is func(rmqtopology.Recognised) (tfutil.ImportID, bool)) func() list.ListResource {
+	byConvention := func(managed tfutil.ManagedResource, form tfutil.IdentityForm, role topology.Role, what string, is func(rmqtopology.Recognised) (tfutil.ImportID, bool)) func() list.ListResource {
 		return func() list.ListResource {
-			return &listResource{managed: managed, form: form, description: what, found: recognised(is), byConvention: true}
+			return &listResource{managed: managed, form: form, description: what, found: recognised(is), role: role}
 		}
 	}
 	return []func() list.ListResource{
-		byConvention(&topicResource{}, topicForm, "The topics of a vhost: work queues that have a dead-letter queue, a parked queue or hold queues beside them as the convention names them, or dead-letter as it has them.",
+		byConvention(&topicResource{}, topicForm, topology.RoleWork, "The topics of a vhost: work queues that have a dead-letter queue, a parked queue or hold queues beside them as the convention names them, or dead-letter as it has them.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) { return idOf(r.Identity, ""), r.WorkQueue }),
-		byConvention(&holdLadderResource{}, ladderForm, "The hold ladders of a vhost: the hold queues of each topic, as the convention names them, from which messages go home to it.",
+		byConvention(&holdLadderResource{}, ladderForm, topology.RoleHold, "The hold ladders of a vhost: the hold queues of each topic, as the convention names them, from which messages go home to it.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) { return idOf(r.Identity, ""), r.Ladder }),
-		byConvention(&failureQueueResource{role: topology.RoleDeadLetter}, failureQueueForm, "The dead-letter queues of a vhost: as the convention names them, or whatever a topic's work queue dead-letters to.",
+		byConvention(&failureQueueResource{role: topology.RoleDeadLetter}, failureQueueForm, topology.RoleDeadLetter, "The dead-letter queues of a vhost: as the convention names them, or whatever a topic's work queue dead-letters to.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
 				return idOf(r.Identity, unlessDerived(r.DeadLetterQueue, r.DeadLetterQueueName())), r.DeadLetterQueue != ""
 			}),
-		byConvention(&failureQueueResource{role: topology.RoleParked}, failureQueueForm, "The parked queues of a vhost, as the convention names them.",
+		byConvention(&failureQueueResource{role: topology.RoleParked}, failureQueueForm, topology.RoleParked, "The parked queues of a vhost, as the convention names them.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
 				return idOf(r.Identity, ""), r.ParkedQueue != ""
 			}),
@@ -106,6 +106,21 @@ func recognised(is func(rmqtopology.Recognised) (tfutil.ImportID, bool)) func(co
 	}
 }
 
+// custom finds the queues that appear to have the resource's role.
+func (l *listResource) custom(ctx context.Context, _ *rabbitmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error) {
+	vhost, err := l.rt.adoptable(ctx, like.VHost)
+	if err != nil {
+		return nil, err
+	}
+	var out []tfutil.ImportID
+	for _, like.Topic = range vhost.Names {
+		if vhost.Role(like.Topic) == l.role {
+			out = append(out, idOf(like, ""))
+		}
+	}
+	return out, nil
+}
+
 // exchanges are those of a vhost that anybody made.
 func exchanges(ctx context.Context, admin *rabbitmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error) {
 	all, err := admin.Exchanges(ctx, like.VHost)
@@ -131,10 +146,11 @@ func (l *listResource) ListResourceConfigSchema(_ context.Context, _ list.ListRe
 	attributes := map[string]schema.Attribute{
 		"vhost": schema.StringAttribute{Optional: true, Validators: tfutil.VhostName(), MarkdownDescription: "The virtual host. Defaults to the provider's `rabbitmq.vhost`."},
 	}
-	if l.byConvention {
+	if l.role != "" {
 		attributes["convention"] = schema.StringAttribute{
-			Optional: true, Validators: tfutil.OneOf(topology.Conventions()),
-			MarkdownDescription: "The naming and argument scheme that is looked for. Defaults to the provider's. Several conventions can recognise one queue: list by the one that its applications follow.",
+			Optional: true, Validators: tfutil.OneOf(topology.ConventionsAndCustom()),
+			MarkdownDescription: "The naming and argument scheme that is looked for. Defaults to the provider's. Several conventions can recognise one queue: list by the one that its applications follow. " +
+				"`custom` lists every queue that appears to have the role.",
 		}
 		attributes["consumer_group"] = schema.StringAttribute{
 			Optional: true, Validators: tfutil.NameOf("consumer group"),
@@ -163,7 +179,7 @@ func (l *listResource) List(ctx context.Context, req list.ListRequest, stream *l
 // ids are the import ids of what is there, in order.
 func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) []tfutil.ImportID {
 	var m listModel
-	if l.byConvention {
+	if l.role != "" {
 		diags.Append(config.Get(ctx, &m)...)
 	} else {
 		var only struct {
@@ -186,7 +202,11 @@ func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag
 		diags.AddError("Could not list", fmt.Sprintf("Vhost %q does not exist.", identity.VHost))
 		return nil
 	}
-	ids, err := l.found(ctx, view, identity)
+	found := l.found
+	if part.custom() && l.role != "" {
+		found = l.custom
+	}
+	ids, err := found(ctx, view, identity)
 	AddBrokerError(diags, "Could not list", err)
 	return ids
 }

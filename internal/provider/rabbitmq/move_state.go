@@ -26,6 +26,7 @@ const (
 var (
 	_ resource.ResourceWithMoveState = (*topicResource)(nil)
 	_ resource.ResourceWithMoveState = (*failureQueueResource)(nil)
+	_ resource.ResourceWithMoveState = (*holdLadderResource)(nil)
 	_ resource.ResourceWithMoveState = (*exchangeResource)(nil)
 	_ resource.ResourceWithMoveState = (*bindingResource)(nil)
 )
@@ -89,12 +90,22 @@ func mover(from string, target resource.ResourceWithImportState, form tfutil.Ide
 			return
 		}
 		resp.TargetState = imported.State
+		resp.Diagnostics.Append(resp.TargetPrivate.SetKey(ctx, movedKey, []byte("true"))...)
 		form.Identify(ctx, &resp.TargetState, resp.TargetIdentity, &resp.Diagnostics)
 	}}}
 }
 
-// queueOf tells which topic's queue in a role a queue is. Its convention is the one that its name and arguments fit best:
-// a moved block cannot say it.
+// movedKey marks the private state of a resource that a moved block made.
+const movedKey = "moved"
+
+// wasMoved reports whether this run moves the resource from another provider.
+func wasMoved(ctx context.Context, private tfutil.PrivateState) bool {
+	value, _ := private.GetKey(ctx, movedKey)
+	return len(value) > 0 && tfutil.WasImported(ctx, private)
+}
+
+// queueOf guesses a queue's topic and convention from its name and arguments, because a moved block cannot state them.
+// The plan then changes them to the configuration's, in place.
 func queueOf(role topology.Role) func(communityState) (tfutil.ImportID, error) {
 	return func(source communityState) (tfutil.ImportID, error) {
 		var args topology.Arguments
@@ -105,8 +116,8 @@ func queueOf(role topology.Role) func(communityState) (tfutil.ImportID, error) {
 			}
 		}
 		id, ok := rmqtopology.GuessIdentity(role, source.VHost, source.Name, args)
-		if !ok {
-			return tfutil.ImportID{}, fmt.Errorf("no convention gives a queue of role %q this name, so that its topic is not known", role)
+		if !ok || role == topology.RoleHold {
+			id = rmqtopology.Identity{Topic: source.Name, VHost: source.VHost, Convention: topology.Custom}
 		}
 		return idOf(id, ""), nil
 	}
@@ -118,6 +129,10 @@ func (r *topicResource) MoveState(context.Context) []resource.StateMover {
 
 func (r *failureQueueResource) MoveState(context.Context) []resource.StateMover {
 	return mover(communityQueue, r, failureQueueForm, queueOf(r.role))
+}
+
+func (r *holdLadderResource) MoveState(context.Context) []resource.StateMover {
+	return mover(communityQueue, r, ladderForm, queueOf(topology.RoleHold))
 }
 
 func (r *exchangeResource) MoveState(context.Context) []resource.StateMover {

@@ -48,8 +48,9 @@ func partAttributes(object, importForm string, own map[string]schema.Attribute) 
 			MarkdownDescription: "The virtual host. Defaults to the provider's `rabbitmq.vhost`. Changing it replaces the resource.",
 		},
 		"convention": schema.StringAttribute{
-			Optional: true, Computed: true, Validators: tfutil.OneOf(topology.Conventions()),
-			MarkdownDescription: "The naming and argument scheme: `redeliver`, `shove`, `acemq`, `rabbitkit` or `queuey`. Defaults to the provider's. Changing it replaces the resource.",
+			Optional: true, Computed: true, Validators: tfutil.OneOf(topology.ConventionsAndCustom()),
+			MarkdownDescription: "The naming and argument scheme: `redeliver`, `shove`, `acemq`, `rabbitkit`, `queuey`, or `custom`, which implies no names, arguments or exchanges. " +
+				"Defaults to the provider's. Changing it replaces the resource, but a change to or from `custom` keeps a queue whose name and arguments stay.",
 		},
 		"consumer_group": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: tfutil.NameOf("consumer group"),
@@ -57,7 +58,7 @@ func partAttributes(object, importForm string, own map[string]schema.Attribute) 
 		},
 		"extra_arguments": schema.DynamicAttribute{
 			Optional: true,
-			MarkdownDescription: "Arguments of " + object + " beyond the contract, such as `{ \"x-queue-leader-locator\" = \"balanced\" }`. One that bounds a queue (`x-max-length`, `x-message-ttl`) can make the broker drop messages, dead letters too. Types are kept: a number stays a number and `\"5000\"` a string. " +
+			MarkdownDescription: "Arguments of " + object + " beyond the contract, such as `{ \"x-queue-leader-locator\" = \"balanced\" }`; under `custom`, the dead-letter exchange too. One that bounds a queue (`x-max-length`, `x-message-ttl`) can make the broker drop messages, dead letters too. Types are kept: a number stays a number and `\"5000\"` a string. " +
 				"An argument that the contract computes is refused. Changing one replaces the queue (with `on_argument_change = \"migrate\"`, where the resource has that: in place).",
 		},
 		"ignore_arguments": schema.SetAttribute{

@@ -24,9 +24,10 @@ func (rt *Runtime) planIdentity(ctx context.Context, m, state *partModel, resp *
 	tfutil.PassToDelete(ctx, resp.Private, m.DeleteNonEmpty, &resp.Diagnostics)
 	known = m.resolve(rt, state)
 	if state != nil {
-		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{
-			"vhost": {state.VHost, m.VHost}, "convention": {state.Convention, m.Convention}, "consumer_group": {state.ConsumerGroup, m.ConsumerGroup},
-		})
+		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"vhost": {state.VHost, m.VHost}})
+	}
+	if state != nil && !m.relabels(ctx, state, resp) {
+		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"convention": {state.Convention, m.Convention}, "consumer_group": {state.ConsumerGroup, m.ConsumerGroup}})
 	}
 	return known
 }

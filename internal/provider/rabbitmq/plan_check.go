@@ -131,6 +131,9 @@ func (p planned) checkArguments(ctx context.Context, client *rabbitmqadmin.Clien
 	}
 	var failed error
 	for _, q := range p.objects.Queues {
+		if q.Custom && p.have[q.Name] != nil && len(queueDifferences(q, p.have[q.Name], p.ignore)) == 0 {
+			continue // the configuration describes the queue as it is
+		}
 		if failed = q.CheckArguments(broker.Version); failed != nil {
 			break // the others of the resource have the same
 		}
@@ -348,6 +351,9 @@ func (p planned) checkConsumers(ctx context.Context, _ *Runtime, view *rabbitmqa
 func (p planned) checkCycle(ctx context.Context, rt *Runtime, view *rabbitmqadmin.View, diags *diag.Diagnostics) error {
 	if slices.Contains(p.acknowledged, warningCycle) {
 		return nil
+	}
+	if p.spec != nil && p.spec.Retry.Strategy == topology.DeadLetterLoop {
+		return nil // the cycle is meant: see [Runtime.checkCustomRoutes]
 	}
 	for _, q := range p.objects.Queues {
 		if q.Role == topology.RoleHold {

@@ -49,13 +49,11 @@ func newParkedQueueResource() resource.Resource {
 type failureQueueModel struct {
 	partModel
 	migrateModel
-	Topic               types.String `tfsdk:"topic"`
-	Name                types.String `tfsdk:"name"`
+	sideQueueModel
 	WorkQueueType       types.String `tfsdk:"work_queue_type"`
 	AcknowledgeWarnings types.Set    `tfsdk:"acknowledge_warnings"`
 	Arguments           types.Map    `tfsdk:"arguments"`
 	Policy              types.Map    `tfsdk:"policy"`
-	Bindings            types.Set    `tfsdk:"bindings"`
 }
 
 // noun is what the queue is called in text.
@@ -71,25 +69,21 @@ func (r *failureQueueResource) typeName() string {
 }
 
 func (r *failureQueueResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = r.typeName()
+	resp.TypeName, resp.ResourceBehavior.MutableIdentity = r.typeName(), true // see [partModel.relabels]
 }
 
 func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	description := "The dead-letter queue of a topic: messages that failed for good wait here (retries exhausted, too old, rejected). " +
 		"It is created before the topic that points at it and outlives it on destroy."
-	nameDescription := "The queue's name. Defaults to what the convention derives from the topic, such as `orders-dlq`. Changing it replaces the queue."
+	nameDescription := "The queue's name. Defaults to what the convention derives from the topic, such as `orders-dlq`; required under `custom`. Changing it replaces the queue."
 	if r.role == topology.RoleParked {
 		description = "The parked queue of a topic: messages that nobody could read wait here (a body that does not decode, a version never taught). " +
-			"The conventions `redeliver` and `acemq` have one."
-		nameDescription = "The queue's name. Defaults to what the convention derives from the topic, such as `orders-parked`. Changing it replaces the queue."
+			"The conventions `redeliver`, `acemq` and `custom` have one."
+		nameDescription = "The queue's name. Defaults to what the convention derives from the topic, such as `orders-parked`; required under `custom`. Changing it replaces the queue."
 	}
 	resp.Schema = schema.Schema{
 		MarkdownDescription: description,
-		Attributes: partAttributes("the "+r.noun(), "VHOST/TOPIC?convention=...&consumer_group=...&name=...", map[string]schema.Attribute{
-			"topic": schema.StringAttribute{
-				Required: true, Validators: tfutil.NameOf("topic"),
-				MarkdownDescription: "The topic's name. Changing it replaces the queue.",
-			},
+		Attributes: partAttributes("the "+r.noun(), "VHOST/TOPIC?convention=...&consumer_group=...&name=...", sideQueueAttributes(map[string]schema.Attribute{
 			"name": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.NameOf(r.noun()),
 				MarkdownDescription: nameDescription,
@@ -101,15 +95,7 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 			"acknowledge_warnings": tfutil.WarningsAttribute(warningBounded, warningPolicy, warningDefaultType, warningCycle, warningLibraryArguments, warningDeliveryLimit),
 			"arguments":            argumentsAttribute("the queue"),
 			"policy":               policyAttribute("the queue"),
-			"bindings": schema.SetNestedAttribute{
-				Computed: true,
-				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-					"exchange":    schema.StringAttribute{Computed: true, MarkdownDescription: "The exchange."},
-					"routing_key": schema.StringAttribute{Computed: true, MarkdownDescription: "The routing key."},
-				}},
-				MarkdownDescription: "The bindings that lead messages to the queue. One that is missing on the broker shows as drift.",
-			},
-		}),
+		})),
 	}
 	maps.Copy(resp.Schema.Attributes, migrateAttributes(ctx, "the queue"))
 }
@@ -120,6 +106,9 @@ func (r *failureQueueResource) Configure(_ context.Context, req resource.Configu
 
 // objects computes what the resource owns.
 func (r *failureQueueResource) objects(m *failureQueueModel, extra topology.Arguments) (rmqtopology.Objects, error) {
+	if m.custom() {
+		return m.customQueue(&m.partModel, r.role, extra).Build()
+	}
 	spec := rmqtopology.Spec{
 		Identity: m.identityOf(m.Topic), QueueType: topology.QueueType(m.WorkQueueType.ValueString()),
 		Extra: map[topology.Role]topology.Arguments{r.role: extra},
@@ -138,10 +127,10 @@ func (r *failureQueueResource) importID(m *failureQueueModel) string {
 	if r.role == topology.RoleParked {
 		derived = m.identityOf(m.Topic).ParkedQueueName()
 	}
-	if m.Name.ValueString() != derived {
+	if m.Name.ValueString() != derived && !m.custom() {
 		params["name"] = m.Name.ValueString()
 	}
-	return tfutil.ImportID{Segments: []string{m.VHost.ValueString(), m.Topic.ValueString()}, Params: params}.String()
+	return tfutil.ImportID{Segments: []string{m.VHost.ValueString(), m.subject(&m.partModel)}, Params: params}.String()
 }
 
 func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
@@ -151,37 +140,39 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 	}
 	if plan == nil {
 		r.rt.checkQueues(ctx, state.queuePlan(state, nil), &resp.Diagnostics)
-		if vhost, name := state.VHost.ValueString(), state.Name.ValueString(); !state.DeleteNonEmpty.ValueBool() {
-			r.rt.pointedAt(vhost, name, &resp.Diagnostics)
-			leave := r.rt.refusePointing(ctx, state.queuePlan(state, nil).before[0], destroysThem, state.Topic.ValueString(), &resp.Diagnostics)
-			allowLeaving(ctx, resp.Private, leave, &resp.Diagnostics)
-		}
+		r.rt.planTargetDestroy(ctx, &state.partModel, &state.sideQueueModel, resp)
 		return
 	}
 	plan.VHost, plan.Convention, plan.ConsumerGroup, plan.Name = config.VHost, config.Convention, config.ConsumerGroup, config.Name
-	plan.Migrating = types.BoolNull()
+	plan.Bindings, plan.Migrating = config.Bindings, types.BoolNull()
 	var before *partModel
 	replacing := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
 	if state != nil {
 		before = &state.partModel
-		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"topic": {state.Topic, plan.Topic}})
 	}
 	plan.planVia(&config.partModel, before, defaultVia(), resp)
 	known := r.rt.planIdentity(ctx, &plan.partModel, before, resp)
+	if state != nil {
+		plan.planTopic(&state.sideQueueModel, plan.relabels(ctx, before, resp), resp)
+	}
+	plan.refuseMisplaced(&plan.partModel, nil, map[string]attr.Value{"work_queue_type": plan.WorkQueueType}, &resp.Diagnostics)
 	extra, extraKnown := plan.extra(&resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	if !known || !extraKnown || !tfutil.AllKnown([]attr.Value{plan.Topic, plan.Name, plan.WorkQueueType, plan.SettingsVia, plan.MergePolicy}) {
+	if !known || !extraKnown || !plan.known() || !tfutil.AllKnown([]attr.Value{plan.WorkQueueType, plan.SettingsVia, plan.MergePolicy}) {
 		if state != nil {
 			tfutil.ReplaceUnknown(resp, map[string]attr.Value{"name": plan.Name})
-			plan.planUnknown([]string{state.Name.ValueString()}, map[string]attr.Value{"work_queue_type": plan.WorkQueueType, "extra_arguments": plan.ExtraArguments}, resp)
+			plan.planUnknown([]string{state.Name.ValueString()}, map[string]attr.Value{
+				"work_queue_type": plan.WorkQueueType, "queue_type": plan.QueueType, "extra_arguments": plan.ExtraArguments,
+			}, resp)
 		}
 		if plan.Name.IsNull() {
 			plan.Name = types.StringUnknown()
 		}
 		plan.ID, plan.Exchanges = types.StringUnknown(), types.SetUnknown(types.StringType)
-		plan.Arguments, plan.Bindings = types.MapUnknown(types.StringType), types.SetUnknown(bindingType)
+		plan.Arguments = types.MapUnknown(types.StringType)
+		plan.unknown()
 		plan.Policy = plan.policyUnknown(types.StringType)
 	} else {
 		objects, err := r.objects(plan, extra)
@@ -189,7 +180,10 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 			AddBrokerError(&resp.Diagnostics, "Invalid "+r.noun(), err)
 			return
 		}
-		r.fill(plan, objects)
+		r.fill(plan, objects, &resp.Diagnostics)
+		if state != nil && !tfutil.WasImported(ctx, req.Private) {
+			r.rt.unbinds(state.VHost.ValueString(), state.dropped(before, objects), leaves)
+		}
 		acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
 		objects, unmerged := r.rt.withPolicies(ctx, &plan.partModel, acknowledged, objects, &resp.Diagnostics)
 		r.warn(ctx, plan, objects.Queues[0].Settings(), &resp.Diagnostics)
@@ -266,11 +260,11 @@ func (r *failureQueueResource) warn(ctx context.Context, m *failureQueueModel, s
 }
 
 // fill sets the computed attributes that follow from the configuration alone.
-func (r *failureQueueResource) fill(m *failureQueueModel, objects rmqtopology.Objects) {
+func (r *failureQueueResource) fill(m *failureQueueModel, objects rmqtopology.Objects, diags *diag.Diagnostics) {
 	m.Name = types.StringValue(objects.Queues[0].Name)
 	m.ID = types.StringValue(r.importID(m))
 	m.Exchanges = tfutil.StringSet(exchangeNames(objects.Exchanges))
-	m.Bindings = bindingSet(objects.Bindings)
+	m.planBindings(&m.partModel, objects, diags)
 }
 
 // finish computes, with everything known, what a plan may have left unknown.
@@ -288,7 +282,7 @@ func (r *failureQueueResource) finish(ctx context.Context, plan *failureQueueMod
 	if AddBrokerError(diags, "Invalid "+r.noun(), err); diags.HasError() {
 		return objects, false
 	}
-	r.fill(plan, objects)
+	r.fill(plan, objects, diags)
 	objects, err = r.rt.withPolicies(ctx, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
 	if AddBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
 		return objects, false
@@ -380,6 +374,10 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 
 // recognise fills in what the broker tells about a queue that is being imported.
 func (r *failureQueueResource) recognise(ctx context.Context, admin broker, state *failureQueueModel, live rabbitmqadmin.LiveQueue) error {
+	if state.custom() {
+		_, err := state.importCustom(ctx, r.rt, &state.partModel, r.role)
+		return err
+	}
 	settings, copied, err := state.recogniseVia(ctx, admin, map[string]map[string]string{live.Name: mirrorArguments(live)})
 	if err != nil {
 		return err
@@ -413,6 +411,9 @@ func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRe
 	if err == nil {
 		err = r.rt.repairPolicies(ctx, plan.VHost.ValueString(), plan.MergePolicy.ValueBool(), plan.DeleteNonEmpty.ValueBool(), objects.Queues)
 	}
+	if err == nil && !tfutil.WasImported(ctx, req.Private) {
+		err = r.rt.unbind(ctx, plan.VHost.ValueString(), state.dropped(&state.partModel, objects))
+	}
 	if err != nil {
 		r.rt.addFailure(&resp.Diagnostics, "Could not update the "+r.noun(), err)
 		return
@@ -434,14 +435,7 @@ func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRe
 		VHost: state.VHost.ValueString(), Queues: []string{state.Name.ValueString()}, NotPointedAt: true,
 		OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 	}, objects.Exchanges)
-	var used *rabbitmqadmin.PointedAtError
-	if errors.As(err, &used) && mayLeave(ctx, req.Private) {
-		resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q was left in place", used.Queue), leftInPlace(object{"queue", used.VHost, used.Queue}, quoted(used.By)))
-	} else if err != nil {
-		r.rt.addRefusal(&resp.Diagnostics, "Could not delete the "+r.noun(), err)
-		allowLeaving(ctx, resp.Private, false, &resp.Diagnostics)
-		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
-	}
+	r.rt.reportDelete(ctx, r.noun(), err, req, resp)
 }
 
 func (r *failureQueueResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
@@ -449,15 +443,12 @@ func (r *failureQueueResource) ImportState(ctx context.Context, req resource.Imp
 	if !r.canImport(&resp.Diagnostics) {
 		return
 	}
-	m := failureQueueModel{partModel: nullPart(), migrateModel: nullMigrate(), AcknowledgeWarnings: types.SetNull(types.StringType), Arguments: types.MapNull(types.StringType), Policy: types.MapNull(types.StringType), Bindings: types.SetNull(bindingType)}
+	m := failureQueueModel{partModel: nullPart(), migrateModel: nullMigrate(), AcknowledgeWarnings: types.SetNull(types.StringType), Arguments: types.MapNull(types.StringType), Policy: types.MapNull(types.StringType)}
 	id, topic, err := m.importPart(failureQueueForm.ImportText(ctx, req, &resp.Diagnostics), "name")
 	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 		return
 	}
-	m.Topic = topic
-	if name := id.Params["name"]; name != "" {
-		m.Name = types.StringValue(name)
-	}
+	m.sideQueueModel = importedSideQueue(&m.partModel, topic, id.Params["name"])
 	objects, err := r.objects(&m, nil)
 	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 		return

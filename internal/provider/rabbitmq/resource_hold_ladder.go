@@ -42,22 +42,22 @@ var (
 func newHoldLadderResource() resource.Resource { return &holdLadderResource{} }
 
 func (*holdLadderResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = ladderTypeName
+	resp.TypeName, resp.ResourceBehavior.MutableIdentity = ladderTypeName, true // see [partModel.relabels]
 }
 
 func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "The hold queues of a topic, shortest delay first. Nobody consumes them: a message that is published to one comes home to the work queue after its delay. " +
-			"A ladder changes tier by tier, in place: a removed tier is waited out before it is deleted.",
-		Attributes: partAttributes("the hold queues", "VHOST/TOPIC?convention=...&consumer_group=...", map[string]schema.Attribute{
-			"topic": schema.StringAttribute{
-				Required: true, Validators: tfutil.NameOf("topic"),
-				MarkdownDescription: "The topic's name. Changing it replaces the ladder.",
+			"A ladder changes tier by tier, in place: a removed tier is waited out before it is deleted. Under `custom`, a ladder is one named hold queue.",
+		Attributes: partAttributes("the hold queues", "VHOST/TOPIC?convention=...&consumer_group=...", sideQueueAttributes(map[string]schema.Attribute{
+			"name": schema.StringAttribute{
+				Optional: true, Validators: tfutil.NameOf("hold queue"),
+				MarkdownDescription: "The hold queue's name. Required under `custom`; other conventions derive the names.",
 			},
 			"delays": schema.ListAttribute{
 				Required: true, ElementType: types.StringType,
 				Validators:          []validator.List{listvalidator.SizeAtLeast(1), listvalidator.ValueStringsAre(tfutil.Duration)},
-				MarkdownDescription: "The tiers' delays, shortest first, such as `[\"5s\", \"30s\", \"2m\"]`. Under `rabbitkit`, list one delay per retry; they may repeat or fall.",
+				MarkdownDescription: "The tiers' delays, shortest first, such as `[\"5s\", \"30s\", \"2m\"]`. Under `rabbitkit`, list one delay per retry; they may repeat or fall. Under `custom`, list one delay: the queue's `x-message-ttl`.",
 			},
 			"jitter_shards": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{int64validator.Between(1, 100)},
@@ -91,16 +91,8 @@ func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 					"a hold queue that differs is deleted, if it is empty, and made again. One that is missing on the broker is missing here.",
 			},
 			"policies": policiesAttribute("hold queue"),
-			"bindings": schema.SetNestedAttribute{
-				Computed: true,
-				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-					"exchange":    schema.StringAttribute{Computed: true, MarkdownDescription: "The exchange."},
-					"routing_key": schema.StringAttribute{Computed: true, MarkdownDescription: "The routing key, which is the hold queue's name."},
-				}},
-				MarkdownDescription: "The bindings that lead messages to the hold queues. One that is missing on the broker shows as drift.",
-			},
 			"timeouts": ladderTimeouts(ctx),
-		}),
+		})),
 	}
 }
 
@@ -120,6 +112,14 @@ func (r *holdLadderResource) objects(ctx context.Context, m *holdLadderModel, ex
 	if err != nil {
 		return rmqtopology.Objects{}, err
 	}
+	if m.custom() {
+		if len(delays) != 1 {
+			return rmqtopology.Objects{}, fmt.Errorf("the ladder has %d delays, and under the %s convention it is one hold queue; use one ladder for each delay", len(delays), topology.Custom)
+		}
+		queue := m.customQueue(&m.partModel, topology.RoleHold, extra)
+		queue.Delay = delays[0]
+		return queue.Build()
+	}
 	return rmqtopology.Spec{
 		Identity: m.identityOf(m.Topic), HoldDelays: delays,
 		JitterShards: int(m.JitterShards.ValueInt64()), JitterFactor: m.JitterFactor.ValueFloat64(), SequenceShards: int(m.SequenceShards.ValueInt64()),
@@ -128,7 +128,7 @@ func (r *holdLadderResource) objects(ctx context.Context, m *holdLadderModel, ex
 }
 
 func (r *holdLadderResource) importID(m *holdLadderModel) string {
-	return tfutil.ImportID{Segments: []string{m.VHost.ValueString(), m.Topic.ValueString()}, Params: m.params()}.String()
+	return tfutil.ImportID{Segments: []string{m.VHost.ValueString(), m.subject(&m.partModel)}, Params: m.params()}.String()
 }
 
 func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
@@ -138,25 +138,33 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 	}
 	if plan == nil {
 		r.rt.checkQueues(ctx, state.queuePlan(state, nil), &resp.Diagnostics)
+		if state.custom() {
+			r.rt.planTargetDestroy(ctx, &state.partModel, &state.sideQueueModel, resp)
+		}
 		return
 	}
-	plan.VHost, plan.Convention, plan.ConsumerGroup = config.VHost, config.Convention, config.ConsumerGroup
+	plan.VHost, plan.Convention, plan.ConsumerGroup, plan.Bindings = config.VHost, config.Convention, config.ConsumerGroup, config.Bindings
 	var before *partModel
 	replacing := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
 	if state != nil {
 		before = &state.partModel
-		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"topic": {state.Topic, plan.Topic}})
 	}
 	plan.planVia(&config.partModel, before, defaultVia(), resp)
 	known := r.rt.planIdentity(ctx, &plan.partModel, before, resp)
+	if state != nil {
+		plan.planTopic(&state.sideQueueModel, plan.relabels(ctx, before, resp), resp)
+	}
+	plan.refuseMisplaced(&plan.partModel, map[string]attr.Value{"name": plan.Name},
+		map[string]attr.Value{"jitter_shards": plan.JitterShards, "jitter_factor": plan.JitterFactor, "sequence_shards": plan.SequenceShards}, &resp.Diagnostics)
 	extra, extraKnown := plan.extra(&resp.Diagnostics)
 	_, delaysKnown, _ := tfutil.Durations(ctx, plan.Delays)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	if !known || !extraKnown || !delaysKnown || !tfutil.AllKnown([]attr.Value{plan.Topic, plan.JitterShards, plan.JitterFactor, plan.SequenceShards, plan.SettingsVia, plan.MergePolicy}) {
+	if !known || !extraKnown || !delaysKnown || !plan.known() || !tfutil.AllKnown([]attr.Value{plan.JitterShards, plan.JitterFactor, plan.SequenceShards, plan.SettingsVia, plan.MergePolicy}) {
 		plan.ID, plan.Exchanges = types.StringUnknown(), types.SetUnknown(types.StringType)
-		plan.Queues, plan.Arguments, plan.Bindings = types.ListUnknown(holdRefType), types.MapUnknown(queueArgumentsType), types.SetUnknown(bindingType)
+		plan.Queues, plan.Arguments = types.ListUnknown(holdRefType), types.MapUnknown(queueArgumentsType)
+		plan.unknown()
 		plan.Policies = plan.policyUnknown(queueArgumentsType)
 	} else {
 		objects, err := r.objects(ctx, plan, extra)
@@ -164,7 +172,10 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 			AddBrokerError(&resp.Diagnostics, "Invalid hold ladder", err)
 			return
 		}
-		r.fill(plan, objects)
+		r.fill(plan, objects, &resp.Diagnostics)
+		if state != nil && !tfutil.WasImported(ctx, req.Private) {
+			r.rt.unbinds(state.VHost.ValueString(), state.dropped(before, objects), leaves)
+		}
 		acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
 		objects, unmerged := r.rt.withPolicies(ctx, &plan.partModel, acknowledged, objects, &resp.Diagnostics)
 		shown := map[string]map[string]string{}
@@ -186,7 +197,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 		if state == nil {
 			kept.Queues = r.rt.keepLive(ctx, plan.VHost.ValueString(), objects.Queues, tfutil.StringsOf(ctx, plan.IgnoreArguments))
 		}
-		plan.Arguments = r.planTiers(ctx, plan, kept, have, &resp.Diagnostics)
+		plan.Arguments = r.planTiers(ctx, plan, kept, have, state != nil && state.custom(), &resp.Diagnostics)
 		if !plan.AllowMessageLoss.ValueBool() {
 			r.rt.checkRoutes(ctx, plan.VHost.ValueString(), "", objects.Queues, ladderArguments(plan), acknowledged, &resp.Diagnostics)
 		}
@@ -219,8 +230,8 @@ func (plan *holdLadderModel) queuePlan(before, after *holdLadderModel) queuePlan
 }
 
 // planTiers plans the arguments of every hold queue, and says what happens to those that differ and to those of tiers
-// that are removed. have is what the state has of them.
-func (r *holdLadderResource) planTiers(ctx context.Context, plan *holdLadderModel, objects rmqtopology.Objects, have map[string]map[string]string, diags *diag.Diagnostics) types.Map {
+// that are removed. have is what the state has of them, and custom says that it is a custom queue.
+func (r *holdLadderResource) planTiers(ctx context.Context, plan *holdLadderModel, objects rmqtopology.Objects, have map[string]map[string]string, custom bool, diags *diag.Diagnostics) types.Map {
 	vhost, lose := plan.VHost.ValueString(), plan.DeleteNonEmpty.ValueBool()
 	planned := map[string]map[string]string{}
 	var replaced, removed, differ []string
@@ -233,7 +244,7 @@ func (r *holdLadderResource) planTiers(ctx context.Context, plan *holdLadderMode
 		}
 	}
 	if len(differ) > 0 {
-		diags.AddAttributeWarning(path.Root("arguments"), fmt.Sprintf("Hold queues of topic %q differ from the configuration", plan.Topic.ValueString()),
+		diags.AddAttributeWarning(path.Root("arguments"), fmt.Sprintf("Hold queues of topic %q differ from the configuration", plan.subject(&plan.partModel)),
 			"They will be deleted, if they are empty, and made again in place, because RabbitMQ cannot change a queue's arguments:\n"+strings.Join(differ, "\n"))
 	}
 	for name := range have {
@@ -249,6 +260,9 @@ func (r *holdLadderResource) planTiers(ctx context.Context, plan *holdLadderMode
 	if lose {
 		r.rt.refuseLoss(ctx, diags, loss{vhost: vhost, queues: removed, fate: destroysThem, accepted: true})
 	} else {
+		if custom {
+			r.rt.refuseLoopGap(ctx, vhost, slices.Concat(replaced, removed), diags)
+		}
 		r.rt.warnOf(diags, vhost, r.rt.count(ctx, (*rabbitmqadmin.View).Depths, vhost, removed, diags),
 			"Their tiers are removed: apply waits until they are home, which takes up to the tier's delay, and then deletes the queue.")
 		r.rt.refuseUnprovable(ctx, vhost, removed, diags)
@@ -257,10 +271,10 @@ func (r *holdLadderResource) planTiers(ctx context.Context, plan *holdLadderMode
 }
 
 // fill sets the computed attributes that follow from the configuration alone.
-func (r *holdLadderResource) fill(m *holdLadderModel, objects rmqtopology.Objects) {
+func (r *holdLadderResource) fill(m *holdLadderModel, objects rmqtopology.Objects, diags *diag.Diagnostics) {
 	m.ID = types.StringValue(r.importID(m))
 	m.Exchanges = tfutil.StringSet(exchangeNames(objects.Exchanges))
-	m.Bindings = bindingSet(objects.Bindings)
+	m.planBindings(&m.partModel, objects, diags)
 	m.Queues = holdRefList(objects.HoldRefs())
 }
 
@@ -276,7 +290,7 @@ func (r *holdLadderResource) finish(ctx context.Context, plan *holdLadderModel, 
 	if AddBrokerError(diags, "Invalid hold ladder", err); diags.HasError() {
 		return objects, false
 	}
-	r.fill(plan, objects)
+	r.fill(plan, objects, diags)
 	objects, err = r.rt.withPolicies(ctx, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
 	if AddBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
 		return objects, false
@@ -355,7 +369,7 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 		return
 	}
 	settings, copied := live, topology.Arguments(nil)
-	if imported {
+	if imported && !state.custom() {
 		settings, copied, err = state.recogniseVia(ctx, admin, live)
 		if AddBrokerError(&resp.Diagnostics, "Could not import the hold ladder", err); err != nil {
 			return
@@ -375,7 +389,7 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 	if AddBrokerError(&resp.Diagnostics, "Invalid hold ladder", err); err != nil {
 		return
 	}
-	if imported {
+	if imported && !state.custom() {
 		state.recogniseExtra(objects.Queues, settings, copied)
 	}
 	exchanges, bindings, err := mirrorRoutes(ctx, admin, vhost, objects)
@@ -388,6 +402,9 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 
 // recognise fills in the tiers of a ladder that is being imported.
 func (r *holdLadderResource) recognise(ctx context.Context, admin broker, state *holdLadderModel, diags *diag.Diagnostics) (bool, error) {
+	if state.custom() {
+		return r.recogniseCustom(ctx, admin, state)
+	}
 	queues, err := liveQueues(ctx, admin, state.VHost.ValueString())
 	if err != nil {
 		return false, err
@@ -428,13 +445,10 @@ func (r *holdLadderResource) Delete(ctx context.Context, req resource.DeleteRequ
 	queues := ownedQueues(&state)
 	r.rt.carryArguments(state.VHost.ValueString(), ladderArguments(&state))
 	err = r.rt.remove(ctx, rabbitmqadmin.SafeDelete{
-		VHost: state.VHost.ValueString(), Queues: queues, OwnBindings: ladderRoutes(objects, queues),
+		VHost: state.VHost.ValueString(), Queues: queues, OwnBindings: ladderRoutes(objects, queues), NotPointedAt: state.custom(),
 		DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 	}, objects.Exchanges)
-	if err != nil {
-		r.rt.addRefusal(&resp.Diagnostics, "Could not delete the hold ladder", err)
-		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
-	}
+	r.rt.reportDelete(ctx, "hold ladder", err, req, resp)
 }
 
 func (r *holdLadderResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
@@ -444,14 +458,14 @@ func (r *holdLadderResource) ImportState(ctx context.Context, req resource.Impor
 	}
 	m := holdLadderModel{
 		partModel: nullPart(), Delays: types.ListNull(types.StringType), Queues: types.ListNull(holdRefType),
-		Arguments: types.MapNull(queueArgumentsType), Policies: types.MapNull(queueArgumentsType), Bindings: types.SetNull(bindingType), AcknowledgeWarnings: types.SetNull(types.StringType),
+		Arguments: types.MapNull(queueArgumentsType), Policies: types.MapNull(queueArgumentsType), AcknowledgeWarnings: types.SetNull(types.StringType),
 		Timeouts: timeouts.Value{Object: types.ObjectNull(map[string]attr.Type{"update": types.StringType})},
 	}
 	id, topic, err := m.importPart(ladderForm.ImportText(ctx, req, &resp.Diagnostics), "delays")
 	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 		return
 	}
-	m.Topic = topic
+	m.sideQueueModel = importedSideQueue(&m.partModel, topic, "")
 	m.ID = types.StringValue(r.importID(&m))
 	if err := r.importDelays(ctx, &m, id.Params["delays"]); err != nil {
 		AddBrokerError(&resp.Diagnostics, "Invalid import id", err)

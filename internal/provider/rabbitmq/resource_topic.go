@@ -45,7 +45,7 @@ var (
 func newTopicResource() resource.Resource { return &topicResource{} }
 
 func (*topicResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = TopicTypeName
+	resp.TypeName, resp.ResourceBehavior.MutableIdentity = TopicTypeName, true // see [partModel.relabels]
 }
 
 func (r *topicResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
@@ -229,7 +229,8 @@ func eachFailureQueue(manifest string, reached func(vhost string, route rmqtopol
 		}
 		if !ok {
 			return fmt.Errorf("queue %q in vhost %q does not exist or is not bound to exchange %q with its name as the key, so that what topic %q sends there would be stranded. "+
-				"Take the name from the resource of the queue, whose topic is %q, so that it comes first; or bind another topic's queue with a redeliver_rabbitmq_binding",
+				"Take the name from the resource of the queue, whose topic is %q, so that it comes first; or bind another topic's queue with a redeliver_rabbitmq_binding. "+
+				"Topics with convention = \"custom\" can share a queue",
 				target.Name, m.VHost, target.Exchange, m.Topic, m.Topic)
 		}
 	}
@@ -326,7 +327,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	}
 	state.Exchanges, state.HomeBindings = tfutil.StringSet(exchanges), homeBindings(home, found)
 	if !state.Bindings.IsNull() {
-		state.Bindings = bindingSet(present(state.bindings(ctx), found))
+		state.Bindings = bindingSet(present(state.bindings(), found))
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
@@ -364,7 +365,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	}
 	if err == nil && !tfutil.WasImported(ctx, req.Private) { // see warnOfKeptBindings
 		// Bindings are not authoritative: only those that this resource made and makes no more are removed.
-		err = r.unbind(ctx, vhost, without(state.bindings(ctx), objects.Bindings))
+		err = r.rt.unbind(ctx, vhost, without(state.bindings(), objects.Bindings))
 	}
 	if err == nil && redirected {
 		err = r.dropExchanges(ctx, &state, objects)
@@ -401,19 +402,6 @@ func (r *topicResource) dropExchanges(ctx context.Context, state *topicModel, ob
 			continue
 		}
 		if err := r.rt.deleteExchange(ctx, admin, state.VHost.ValueString(), e); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (r *topicResource) unbind(ctx context.Context, vhost string, bindings []rmqtopology.Binding) error {
-	admin, err := r.rt.Admin()
-	if err != nil {
-		return err
-	}
-	for _, b := range bindings {
-		if err := admin.Unbind(ctx, vhost, b); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/adopt"
 )
 
 // Runtime is what every resource of one run shares. It lives as long as the
@@ -40,6 +41,8 @@ type Runtime struct {
 	plans map[string]*rabbitmqadmin.Plan
 	// routing is where messages go, by vhost.
 	routing map[string]*routing
+	// adoption reads a vhost for imports under the custom convention, by vhost.
+	adoption map[string]func() (*adopt.VHost, error)
 	// claims are what this run plans to do to objects.
 	claims *claims
 	trials trials
@@ -61,6 +64,7 @@ func NewRuntime(defaults *tfutil.Run) *Runtime {
 	return &Runtime{
 		Run: defaults, vhost: types.StringValue(rmqtopology.DefaultVHost),
 		claims: newClaims(), circles: map[string]bool{}, plans: map[string]*rabbitmqadmin.Plan{}, routing: map[string]*routing{}, carried: map[string][]rmqtopology.Binding{}, arguments: map[string]map[string]string{},
+		adoption: map[string]func() (*adopt.VHost, error){},
 	}
 }
 

@@ -36,6 +36,9 @@ func (r *topicResource) recogniseShards(ctx context.Context, admin broker, state
 
 // recognise fills in what the broker tells about a topic that is being imported. shown are its work queue or its shards.
 func (r *topicResource) recognise(ctx context.Context, admin broker, state *topicModel, shown map[string]map[string]string) error {
+	if state.custom() {
+		return state.importCustom(ctx, r.rt)
+	}
 	vhost, id := state.VHost.ValueString(), state.identityOf(state.Name)
 	shown, copied, err := state.recogniseVia(ctx, admin, shown)
 	if err != nil {
@@ -62,7 +65,7 @@ func (r *topicResource) recognise(ctx context.Context, admin broker, state *topi
 		}
 	}
 	if refs, _ := id.RecogniseLadder(queues); len(refs) > 0 {
-		state.HoldQueues = holdRefList(refs)
+		state.HoldQueues = topicHoldList(refs)
 	}
 	home, err := state.home()
 	if err != nil {
@@ -127,7 +130,7 @@ func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStat
 		return
 	}
 	m := topicModel{
-		partModel: nullPart(), migrateModel: nullMigrate(), HoldQueues: types.ListNull(holdRefType), Retry: types.ObjectNull(retryAttrTypes), Bindings: types.SetNull(bindingType),
+		partModel: nullPart(), migrateModel: nullMigrate(), HoldQueues: types.ListNull(topicHoldType), Retry: types.ObjectNull(retryAttrTypes), Bindings: types.SetNull(bindingType),
 		AllowMessageLoss: types.BoolValue(false), AcknowledgeWarnings: types.SetNull(types.StringType),
 		Sequenced: types.BoolValue(false), Arguments: types.MapNull(types.StringType), ShardArguments: types.MapNull(queueArgumentsType),
 		Policy: types.MapNull(types.StringType), ShardPolicies: types.MapNull(queueArgumentsType),

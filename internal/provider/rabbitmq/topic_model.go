@@ -150,27 +150,12 @@ func (m *topicModel) buildable(ctx context.Context) bool {
 	return err == nil
 }
 
-func (m *topicModel) holdRefs(ctx context.Context) []holdRefModel {
-	var refs []holdRefModel
-	m.HoldQueues.ElementsAs(ctx, &refs, false)
-	return refs
-}
-
 // bindings are the topic's own, as its configuration or state has them.
-func (m *topicModel) bindings(ctx context.Context) []rmqtopology.Binding {
-	var models []bindingModel
-	m.Bindings.ElementsAs(ctx, &models, false)
-	destination, kind := m.Name.ValueString(), rmqtopology.BindingToQueue
+func (m *topicModel) bindings() []rmqtopology.Binding {
 	if m.SequenceShards.ValueInt64() > 0 {
-		destination, kind = m.identityOf(m.Name).SequenceExchangeName(), rmqtopology.BindingToExchange
+		return bindingsOf(m.Bindings, m.identityOf(m.Name).SequenceExchangeName(), rmqtopology.BindingToExchange)
 	}
-	bindings := make([]rmqtopology.Binding, len(models))
-	for i, b := range models {
-		bindings[i] = rmqtopology.Binding{
-			Source: b.Exchange.ValueString(), RoutingKey: b.RoutingKey.ValueString(), Destination: destination, DestinationType: kind,
-		}
-	}
-	return bindings
+	return bindingsOf(m.Bindings, m.Name.ValueString(), rmqtopology.BindingToQueue)
 }
 
 // workQueues are the queues that the topic's messages come to: its shards, or the one of its own name.
@@ -252,7 +237,7 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rm
 		DeadLetterQueue: m.DeadLetterQueue.ValueString(), ParkedQueue: m.ParkedQueue.ValueString(),
 		AllowMessageLoss: m.AllowMessageLoss.ValueBool(), DeliveryLimit: int(m.DeliveryLimit.ValueInt64()),
 		Sequenced: m.Sequenced.ValueBool(), SequenceShards: int(m.SequenceShards.ValueInt64()),
-		Park: topology.ParkMode(m.Park.ValueString()), DeadLetterVia: rmqtopology.DeadLetterVia(m.DeadLetterVia.ValueString()), Bindings: m.bindings(ctx),
+		Park: topology.ParkMode(m.Park.ValueString()), DeadLetterVia: rmqtopology.DeadLetterVia(m.DeadLetterVia.ValueString()), Bindings: m.bindings(),
 		MaxPriority: m.maxPriority(), Extra: map[topology.Role]topology.Arguments{topology.RoleWork: extra},
 	}
 	var refs []rmqtopology.HoldRef
@@ -262,7 +247,7 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rm
 			diags.AddAttributeError(path.Root("hold_queues").AtListIndex(i), "Invalid hold queue", tfutil.Sentence(err))
 			return spec, true
 		}
-		refs = append(refs, rmqtopology.HoldRef{Name: ref.Name.ValueString(), Delay: delay, Shard: int(ref.Shard.ValueInt64())})
+		refs = append(refs, rmqtopology.HoldRef{Name: ref.Name.ValueString(), Delay: delay, Shard: int(ref.Shard.ValueInt64()), Route: ref.route()})
 	}
 	spec, err := spec.WithHoldQueues(refs)
 	if err != nil {
@@ -290,8 +275,8 @@ func (m *topicModel) queueSpec(ctx context.Context, diags *diag.Diagnostics) (sp
 	}
 	switch {
 	case policy.Strategy == topology.BrokerDelayed:
-	case kind == rmqtopology.Classic:
-		policy.MaxRetries = 0 // it has no delivery limit
+	case kind == rmqtopology.Classic, m.custom():
+		policy.MaxRetries = 0 // no delivery limit follows from it
 	default:
 		policy.Delays = []time.Duration{time.Millisecond} // any will do: none is in an argument of the work queue
 	}
@@ -420,7 +405,7 @@ func homeBindings(home, found []rmqtopology.Binding) types.Set {
 func (m *topicModel) routes(ctx context.Context) (rmqtopology.Objects, error) {
 	spec := rmqtopology.Spec{
 		Identity: m.identityOf(m.Name), QueueType: topology.QueueType(m.QueueType.ValueString()),
-		DeadLetterQueue: m.DeadLetterQueue.ValueString(), AllowMessageLoss: true, Bindings: m.bindings(ctx),
+		DeadLetterQueue: m.DeadLetterQueue.ValueString(), AllowMessageLoss: true, Bindings: m.bindings(),
 		Sequenced: m.Sequenced.ValueBool(), SequenceShards: int(m.SequenceShards.ValueInt64()),
 		DeliveryLimit: int(m.DeliveryLimit.ValueInt64()), MaxPriority: m.maxPriority(),
 	}

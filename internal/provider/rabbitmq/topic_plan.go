@@ -36,7 +36,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	}
 	if plan == nil {
 		r.rt.checkQueues(ctx, state.queuePlan(ctx, state, nil), &resp.Diagnostics)
-		r.rt.unbinds(state.VHost.ValueString(), state.bindings(ctx), destroys)
+		r.rt.unbinds(state.VHost.ValueString(), state.bindings(), destroys)
 		return
 	}
 	// Everything computed is computed anew from the configuration, so that removing an attribute unsets it.
@@ -86,13 +86,18 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 			return
 		}
 		r.planWorkQueues(ctx, plan, state, objects.Queues, unmerged, resp)
-		if spec.DeadLetterQueue != "" && !spec.AllowMessageLoss {
+		if plan.custom() {
+			r.rt.checkCustomRoutes(ctx, spec, objects.Queues[0], plan.shown(ctx)[spec.Topic], acknowledged, &resp.Diagnostics)
+		} else if spec.DeadLetterQueue != "" && !spec.AllowMessageLoss {
 			r.rt.checkRoutes(ctx, spec.VHost, spec.DeadLetterQueue, objects.Queues, plan.shown(ctx), acknowledged, &resp.Diagnostics)
+		}
+		if state == nil && !replacing {
+			r.rt.checkSharedQueue(ctx, spec, &resp.Diagnostics)
 		}
 		r.rt.planMigration(ctx, plan.migration(ctx, state, objects), resp)
 	}
 	if state != nil && !plan.Bindings.IsUnknown() {
-		r.rt.unbinds(state.VHost.ValueString(), without(state.bindings(ctx), plan.bindings(ctx)), leaves)
+		r.rt.unbinds(state.VHost.ValueString(), without(state.bindings(), plan.bindings()), leaves)
 	}
 	queues := plan.queuePlan(ctx, state, plan)
 	queues.replaced, queues.second = len(resp.RequiresReplace) > 0, replacing
@@ -101,7 +106,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	r.rt.pointsAt(plan.VHost.ValueString(), plan.Name.ValueString(), plan.DeadLetterQueue.ValueString(), &resp.Diagnostics)
 	if state != nil && queues.replaced {
 		if tfutil.AllKnown([]attr.Value{plan.Manifest, plan.VHost}) {
-			for _, b := range plan.bindings(ctx) {
+			for _, b := range plan.bindings() {
 				r.rt.refuseMissing(ctx, path.Root("bindings"), object{rmqtopology.BindingToExchange, plan.VHost.ValueString(), b.Source}, &resp.Diagnostics)
 			}
 			if err := r.planFailureQueues(ctx, plan.Manifest.ValueString()); err != nil {

@@ -20,12 +20,6 @@ import (
 )
 
 func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	bindingAttributes := func(computed bool) schema.NestedAttributeObject {
-		return schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-			"exchange":    schema.StringAttribute{Required: !computed, Computed: computed, MarkdownDescription: "The exchange."},
-			"routing_key": schema.StringAttribute{Required: !computed, Computed: computed, MarkdownDescription: "The routing key; `\"\"` for a fanout exchange."},
-		}}
-	}
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "A topic: one logical stream of one message type. On the broker it is the work queue that applications consume, with the dead-letter route, " +
 			"the delivery limit and the bindings that belong to it. Its `manifest` is what a consumer binds to.",
@@ -36,7 +30,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			},
 			"queue_type": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.OneOf([]topology.QueueType{rmqtopology.Quorum, rmqtopology.Classic}),
-				MarkdownDescription: "The work queue's type: `quorum` or `classic`. Defaults to the convention's; only `acemq` and `rabbitkit` leave a choice. Changing it replaces the queue (with `on_argument_change = \"migrate\"`: in place).",
+				MarkdownDescription: "The work queue's type: `quorum` or `classic`. Defaults to the convention's, and to `classic` under `custom`; `acemq` and `rabbitkit` leave a choice too. Changing it replaces the queue (with `on_argument_change = \"migrate\"`: in place).",
 			},
 			"dead_letter_queue": schema.StringAttribute{
 				Optional: true, Validators: tfutil.NameOf("dead-letter queue"),
@@ -53,8 +47,14 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 					"delay": schema.StringAttribute{Required: true, Validators: tfutil.DurationText(), MarkdownDescription: "How long the queue holds a message."},
 					"name":  schema.StringAttribute{Required: true, MarkdownDescription: "The queue's name."},
 					"shard": schema.Int64Attribute{Optional: true, MarkdownDescription: "The sub-queue's number where the tier is split, or the shard that it belongs to. Defaults to 0."},
+					"exchange": schema.StringAttribute{
+						Optional: true, MarkdownDescription: "Under `custom`, the exchange that consumers publish retries to. Defaults to the default exchange.",
+					},
+					"routing_key": schema.StringAttribute{
+						Optional: true, MarkdownDescription: "Under `custom`, the routing key that consumers publish retries with. Defaults to the queue's name.",
+					},
 				}},
-				MarkdownDescription: "The topic's ladder: the `queues` of a `redeliver_rabbitmq_hold_ladder`. The topic's delays come from here.",
+				MarkdownDescription: "The topic's ladder: the `queues` of a `redeliver_rabbitmq_hold_ladder`. The topic's delays come from here. Under `custom`, list one queue for each retry; the last one repeats.",
 			},
 			"retry": schema.SingleNestedAttribute{
 				Optional: true, Computed: true,
@@ -64,6 +64,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 						Optional: true, Computed: true, Validators: tfutil.OneOf(topology.Strategies()),
 						MarkdownDescription: "Where a retry waits: `in_place` (in the consumer; the default), `broker_delayed` (in the work queue itself, which RabbitMQ " + rmqtopology.BrokerDelayedSince + " and later can delay), " +
 							"`republish` (in a hold queue) or `hybrid` (in place below `hold_from`, in a hold queue at or above). The first two need read permission only, the others publish a copy. " +
+							"Under `custom`, `dead_letter_loop` rejects the message into the one hold queue that the work queue dead-letters to, and counts retries from `x-death`. " +
 							"Changing to or from `broker_delayed` replaces the queue; in place with `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`.",
 					},
 					"max_retries": schema.Int64Attribute{
@@ -116,7 +117,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				Optional: true, Validators: tfutil.OneOf([]rmqtopology.DeadLetterVia{rmqtopology.ViaReject, rmqtopology.ViaPublish}),
 				MarkdownDescription: "How a message that failed permanently reaches the dead-letter queue: `reject` (the broker moves it, and the error is only logged) or " +
 					"`publish` (the consumer publishes it with cause, error, attempts and time, which needs write permission). " +
-					"Defaults to `reject`; the strategy `republish` and the convention `queuey` always publish.",
+					"Defaults to `reject`; the strategies `republish` and `dead_letter_loop` and the convention `queuey` always publish.",
 			},
 			"park": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.OneOf([]topology.ParkMode{topology.ParkReject, topology.ParkPublish}),
@@ -133,7 +134,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			},
 			"allow_message_loss": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "Accept a topic without a dead-letter queue, or one whose dead letters do not reach it because of `ignore_arguments`: rejected and exhausted messages are discarded. Defaults to `false`.",
+				MarkdownDescription: "Accept a topic without a dead-letter queue, or one whose dead letters do not reach it: rejected and exhausted messages are discarded. Defaults to `false`.",
 			},
 			"bindings": schema.SetNestedAttribute{
 				Optional: true, NestedObject: bindingAttributes(false),

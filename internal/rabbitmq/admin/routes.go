@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/routes"
 )
@@ -31,4 +32,29 @@ func (v *View) Routes(ctx context.Context, vhost string) (routes.VHost, error) {
 	}
 	out.Policies, err = v.Policies(ctx, vhost)
 	return out, err
+}
+
+// Follow returns the vhost's routes, and its queues' settings for following them.
+func (v *View) Follow(ctx context.Context, vhost string) (*routes.Map, routes.SettingsOf, error) {
+	all, err := v.Routes(ctx, vhost)
+	if err != nil {
+		return nil, nil, err
+	}
+	m := routes.New(all)
+	return m, func(queue string) topology.Arguments {
+		live, found, _ := v.FindQueue(ctx, vhost, queue) // Routes has read the list
+		if !found {
+			return nil
+		}
+		return m.Settings(rmqtopology.Queue{Name: queue, Type: live.Type, Arguments: live.Arguments}, live.Policy)
+	}, nil
+}
+
+// ReplaysSafely reports whether a message that is published by the work queue's name is known to survive a reject.
+func (v *View) ReplaysSafely(ctx context.Context, topic topology.Manifest) bool {
+	if !rmqtopology.RejectsByKey(topic) {
+		return true
+	}
+	m, settings, err := v.Follow(ctx, topic.VHost)
+	return err == nil && len(m.ReplayBreaks(topic, settings)) == 0
 }

@@ -12,6 +12,8 @@ type guard struct {
 	source rmqtopology.Deliveries
 	// target is the capacity of the queue that is published to by its name. Where an exchange leads is not known.
 	target rmqtopology.Capacity
+	// strands: a copy gets the queue's name as its routing key, and may then be unroutable when it is rejected.
+	strands bool
 }
 
 // Guarded has a run touch no message, and fail with [topology.ErrMayLose], where the broker could drop one in spite of
@@ -23,6 +25,7 @@ func Guarded(m topology.Manifest, source topology.ManifestQueue, o Options, know
 		target := topology.ManifestQueue{Name: o.RoutingKey}
 		if target.Name == m.WorkQueue.Name {
 			target = m.WorkQueue
+			o.guard.strands = rmqtopology.RejectsByKey(m) && !o.RouteChecked
 		}
 		known := know(target)
 		o.guard.target = known.Queue.Capacity(known.Policies)
@@ -35,6 +38,10 @@ func (m *mover) checkGuard() error {
 	g, coming := m.o.guard, m.report.Found
 	if g == nil || coming == 0 {
 		return nil
+	}
+	if g.strands {
+		return fmt.Errorf("moving to queue %[1]q by its name %[2]w: the queue dead-letters by each message's routing key, and the key %[1]q is not known to have a route. "+
+			"A message that fails again would be dropped. Bind that key in the dead-letter exchange, or move through an exchange with the original keys", m.o.RoutingKey, rmqtopology.ErrMayLose)
 	}
 	version, _ := m.source.conn.Properties["version"].(string)
 	if err := g.source.Check(version); err != nil || g.target.Refuses || !g.target.Below(rmqtopology.Boundless()) {

@@ -33,6 +33,9 @@ type Options struct {
 	// Required.
 	Source string
 
+	// RouteChecked tells [Guarded] that a message published by the work queue's name is dead-lettered correctly.
+	RouteChecked bool
+
 	// guard is set by Guarded.
 	guard *guard
 

@@ -32,6 +32,9 @@ func Manifest(ctx context.Context, view *rabbitmqadmin.View, m topology.Manifest
 			return verify.Report{}, err
 		}
 	}
+	if err := v.routes(m); err != nil {
+		return verify.Report{}, err
+	}
 	v.waiting(objects)
 	return v.report, nil
 }

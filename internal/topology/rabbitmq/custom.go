@@ -56,6 +56,8 @@ func (s Spec) withCustomHolds(refs []HoldRef) (Spec, error) {
 		switch {
 		case ref.Shard != 0:
 			return Spec{}, fmt.Errorf("hold queue %d (%q) has a shard, and the %s convention has none; leave shard out", i+1, ref.Name, topology.Custom)
+		case slices.ContainsFunc(refs[:i], func(other HoldRef) bool { return other.Name == ref.Name }):
+			return Spec{}, fmt.Errorf("hold queue %d (%q) is listed twice; list it once", i+1, ref.Name)
 		case slices.Contains([]string{s.Topic, s.DeadLetterQueue, s.ParkedQueue}, ref.Name):
 			return Spec{}, fmt.Errorf("hold queue %d (%q) is also the work, dead-letter or parked queue of topic %q; use a queue of its own", i+1, ref.Name, s.Topic)
 		}
@@ -107,4 +109,15 @@ func RejectsTo(m topology.Manifest) string {
 // RejectsByKey reports whether a rejected message may be routed by the key that it was published with.
 func RejectsByKey(m topology.Manifest) bool {
 	return m.Convention == topology.Custom && RejectsTo(m) != "" && m.WorkQueue.Arguments[ArgDeadLetterKey] == nil
+}
+
+// WithExampleHolds returns the spec with one hold queue for each delay. It makes up their names under [topology.Custom].
+func (s Spec) WithExampleHolds(delays []time.Duration) Spec {
+	s.HoldDelays, s.customHolds = delays, nil
+	if s.custom() {
+		for i, delay := range delays {
+			s.customHolds = append(s.customHolds, HoldRef{Name: fmt.Sprintf("%s.wait.%d", s.Topic, i+1), Delay: delay})
+		}
+	}
+	return s
 }

@@ -125,7 +125,7 @@ func (id Identity) Unrecognised(queues []Queue, refs []HoldRef) []string {
 
 // GuessIdentity says whose queue this is, and under which convention, for those who know nothing but its name and
 // arguments: the convention that has a queue of this name in this role, and of those the one whose contract the arguments
-// differ least from. ok is false where no convention has one.
+// differ least from. ok is false where no convention has one of its type and dead-letter exchange.
 func GuessIdentity(role topology.Role, vhost, name string, arguments topology.Arguments) (id Identity, ok bool) {
 	least := 0
 	for _, convention := range topology.Conventions() {
@@ -154,7 +154,7 @@ func GuessIdentity(role topology.Role, vhost, name string, arguments topology.Ar
 			id, least, ok = candidate, far, true
 		}
 	}
-	return id, ok
+	return id, ok && least < 100
 }
 
 // guessed is the queue that the topic has in this role, taken to be what its arguments say where the contract leaves it open.

@@ -1,0 +1,144 @@
+package rabbitmq
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+func (m *partModel) custom() bool { return m.Convention.ValueString() == string(topology.Custom) }
+
+// relabels reports whether a plan may change a resource's convention and topic in place. A moved block cannot state
+// them, and a custom queue does not depend on them. The queue's name and arguments still decide about a replacement.
+func (m *partModel) relabels(ctx context.Context, state *partModel, resp *resource.ModifyPlanResponse) bool {
+	return m.custom() || !m.Convention.IsUnknown() && (state.custom() || wasMoved(ctx, resp.Private))
+}
+
+// sideQueueModel has the attributes that dead-letter, parked and hold queues have in common.
+type sideQueueModel struct {
+	Topic     types.String `tfsdk:"topic"`
+	Name      types.String `tfsdk:"name"`
+	QueueType types.String `tfsdk:"queue_type"`
+	Bindings  types.Set    `tfsdk:"bindings"`
+}
+
+// sideQueueAttributes adds the attributes of [sideQueueModel], except the name, to a resource's own.
+func sideQueueAttributes(own map[string]schema.Attribute) map[string]schema.Attribute {
+	own["topic"] = schema.StringAttribute{
+		Optional: true, Validators: tfutil.NameOf("topic"),
+		MarkdownDescription: "The topic's name. Changing it replaces the resource. Required, except under `custom`, where it has no effect and topics can share the queue.",
+	}
+	own["queue_type"] = schema.StringAttribute{
+		Optional: true, Validators: tfutil.OneOf(rmqtopology.QueueTypes(topology.Custom)),
+		MarkdownDescription: "The queue's type under `custom`: `classic` (the default) or `quorum`.",
+	}
+	own["bindings"] = schema.SetNestedAttribute{
+		Optional: true, Computed: true, NestedObject: bindingAttributes(false),
+		MarkdownDescription: "The bindings that route messages to the queue. Set them under `custom`; other conventions compute them. " +
+			"A missing binding shows as drift, and bindings made elsewhere stay.",
+	}
+	return own
+}
+
+func bindingAttributes(computed bool) schema.NestedAttributeObject {
+	return schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
+		"exchange":    schema.StringAttribute{Required: !computed, Computed: computed, MarkdownDescription: "The exchange."},
+		"routing_key": schema.StringAttribute{Required: !computed, Computed: computed, MarkdownDescription: "The routing key; `\"\"` for a fanout exchange."},
+	}}
+}
+
+// known reports whether the attributes are known.
+func (m *sideQueueModel) known() bool {
+	return tfutil.AllKnown([]attr.Value{m.Topic, m.Name, m.QueueType}) && tfutil.FullyKnown(m.Bindings)
+}
+
+// unknown leaves the bindings open unless the configuration states them.
+func (m *sideQueueModel) unknown() {
+	if m.Bindings.IsNull() {
+		m.Bindings = types.SetUnknown(bindingType)
+	}
+}
+
+// planTopic asks for a replacement if the queue becomes another topic's.
+func (m *sideQueueModel) planTopic(state *sideQueueModel, relabels bool, resp *resource.ModifyPlanResponse) {
+	if !relabels {
+		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"topic": {state.Topic, m.Topic}})
+	}
+}
+
+// subject is the name that the resource's id has: the topic's, or the queue's under the custom convention.
+func (m *sideQueueModel) subject(part *partModel) string {
+	if part.custom() {
+		return m.Name.ValueString()
+	}
+	return m.Topic.ValueString()
+}
+
+func (m *sideQueueModel) customQueue(part *partModel, role topology.Role, extra topology.Arguments) rmqtopology.CustomQueue {
+	return rmqtopology.CustomQueue{
+		Role: role, VHost: part.VHost.ValueString(), Name: m.Name.ValueString(), Type: topology.QueueType(m.QueueType.ValueString()),
+		Arguments: extra, Bindings: bindingsOf(m.Bindings, m.Name.ValueString(), rmqtopology.BindingToQueue),
+	}
+}
+
+// dropped are the bindings that state has and that a custom queue's configuration no longer lists.
+func (m *sideQueueModel) dropped(part *partModel, objects rmqtopology.Objects) []rmqtopology.Binding {
+	if !part.custom() {
+		return nil
+	}
+	return without(bindingsOf(m.Bindings, m.Name.ValueString(), rmqtopology.BindingToQueue), objects.Bindings)
+}
+
+// refuseMisplaced refuses attributes that the convention does not have. customOnly and derivedOnly are the resource's own.
+func (m *sideQueueModel) refuseMisplaced(part *partModel, customOnly, derivedOnly map[string]attr.Value, diags *diag.Diagnostics) {
+	if part.Convention.IsUnknown() {
+		return
+	}
+	misplaced, fix := derivedOnly, "Leave it out."
+	if !part.custom() {
+		misplaced, fix = map[string]attr.Value{"queue_type": m.QueueType}, fmt.Sprintf("Leave it out, or set convention = %q.", topology.Custom)
+		maps.Copy(misplaced, customOnly)
+		if m.Topic.IsNull() {
+			diags.AddAttributeError(path.Root("topic"), "Missing topic",
+				fmt.Sprintf("The %s convention derives names from the topic. Set topic, or set convention = %q and name.", part.Convention.ValueString(), topology.Custom))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(misplaced)) {
+		if !misplaced[name].IsNull() {
+			diags.AddAttributeError(path.Root(name), "Unsupported attribute", fmt.Sprintf("The %s convention does not use %s. %s", part.Convention.ValueString(), name, fix))
+		}
+	}
+}
+
+// planBindings sets the computed bindings, and refuses configured ones that differ from the convention's.
+func (m *sideQueueModel) planBindings(part *partModel, objects rmqtopology.Objects, diags *diag.Diagnostics) {
+	computed := bindingSet(objects.Bindings)
+	if !m.Bindings.IsNull() && !m.Bindings.IsUnknown() && !m.Bindings.Equal(computed) {
+		diags.AddAttributeError(path.Root("bindings"), "Unsupported attribute", fmt.Sprintf("The %s convention computes the bindings. Leave them out, use a %s, or set convention = %q.",
+			part.Convention.ValueString(), bindingTypeName, topology.Custom))
+	}
+	m.Bindings = computed
+}
+
+// bindingsOf reads a bindings attribute.
+func bindingsOf(set types.Set, destination, kind string) []rmqtopology.Binding {
+	var models []bindingModel
+	set.ElementsAs(context.Background(), &models, false)
+	bindings := make([]rmqtopology.Binding, len(models))
+	for i, b := range models {
+		bindings[i] = rmqtopology.Binding{Source: b.Exchange.ValueString(), RoutingKey: b.RoutingKey.ValueString(), Destination: destination, DestinationType: kind}
+	}
+	return bindings
+}
