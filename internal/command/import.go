@@ -17,59 +17,63 @@ import (
 // importFlags say what import-config looks for.
 type importFlags struct {
 	importconfig.Options
-	vhost string
-	sqs   bool
+	vhost, file string
+	sqs         bool
 }
 
 func (a *app) importCommand() *cobra.Command {
 	var f importFlags
-	known := make([]string, len(topology.Conventions()))
-	for i, c := range topology.Conventions() {
-		known[i] = string(c)
+	var known []string
+	for _, c := range topology.ConventionsAndCustom() {
+		known = append(known, string(c))
 	}
 	cmd := &cobra.Command{
-		Use: "import-config {--vhost VHOST | --sqs}", Short: "Write Terraform configuration for the topics that a live broker has",
-		Long: `Import-config reads a vhost of RabbitMQ, or the queues of an account in a region of Amazon SQS, recognises topics by the names and
-arguments that conventions give their queues, and writes Terraform configuration with import blocks, whose plan imports everything and
-changes nothing. It changes nothing on the broker.
+		Use:   "import-config {--vhost VHOST | --definitions FILE | --sqs}",
+		Short: "Write Terraform configuration for existing queues",
+		Long: `Import-config writes Terraform configuration with import blocks for existing queues. It reads a
+RabbitMQ vhost, a definitions file or an Amazon SQS region, and changes nothing. The plan of that
+configuration imports everything and changes nothing either.
 
-A queue that stands alone is no topic: nobody can tell. How often consumers retry no broker knows: the retry policy that is written is the
-first that fits what is there, and is worth a look. What the configuration does not have is said as a comment at its end and, where the
-configuration goes elsewhere than to a terminal, on standard error too.
+Queues that match a convention exactly keep it. All others get convention = "custom", and their
+routes decide which are work, hold and dead-letter queues. Each queue is either in the configuration
+or listed with the reason, in a comment at the end and on stderr.
 
-On Amazon SQS a topic is a queue that has a dead-letter or a parked queue beside it as the convention names them, or a redrive policy, whose
-target is the topic's dead-letter queue whatever its name. A queue is left out whose attributes are none that the provider's resources have,
-such as a dead-letter queue to which every queue may redrive: its import would change it. The redrive policy tells how often a message is
-retried, and nothing tells the delays: one is written that fits. Conventions that give the same names cannot be told apart: of several it is
-the first, unless --convention says which. Tags are written with the resources: take out those that the provider's default_tags give.
+Review the retry policies: a broker does not know how often consumers retry. On Amazon SQS, remove
+the tags that the provider's default_tags set.
 
-The exit code is 1 where no topic was recognised.`,
+The exit code is 1 if no queue can be imported.`,
 		Example: `  redeliver import-config --vhost / >imported.tf
-  redeliver import-config --vhost shop --convention shove
+  redeliver import-config --definitions definitions.json >imported.tf
+  redeliver import-config --vhost shop --convention shove,custom
   redeliver import-config --sqs --region eu-west-1 --name-prefix shop- >imported.tf`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			switch named := cmd.Flags().Changed("vhost"); {
-			case named == f.sqs:
-				return usagef("say what to read, and one of them: a vhost of RabbitMQ with --vhost VHOST, or Amazon SQS with --sqs")
-			case named && f.Prefix != "":
+			switch onRabbitMQ := cmd.Flags().Changed("vhost") || f.file != ""; {
+			case onRabbitMQ == f.sqs:
+				return usagef("choose one source: --vhost VHOST, --definitions FILE or --sqs")
+			case f.sqs:
+				return a.printConfig(sqs.Write(cmd.Context(), a.brokers.SQS, f.Options))
+			case f.Prefix != "":
 				return usagef("--name-prefix is for Amazon SQS, which has no vhosts")
-			case named:
-				config, err := rabbitmq.Write(cmd.Context(), a.brokers.RabbitMQ, f.vhost, f.Options)
-				return a.printConfig(config, err)
+			case f.file == "":
+				return a.printConfig(rabbitmq.Write(cmd.Context(), a.brokers.RabbitMQ, f.vhost, f.Options))
 			}
-			config, err := sqs.Write(cmd.Context(), a.brokers.SQS, f.Options)
-			return a.printConfig(config, err)
+			vhosts, err := a.readDefinitions(cmd.Context(), f.file, f.vhost)
+			if err != nil {
+				return err
+			}
+			return a.printConfig(rabbitmq.WriteSnapshots(vhosts, f.Options))
 		},
 	}
-	cmd.Flags().StringVar(&f.vhost, "vhost", "", "the virtual host of RabbitMQ")
+	cmd.Flags().StringVar(&f.vhost, "vhost", "", "the RabbitMQ vhost (default with --definitions: all)")
+	cmd.Flags().StringVar(&f.file, "definitions", "", "read a RabbitMQ definitions `FILE`; - is stdin")
 	cmd.Flags().BoolVar(&f.sqs, "sqs", false, "read the queues of Amazon SQS")
-	cmd.Flags().StringVar(&f.Prefix, "name-prefix", "", "on Amazon SQS, only queues whose names start so, and where they redrive to")
-	cmd.Flags().StringSliceVar(&f.Conventions, "convention", nil, "only topics of this convention: "+strings.Join(known, ", ")+" (default all)")
+	cmd.Flags().StringVar(&f.Prefix, "name-prefix", "", "with --sqs, only queues with this name prefix, and their DLQs")
+	cmd.Flags().StringSliceVar(&f.Conventions, "convention", nil, "only these conventions (default all):\n"+strings.Join(known, ", "))
 	cmd.Flags().StringVar(&f.Group, "consumer-group", "", "the consumer group, under a convention that has groups")
 	_ = cmd.RegisterFlagCompletionFunc("convention", cobra.FixedCompletions(known, cobra.ShellCompDirectiveNoFileComp))
 	a.connects(cmd)
-	cmd.Flags().Lookup("region").Usage = "the region of Amazon SQS (default: the environment's or the profile's); credentials come from where the AWS SDK looks for them"
+	cmd.Flags().Lookup("region").Usage = "the Amazon SQS region (default: from the AWS configuration)"
 	return cmd
 }
 
@@ -88,7 +92,11 @@ func (a *app) printConfig(f *importconfig.File, err error) error {
 		a.printf("%s", f)
 		notes := slices.Clone(f.Notes)
 		for _, s := range f.Skipped {
-			notes = append(notes, fmt.Sprintf("queue %q is left out: %s", s.Queue, s.Reason))
+			where := ""
+			if s.VHost != "" {
+				where = fmt.Sprintf(" in vhost %q", s.VHost)
+			}
+			notes = append(notes, fmt.Sprintf("queue %q%s is left out: %s", s.Queue, where, s.Reason))
 		}
 		for i, note := range notes {
 			if i == 0 {

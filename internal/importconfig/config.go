@@ -35,7 +35,9 @@ type File struct {
 
 // Skipped is a queue that the configuration leaves out, with the reason.
 type Skipped struct {
-	Queue  string `json:"queue"`
+	Queue string `json:"queue"`
+	// VHost is set if several vhosts were read.
+	VHost  string `json:"vhost,omitempty"`
 	Reason string `json:"reason"`
 }
 
@@ -85,21 +87,24 @@ func (f *File) Skip(queue, reason string) {
 }
 
 // Label is the name of a topic's resources: a word that no other topic has.
-func (f *File) Label(topic string) string {
+func (f *File) Label(topic string) string { return f.LabelOf("topic", topic) }
+
+// LabelOf is a resource name that no other object of this kind has.
+func (f *File) LabelOf(kind, name string) string {
 	word := strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '_' || r == '-' {
 			return r
 		}
 		return '_'
-	}, topic)
+	}, name)
 	if !hclsyntax.ValidIdentifier(word) {
-		word = "topic_" + word
+		word = kind + "_" + word
 	}
 	label := word
-	for n := 2; f.labels[label]; n++ {
+	for n := 2; f.labels[kind+"."+label]; n++ {
 		label = fmt.Sprintf("%s_%d", word, n)
 	}
-	f.labels[label] = true
+	f.labels[kind+"."+label] = true
 	return label
 }
 

@@ -1,72 +1,41 @@
-// Package rabbitmq writes Terraform configuration for the topics of a vhost: find.go recognises them, drift.go tells what a ladder
-// leaves out, and write.go writes.
 package rabbitmq
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
-	ops "github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
-	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/definitions"
 )
 
-// vhostState is what a vhost has, as far as topics are recognised by it.
+// vhostState is a vhost, indexed for recognising topics.
 type vhostState struct {
-	name     string
-	view     *rabbitmqadmin.View
-	queues   map[string]rabbitmqadmin.LiveQueue
-	policies []rmqtopology.Policy
+	definitions.Snapshot
+	queues    map[string]definitions.Queue
+	exchanges map[string]definitions.Exchange
+	// inbound has the bindings by their destination.
+	inbound map[destination][]rmqtopology.Binding
 	// shown are the queues, with what their own policies set among their arguments.
 	shown []rmqtopology.Queue
 }
 
-// Write recognises the topics of a vhost by its queues, and writes their configuration.
-func Write(ctx context.Context, broker *ops.Broker, vhost string, o importconfig.Options) (*importconfig.File, error) {
-	chosen, err := o.Chosen(topology.Conventions())
-	if err != nil {
-		return nil, err
-	}
-	client, err := broker.Admin(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if client.VHostGone(ctx, vhost) { // its lists are empty
-		return nil, fmt.Errorf("vhost %q does not exist", vhost)
-	}
-	v, err := read(ctx, client.View(), vhost)
-	if err != nil {
-		return nil, err
-	}
-	w := &configWriter{v: v, File: importconfig.NewFile()}
-	w.Where, w.Place = fmt.Sprintf("vhost %q", vhost), map[string]any{"vhost": vhost}
-	for _, r := range v.topics(chosen, o.Group) {
-		t, err := v.imported(ctx, r)
-		if err != nil {
-			return nil, err
-		}
-		w.topic(t)
-		w.Topics = append(w.Topics, r.Topic)
-	}
-	return w.File, nil
+// destination is a queue or an exchange.
+type destination struct {
+	name     string
+	exchange bool
 }
 
-func read(ctx context.Context, view *rabbitmqadmin.View, name string) (*vhostState, error) {
-	v := &vhostState{name: name, view: view, queues: map[string]rabbitmqadmin.LiveQueue{}}
-	queues, err := v.view.Queues(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	if v.policies, err = v.view.Policies(ctx, name); err != nil {
-		return nil, err
-	}
-	own := rmqtopology.OwnPolicies(v.policies)
-	for _, q := range queues {
+func destinationOf(b rmqtopology.Binding) destination {
+	return destination{b.Destination, b.DestinationType == rmqtopology.BindingToExchange}
+}
+
+func index(s definitions.Snapshot) *vhostState {
+	v := &vhostState{Snapshot: s, queues: map[string]definitions.Queue{}, exchanges: map[string]definitions.Exchange{}, inbound: map[destination][]rmqtopology.Binding{}}
+	own := rmqtopology.OwnPolicies(s.Policies)
+	for _, q := range s.Queues {
 		v.queues[q.Name] = q
 		shown := rmqtopology.Queue{Name: q.Name, Arguments: q.Arguments}
 		if p, ok := own[q.Name]; ok {
@@ -74,7 +43,13 @@ func read(ctx context.Context, view *rabbitmqadmin.View, name string) (*vhostSta
 		}
 		v.shown = append(v.shown, shown)
 	}
-	return v, nil
+	for _, e := range s.Exchanges {
+		v.exchanges[e.Name] = e
+	}
+	for _, b := range s.Bindings {
+		v.inbound[destinationOf(b)] = append(v.inbound[destinationOf(b)], b)
+	}
+	return v
 }
 
 // live is a queue to compare with what the contract computes, with what its own policy sets among its arguments.
@@ -89,7 +64,7 @@ func (v *vhostState) live(name string) (q rmqtopology.LiveQueue, viaPolicy bool)
 
 // ownPolicy is a queue's own, where it applies.
 func (v *vhostState) ownPolicy(name string) *rmqtopology.Policy {
-	own := rmqtopology.OwnPolicy(name, v.policies)
+	own := rmqtopology.OwnPolicy(name, v.Policies)
 	if own == nil || len((rmqtopology.Queue{Name: name, Type: v.queues[name].Type}).Policies([]rmqtopology.Policy{*own}, "")) == 0 {
 		return nil
 	}
@@ -102,19 +77,19 @@ func (v *vhostState) copied(name string) topology.Arguments {
 	if v.ownPolicy(name) == nil {
 		return nil
 	}
-	if others := q.Others(v.policies, ""); len(others) > 0 && !others[0].MayMatch(q) {
+	if others := q.Others(v.Policies, ""); len(others) > 0 && !others[0].MayMatch(q) {
 		return others[0].Over(nil)
 	}
 	return nil
 }
 
 // topics are the topics of these conventions. Where several recognise one, it is that whose contract its queues come
-// closest to; a queue belongs to one topic.
-func (v *vhostState) topics(conventions []topology.Convention, group string) []rmqtopology.Recognised {
+// closest to; a queue belongs to one topic. keep chooses among them.
+func (v *vhostState) topics(conventions []topology.Convention, group string, keep func(importedTopic) bool) []importedTopic {
 	found := map[string][]rmqtopology.Recognised{}
 	var names []string
 	for _, c := range conventions {
-		like := rmqtopology.Identity{VHost: v.name, Convention: c}
+		like := rmqtopology.Identity{VHost: v.VHost, Convention: c}
 		if c.HasConsumerGroups() {
 			like.ConsumerGroup = group
 		}
@@ -146,7 +121,11 @@ func (v *vhostState) topics(conventions []topology.Convention, group string) []r
 			}
 		}
 	}
-	return v.apart(slices.DeleteFunc(all, func(r rmqtopology.Recognised) bool { return holds[r.Topic] }))
+	var out []importedTopic
+	for _, r := range v.apart(slices.DeleteFunc(all, func(r rmqtopology.Recognised) bool { return holds[r.Topic] || !keep(v.imported(r)) })) {
+		out = append(out, v.imported(r))
+	}
+	return out
 }
 
 // grouped is a topic with the consumer group that its dead-letter queue's name tells, where the convention has groups and
@@ -188,7 +167,7 @@ func (v *vhostState) closest(candidates []rmqtopology.Recognised) rmqtopology.Re
 		role, name = topology.RoleParked, first.ParkedQueue
 	}
 	live, _ := v.live(name)
-	if id, ok := rmqtopology.GuessIdentity(role, v.name, name, live.Arguments); ok {
+	if id, ok := rmqtopology.GuessIdentity(role, v.VHost, name, live.Arguments); ok {
 		for _, c := range candidates {
 			if c.Convention == id.Convention {
 				return c
@@ -285,7 +264,7 @@ type importedTopic struct {
 }
 
 // imported works out what a topic is configured as: what import makes of it.
-func (v *vhostState) imported(ctx context.Context, r rmqtopology.Recognised) (importedTopic, error) {
+func (v *vhostState) imported(r rmqtopology.Recognised) importedTopic {
 	t := importedTopic{Recognised: r}
 	refs, shards := r.RecogniseLadder(v.shown)
 	drifted, missed := v.leftOfLadder(r, refs)
@@ -300,10 +279,10 @@ func (v *vhostState) imported(ctx context.Context, r rmqtopology.Recognised) (im
 	if len(missed) > 0 {
 		t.notes = append(t.notes, fmt.Sprintf("hold queues that a gap in the ladder leaves out: %s; say all delays in the ladder's import id (&delays=5s,30s)", strings.Join(missed, ", ")))
 	}
-	if !r.WorkQueue {
-		return t, nil
+	if r.WorkQueue {
+		v.recogniseWork(&t)
 	}
-	return t, v.recogniseWork(ctx, &t)
+	return t
 }
 
 // ladder is the spec of the topic's ladder.
@@ -323,7 +302,7 @@ func (t *importedTopic) ladder() rmqtopology.Spec {
 }
 
 // recogniseWork works out the topic's own part, its retry policy last.
-func (v *vhostState) recogniseWork(ctx context.Context, t *importedTopic) error {
+func (v *vhostState) recogniseWork(t *importedTopic) {
 	name := t.WorkQueueName()
 	s := rmqtopology.Spec{Identity: t.Identity, AllowMessageLoss: true}
 	if t.Shards > 0 {
@@ -360,7 +339,7 @@ func (v *vhostState) recogniseWork(ctx context.Context, t *importedTopic) error 
 	if err != nil {
 		t.notes = append(t.notes, "the work queue is left out: "+err.Error())
 		t.WorkQueue = false
-		return nil //nolint:nilerr // the rest can be imported
+		return
 	}
 	computed := objects.Queues[0].Arguments
 	if limit, ok := live.Arguments[rmqtopology.ArgDeliveryLimit].(int64); ok && live.Type == rmqtopology.Quorum && limit > 0 && computed[rmqtopology.ArgDeliveryLimit] != limit {
@@ -370,36 +349,15 @@ func (v *vhostState) recogniseWork(ctx context.Context, t *importedTopic) error 
 		n := int(priority)
 		try(func(s *rmqtopology.Spec) { s.MaxPriority = &n })
 	}
-	if err := v.recogniseBindings(ctx, t, &s, objects.Bindings, name); err != nil {
-		return err
+	entry := destination{name: name}
+	if t.Shards > 0 {
+		entry = destination{t.SequenceExchangeName(), true}
 	}
+	_, own := rmqtopology.DiffBindings(objects.Bindings, v.inbound[entry])
+	s.Bindings = slices.DeleteFunc(own, func(b rmqtopology.Binding) bool { return len(b.Arguments) > 0 }) // those are resources of their own
 	s.ParkedQueue = t.ParkedQueue
 	t.spec = s
 	t.recogniseRetry()
-	return nil
-}
-
-// recogniseBindings finds where the topic's messages come from. home are the bindings that the convention itself needs.
-func (v *vhostState) recogniseBindings(ctx context.Context, t *importedTopic, s *rmqtopology.Spec, home []rmqtopology.Binding, queue string) error {
-	var found []rmqtopology.Binding
-	var err error
-	if t.Shards > 0 {
-		_, found, err = v.view.ExchangeBindings(ctx, v.name, t.SequenceExchangeName())
-	} else {
-		found, err = v.view.QueueBindings(ctx, v.name, queue)
-	}
-	if err != nil {
-		return err
-	}
-	_, own := rmqtopology.DiffBindings(home, found)
-	for _, b := range own {
-		if len(b.Arguments) > 0 {
-			t.notes = append(t.notes, fmt.Sprintf("the binding of exchange %q with arguments %s is left out: a redeliver_rabbitmq_binding has it", b.Source, topology.CanonicalJSON(b.Arguments)))
-			continue
-		}
-		s.Bindings = append(s.Bindings, rmqtopology.Binding{Source: b.Source, RoutingKey: b.RoutingKey})
-	}
-	return nil
 }
 
 // recogniseRetry chooses the first retry policy that fits what is there: the broker does not know how often consumers

@@ -1,8 +1,6 @@
 package rabbitmq
 
 import (
-	"slices"
-
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
 
@@ -17,19 +15,27 @@ const (
 	typeParked     = "redeliver_rabbitmq_parked_queue"
 	typeLadder     = "redeliver_rabbitmq_hold_ladder"
 	typeTopic      = "redeliver_rabbitmq_topic"
+	typeExchange   = "redeliver_rabbitmq_exchange"
+	typeBinding    = "redeliver_rabbitmq_binding"
 )
-
-// configWriter writes topics of RabbitMQ.
-type configWriter struct {
-	*importconfig.File
-	v *vhostState
-}
 
 // topic writes everything that belongs to a topic, and what imports it.
 func (w *configWriter) topic(t importedTopic) {
 	label := w.Label(t.Topic)
 	for _, note := range t.notes {
 		w.Note(t.Topic, "%s", note)
+	}
+	all, err := w.v.objects(t)
+	if err != nil {
+		w.Note(t.Topic, "%v", err)
+	}
+	for _, objects := range all {
+		for _, q := range objects.Queues {
+			w.owned[destination{name: q.Name}] = true
+		}
+		for _, e := range objects.Exchanges {
+			w.owned[destination{e.Name, true}] = true
+		}
 	}
 	if t.DeadLetterQueue != "" {
 		w.failureQueue(t, typeDeadLetter, label, topology.RoleDeadLetter)
@@ -67,27 +73,18 @@ func (w *configWriter) failureQueue(t importedTopic, kind, label string, role to
 	if own != "" {
 		body.SetAttributeValue("name", importconfig.Text(own))
 	}
-	s := rmqtopology.Spec{Identity: t.Identity}
-	// Where the convention leaves the type open, that of the queue is what was asked for.
-	live := w.v.queues[name]
-	if rmqtopology.NeedsWorkQueueType(t.Convention, live.Type) {
-		body.SetAttributeValue("work_queue_type", importconfig.Text(string(live.Type)))
-		s.QueueType = live.Type
+	w.addresses[destination{name: name}] = address{kind, label}
+	s := w.v.failureSpec(t, name)
+	if s.QueueType != "" {
+		body.SetAttributeValue("work_queue_type", importconfig.Text(string(s.QueueType)))
 	}
-	var objects rmqtopology.Objects
-	var err error
+	build := s.BuildDeadLetterQueue
 	if role == topology.RoleParked {
-		s.ParkedQueue = name
-		objects, err = s.BuildParkedQueue()
-	} else {
-		s.DeadLetterQueue = name
-		objects, err = s.BuildDeadLetterQueue()
+		build = s.BuildParkedQueue
 	}
-	if err != nil {
-		w.Note(t.Topic, "%v", err)
-		return
+	if objects, err := build(); err == nil {
+		w.beyond(body, t, objects.Queues)
 	}
-	w.beyond(body, t, objects.Queues)
 }
 
 func (w *configWriter) ladder(t importedTopic, label string) {
@@ -101,12 +98,9 @@ func (w *configWriter) ladder(t importedTopic, label string) {
 	if s.SequenceShards > 0 {
 		body.SetAttributeValue("sequence_shards", cty.NumberIntVal(int64(s.SequenceShards)))
 	}
-	objects, err := s.BuildLadder()
-	if err != nil {
-		w.Note(t.Topic, "%v", err)
-		return
+	if objects, err := s.BuildLadder(); err == nil {
+		w.beyond(body, t, objects.Queues)
 	}
-	w.beyond(body, t, objects.Queues)
 }
 
 func (w *configWriter) work(t importedTopic, label string) {
@@ -153,20 +147,10 @@ func (w *configWriter) work(t importedTopic, label string) {
 		}
 		body.SetAttributeValue("retry", cty.ObjectVal(retry))
 	}
-	if len(s.Bindings) > 0 {
-		bindings := make([]cty.Value, len(s.Bindings))
-		for i, b := range s.Bindings {
-			bindings[i] = cty.ObjectVal(map[string]cty.Value{"exchange": importconfig.Text(b.Source), "routing_key": importconfig.Text(b.RoutingKey)})
-		}
-		body.SetAttributeValue("bindings", cty.TupleVal(bindings))
+	w.bindings(body, s.Bindings)
+	if objects, err := s.BuildWorkQueue(); err == nil {
+		w.beyond(body, t, objects.Queues)
 	}
-	objects, err := s.BuildWorkQueue()
-	if err != nil {
-		w.Note(t.Topic, "%v", err)
-		return
-	}
-	work := slices.DeleteFunc(objects.Queues, func(q rmqtopology.Queue) bool { return q.Role != topology.RoleWork })
-	w.beyond(body, t, work)
 }
 
 // beyond writes what the queues have beyond the contract.

@@ -1,0 +1,97 @@
+package rabbitmq
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+// fits reports whether a topic evidently follows its convention, so that its plan changes nothing and its manifest verifies.
+func (w *configWriter) fits(t importedTopic) bool {
+	_, ours := w.v.exchanges[t.RetryExchangeName()]
+	named := t.DeadLetterQueue == t.DeadLetterQueueName() || t.Ladder || t.Convention == topology.AceMQ
+	if !ours && (!t.WorkQueue || !named) {
+		return false
+	}
+	why := w.v.misfit(t)
+	if why != "" && ours && t.WorkQueue && w.v.queues[t.Topic].Arguments[rmqtopology.ArgDeadLetterStrategy] != nil {
+		w.Note(t.Topic, "it is imported as custom, because it differs from the %s convention: %s. With --convention %s the plan repairs it", t.Convention, why, t.Convention)
+	}
+	return why == ""
+}
+
+// objects are what the convention computes for each resource of a topic.
+func (v *vhostState) objects(t importedTopic) ([]rmqtopology.Objects, error) {
+	var builds []func() (rmqtopology.Objects, error)
+	if t.DeadLetterQueue != "" {
+		builds = append(builds, v.failureSpec(t, t.DeadLetterQueue).BuildDeadLetterQueue)
+	}
+	if t.ParkedQueue != "" {
+		builds = append(builds, v.failureSpec(t, t.ParkedQueue).BuildParkedQueue)
+	}
+	if t.Ladder {
+		builds = append(builds, t.ladder().BuildLadder)
+	}
+	if t.WorkQueue {
+		builds = append(builds, t.spec.BuildWorkQueue)
+	}
+	var all []rmqtopology.Objects
+	for _, build := range builds {
+		objects, err := build()
+		if err != nil {
+			return all, err
+		}
+		all = append(all, objects)
+	}
+	return all, nil
+}
+
+// failureSpec computes a topic's dead-letter or parked queue. If the convention leaves its type open, it is the live one.
+func (v *vhostState) failureSpec(t importedTopic, name string) rmqtopology.Spec {
+	s := rmqtopology.Spec{Identity: t.Identity, DeadLetterQueue: t.DeadLetterQueue, ParkedQueue: t.ParkedQueue}
+	if kind := v.queues[name].Type; rmqtopology.NeedsWorkQueueType(t.Convention, kind) {
+		s.QueueType = kind
+	}
+	return s
+}
+
+// misfit names the first difference between a topic and its convention; "" if there is none.
+func (v *vhostState) misfit(t importedTopic) string {
+	all, err := v.objects(t)
+	if err != nil {
+		return err.Error()
+	}
+	if _, exists := v.queues[t.spec.DeadLetterQueue]; t.spec.DeadLetterQueue != "" && !exists {
+		return fmt.Sprintf("queue %q is missing", t.spec.DeadLetterQueue)
+	}
+	for _, objects := range all {
+		extra, left := v.extra(objects.Queues)
+		if len(left) > 0 {
+			return left[0]
+		}
+		if extra[rmqtopology.ArgExpires] != nil {
+			return "a queue has " + rmqtopology.ArgExpires
+		}
+		for _, q := range objects.Queues {
+			live, _ := v.live(q.Name)
+			q.Arguments = live.Arguments
+			if _, overridden := q.Drift(t.Convention, live, v.Policies, v.queues[q.Name].Policy); len(overridden) > 0 {
+				return fmt.Sprintf("queue %q: %s", q.Name, overridden[0])
+			}
+		}
+		if at := slices.IndexFunc(objects.Exchanges, func(e rmqtopology.Exchange) bool {
+			live := v.exchanges[e.Name]
+			return live.Type != e.Type || !live.Durable || live.AutoDelete || live.Internal
+		}); at >= 0 {
+			return fmt.Sprintf("exchange %q is missing or of another kind", objects.Exchanges[at].Name)
+		}
+		for _, b := range objects.Bindings {
+			if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{b}, v.inbound[destinationOf(b)]); len(missing) > 0 {
+				return fmt.Sprintf("the binding of %q to %q is missing", b.Source, b.Destination)
+			}
+		}
+	}
+	return ""
+}

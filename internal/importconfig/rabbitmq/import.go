@@ -1,0 +1,97 @@
+// Package rabbitmq writes Terraform configuration for the queues of a vhost. A topic that follows a convention keeps it
+// (find.go, fit.go, write.go). Every other queue is described under the custom convention (custom.go).
+package rabbitmq
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
+	ops "github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/adopt"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/definitions"
+)
+
+// Write reads a live vhost and writes its configuration.
+func Write(ctx context.Context, broker *ops.Broker, vhost string, o importconfig.Options) (*importconfig.File, error) {
+	if _, err := o.Chosen(topology.ConventionsAndCustom()); err != nil {
+		return nil, err
+	}
+	client, err := broker.Admin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if client.VHostGone(ctx, vhost) { // its lists are empty
+		return nil, fmt.Errorf("vhost %q does not exist", vhost)
+	}
+	snapshot, err := client.Snapshot(ctx, vhost)
+	if err != nil {
+		return nil, err
+	}
+	return WriteSnapshots([]definitions.Snapshot{snapshot}, o)
+}
+
+// WriteSnapshots writes one configuration for one or more named vhosts.
+func WriteSnapshots(vhosts []definitions.Snapshot, o importconfig.Options) (*importconfig.File, error) {
+	chosen, err := o.Chosen(topology.ConventionsAndCustom())
+	if err != nil {
+		return nil, err
+	}
+	file := importconfig.NewFile()
+	var names []string
+	for _, s := range vhosts {
+		skipped := len(file.Skipped)
+		w := &configWriter{File: file, v: index(s), custom: adopt.New(s), addresses: map[destination]address{}, owned: map[destination]bool{}}
+		w.vhost(chosen, o.Group)
+		for i := skipped; i < len(file.Skipped) && len(vhosts) > 1; i++ {
+			file.Skipped[i].VHost = s.VHost
+		}
+		names = append(names, s.VHost)
+	}
+	file.Where, file.Place = "vhosts "+topology.QuotedList(names), map[string]any{"vhosts": names}
+	if len(names) == 1 {
+		file.Where, file.Place["vhost"] = fmt.Sprintf("vhost %q", names[0]), names[0]
+	}
+	return file, nil
+}
+
+// configWriter writes the configuration of one vhost.
+type configWriter struct {
+	*importconfig.File
+	v      *vhostState
+	custom *adopt.VHost
+	// owned are the queues and exchanges of the configuration. addresses has those that others can refer to by name.
+	owned     map[destination]bool
+	addresses map[destination]address
+}
+
+// address is a resource's type and name.
+type address struct{ kind, label string }
+
+func (w *configWriter) vhost(chosen []topology.Convention, group string) {
+	withCustom := slices.Contains(chosen, topology.Custom)
+	naming := slices.DeleteFunc(slices.Clone(chosen), func(c topology.Convention) bool { return c == topology.Custom })
+	for _, r := range w.v.topics(naming, group, func(r importedTopic) bool { return !withCustom || w.fits(r) }) {
+		w.topic(r)
+		w.Topics = append(w.Topics, r.Topic)
+	}
+	var rest []string
+	for _, q := range w.v.Queues {
+		switch why := w.leftOut(q.Name); {
+		case w.owned[destination{name: q.Name}]:
+			w.Adopted = append(w.Adopted, q.Name)
+		case why != "":
+			w.Skip(q.Name, why)
+		case !withCustom:
+			w.Skip(q.Name, "it follows none of the chosen conventions; add custom to --convention")
+		default:
+			rest = append(rest, q.Name)
+		}
+	}
+	w.customQueues(rest)
+	for _, b := range w.v.Dangling {
+		w.Notes = append(w.Notes, fmt.Sprintf("the binding of %q to %q with the key %q is left out: the file does not define both of them", b.Source, b.Destination, b.RoutingKey))
+	}
+}
