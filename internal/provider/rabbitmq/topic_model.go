@@ -243,6 +243,9 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rm
 	var refs []rmqtopology.HoldRef
 	for i, ref := range m.holdRefs(ctx) {
 		delay, err := topology.ParseDuration(ref.Delay.ValueString())
+		if ref.Name.IsNull() || ref.Delay.IsNull() {
+			err = fmt.Errorf("hold queue %d needs a name and a delay; take both from a %s", i+1, ladderTypeName)
+		}
 		if err != nil {
 			diags.AddAttributeError(path.Root("hold_queues").AtListIndex(i), "Invalid hold queue", tfutil.Sentence(err))
 			return spec, true

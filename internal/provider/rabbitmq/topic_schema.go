@@ -44,8 +44,9 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			"hold_queues": schema.ListNestedAttribute{
 				Optional: true, Validators: []validator.List{listvalidator.SizeAtLeast(1)},
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-					"delay": schema.StringAttribute{Required: true, Validators: tfutil.DurationText(), MarkdownDescription: "How long the queue holds a message."},
-					"name":  schema.StringAttribute{Required: true, MarkdownDescription: "The queue's name."},
+					// The plan requires these two. The framework would refuse an element that is not known yet, such as ladder.queues[0].
+					"delay": schema.StringAttribute{Optional: true, Validators: tfutil.DurationText(), MarkdownDescription: "How long the queue holds a message. Required."},
+					"name":  schema.StringAttribute{Optional: true, MarkdownDescription: "The queue's name. Required."},
 					"shard": schema.Int64Attribute{Optional: true, MarkdownDescription: "The sub-queue's number where the tier is split, or the shard that it belongs to. Defaults to 0."},
 					"exchange": schema.StringAttribute{
 						Optional: true, MarkdownDescription: "Under `custom`, the exchange that consumers publish retries to. Defaults to the default exchange.",

@@ -43,7 +43,7 @@ func (q Queue) LibraryMismatch(c topology.Convention) (extra, missing []string) 
 // LibraryDeadLetterType is the type that the convention's library gives the dead-letter queue if that follows the work
 // queue's type. It is "" under other conventions, and for a queue with a custom name, which no library declares.
 func (s Spec) LibraryDeadLetterType() topology.QueueType {
-	if schemeOf(s.Convention).deadType != "" || s.DeadLetterQueue != s.DeadLetterQueueName() {
+	if s.custom() || schemeOf(s.Convention).deadType != "" || s.DeadLetterQueue != s.DeadLetterQueueName() {
 		return ""
 	}
 	return s.queueType()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
@@ -64,7 +65,7 @@ func (v *VHost) delays(name string) bool {
 	if slices.ContainsFunc(targets, failureName.MatchString) {
 		return false
 	}
-	return holdName.MatchString(name) || slices.ContainsFunc(targets, func(target string) bool {
+	return holdName.MatchString(name) || len(targets) > 0 && v.ttl(name) < time.Hour || slices.ContainsFunc(targets, func(target string) bool {
 		_, onwards := v.Route(target)
 		return onwards || slices.ContainsFunc(v.bindings[target], func(b rabbitmq.Binding) bool { return b.Source != route.Exchange })
 	})
