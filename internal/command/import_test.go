@@ -138,7 +138,8 @@ func TestImportConfigOfAVHost(t *testing.T) {
 	if out := b.plan(r.out); !strings.Contains(out, "Plan: 15 to import, 0 to add, 0 to change, 0 to destroy") {
 		t.Errorf("%s\n%s", out, r.out)
 	}
-	b.run("import-config", "--vhost", b.vhost, "--convention", "acemq").exits(0).says("1 topic in vhost").lacks("mails")
+	b.run("import-config", "--vhost", b.vhost, "--convention", "acemq").exits(0).
+		says("1 topic in vhost", "6 of 23 queues", `queue "mails" is left out: it follows none of the chosen conventions`)
 }
 
 // TestImportConfigOfPolicies: settings that are in a policy of the queue's own stay there.
@@ -190,12 +191,13 @@ func TestImportConfigOfDrift(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	r := b.run("import-config", "--vhost", b.vhost).exits(0).says("2 topics in vhost").lacks("x-max-length")
+	b.run("import-config", "--vhost", b.vhost).exits(0).says("13 of 13 queues")
+	r := b.run("import-config", "--vhost", b.vhost, "--convention", "redeliver,rabbitkit").exits(0).says("2 topics in vhost").lacks("x-max-length")
 	for _, want := range []string{
-		`topic "orders": hold queue "orders-hold-30s" is left out, because it is not as the convention has it: x-message-ttl: want 30000, live 45000`,
-		`hold queue "orders-hold-60s" is left out, because it is not as the convention has it: x-dead-letter-routing-key: want "orders", live "elsewhere"`,
-		`hold queue "orders-hold-90s" is left out, because it is not as the convention has it: x-message-ttl: want 90000, live absent`,
-		`hold queue "mails.retry.2" is left out, because it is not as the convention has it: x-dead-letter-routing-key: want "mails", live "orders"`,
+		`topic "orders": hold queue "orders-hold-30s" is left out of the ladder, because it is not as the convention has it: x-message-ttl: want 30000, live 45000`,
+		`hold queue "orders-hold-60s" is left out of the ladder, because it is not as the convention has it: x-dead-letter-routing-key: want "orders", live "elsewhere"`,
+		`hold queue "orders-hold-90s" is left out of the ladder, because it is not as the convention has it: x-message-ttl: want 90000, live absent`,
+		`hold queue "mails.retry.2" is left out of the ladder, because it is not as the convention has it: x-dead-letter-routing-key: want "mails", live "orders"`,
 		`x-message-ttl: want the delay in milliseconds, live absent`,
 		`topic "mails": hold queues that a gap in the ladder leaves out: mails.retry.3`,
 	} {
@@ -214,7 +216,7 @@ func TestImportConfigOfNothing(t *testing.T) {
 	if _, err := ch.QueueDeclare("alone", true, false, false, false, nil); err != nil {
 		t.Fatal(err)
 	}
-	b.run("import-config", "--vhost", b.vhost).exits(1).says("no topic was recognised")
+	b.run("import-config", "--vhost", b.vhost, "--convention", "shove").exits(1).says("no topic was recognised", `queue "alone" is left out`)
 	b.run("import-config", "--vhost", "no-such-vhost").exits(2)
 	b.run("import-config").exits(2).says("vhost")
 	b.run("import-config", "--vhost", b.vhost, "--convention", "none").exits(2)

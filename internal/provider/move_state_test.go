@@ -2,9 +2,17 @@ package provider
 
 import (
 	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // TestMoveState moves the states of the community provider's resources in, as moved blocks do, and finds nothing to change in
@@ -72,13 +80,8 @@ resource "redeliver_rabbitmq_binding" "typed" {
 			t.Errorf("%s: moved it is\n%s, imported\n%s", name, a, z)
 		}
 	}
-	// What cannot be told is refused, and other providers are none of this one's business.
-	got, err := move("registry.terraform.io/cyrilgdn/rabbitmq", "rabbitmq_queue", "redeliver_rabbitmq_dead_letter_queue", queue("graveyard", quorum))
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.fails(got.Diagnostics, "Could not move the state", `State of rabbitmq_queue "graveyard"`, "its topic is not known", "Move it in by hand")
-	got, err = move("registry.terraform.io/hashicorp/aws", "rabbitmq_queue", "redeliver_rabbitmq_topic", queue("orders", quorum))
+	// Other providers are none of this one's business.
+	got, err := move("registry.terraform.io/hashicorp/aws", "rabbitmq_queue", "redeliver_rabbitmq_topic", queue("orders", quorum))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,4 +96,57 @@ func (p *protocol) plainJSON(i imported) string {
 		p.t.Fatal(err)
 	}
 	return string(text)
+}
+
+// TestMovedWithAnyNames has Terraform move queues whose names say nothing, or something else than the configuration.
+func TestMovedWithAnyNames(t *testing.T) {
+	testtier.Full(t)
+	for name, test := range map[string]struct{ dlq, deadLetterQueue, topic string }{
+		"shove":  {"jobs.dlq", `topic = "jobs"` + "\n" + `convention = "shove"`, `convention = "shove"`},
+		"custom": {"jobs_dlq", `convention = "custom"`, `convention = "custom"` + "\n" + `extra_arguments = { "x-dead-letter-exchange" = "", "x-dead-letter-routing-key" = "jobs_dlq" }`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := setup(t)
+			arguments := map[string]map[string]string{"jobs": {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": test.dlq}, test.dlq: {}}
+			var resources []string
+			for label, queue := range map[string]string{"work": "jobs", "dead": test.dlq} {
+				b.request("PUT", "queues/%s/"+queue, map[string]any{"durable": true, "arguments": arguments[queue]})
+				b.publish(queue, 1)
+				resources = append(resources, fmt.Sprintf(`{"mode": "managed", "type": "rabbitmq_queue", "name": %q,
+					"provider": "provider[\"example.com/cyrilgdn/rabbitmq\"]",
+					"instances": [{"schema_version": 0, "attributes": {"name": %q, "vhost": %q, "settings": [{"arguments": %s}]}}]}`,
+					label, queue, b.vhost, topology.CanonicalJSON(arguments[queue])))
+			}
+			c := b.commandLine(b.provider + fmt.Sprintf(`
+moved {
+  from = rabbitmq_queue.dead
+  to   = redeliver_rabbitmq_dead_letter_queue.jobs
+}
+moved {
+  from = rabbitmq_queue.work
+  to   = redeliver_rabbitmq_topic.jobs
+}
+resource "redeliver_rabbitmq_dead_letter_queue" "jobs" {
+  name = %q
+  %s
+}
+resource "redeliver_rabbitmq_topic" "jobs" {
+  name              = "jobs"
+  dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.jobs.name
+  retry             = { max_retries = 0 }
+  %s
+}`, test.dlq, test.deadLetterQueue, test.topic))
+			// Terraform starts the source provider and asks it nothing about these resources, so any provider can stand in.
+			c.setenv()
+			if err := os.Symlink(filepath.Join(built.dir, "terraform-provider-redeliver"), filepath.Join(c.dir, "terraform-provider-rabbitmq")); err != nil {
+				t.Fatal(err)
+			}
+			c.write("cli.tfrc", fmt.Sprintf("provider_installation {\n  dev_overrides {\n    \"redeliver/redeliver\" = %q\n    \"example.com/cyrilgdn/rabbitmq\" = %q\n  }\n}\n", built.dir, c.dir))
+			c.write("terraform.tfstate", `{"version": 4, "serial": 1, "lineage": "moved", "resources": [`+strings.Join(resources, ",")+`]}`)
+			expect(t, c.apply(), "0 added", "0 destroyed")
+			expect(t, c.plan(), "No changes")
+			brokertest.WaitDepth(t, b.broker, b.vhost, "jobs", 1)
+			brokertest.WaitDepth(t, b.broker, b.vhost, test.dlq, 1)
+		})
+	}
 }

@@ -48,7 +48,7 @@ func (p planned) checkDeadLetterType(ctx context.Context, rt *Runtime, view *rab
 		return nil
 	}
 	name, want := p.spec.DeadLetterQueue, p.spec.LibraryDeadLetterType()
-	q, isPlanned := rt.planOf(p.vhost).Queue(name)
+	q, isPlanned := rt.routingOf(p.vhost).queue(name)
 	if !isPlanned {
 		live, found, err := view.FindQueue(ctx, p.vhost, name)
 		if !found {

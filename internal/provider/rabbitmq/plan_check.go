@@ -16,6 +16,7 @@ import (
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/routes"
 )
 
 // The warnings about the live broker that acknowledge_warnings accepts.
@@ -66,7 +67,6 @@ func (rt *Runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnos
 	if !p.checkArguments(ctx, client, diags) {
 		return false
 	}
-	rt.planOf(p.vhost).Add(p.objects)
 	rt.routingOf(p.vhost).planObjects(p.objects)
 	for _, e := range p.objects.Exchanges {
 		rt.claims.Add(tfutil.ObjectKey("exchange", p.vhost, e.Name), ensures)
@@ -348,21 +348,21 @@ func (p planned) checkConsumers(ctx context.Context, _ *Runtime, view *rabbitmqa
 }
 
 // checkCycle says where dead letters come back to where they came from.
-func (p planned) checkCycle(ctx context.Context, rt *Runtime, view *rabbitmqadmin.View, diags *diag.Diagnostics) error {
+func (p planned) checkCycle(ctx context.Context, rt *Runtime, _ *rabbitmqadmin.View, diags *diag.Diagnostics) error {
 	if slices.Contains(p.acknowledged, warningCycle) {
 		return nil
-	}
-	if p.spec != nil && p.spec.Retry.Strategy == topology.DeadLetterLoop {
-		return nil // the cycle is meant: see [Runtime.checkCustomRoutes]
 	}
 	for _, q := range p.objects.Queues {
 		if q.Role == topology.RoleHold {
 			continue // seen from where its messages come from
 		}
-		cycle, err := view.DeadLetterCycle(ctx, p.vhost, q.Name, rt.planOf(p.vhost))
-		if err != nil {
-			return err
-		}
+		var cycle []string
+		rt.followRoutes(ctx, p.vhost, diags, func(m *routes.Map, settings routes.SettingsOf) {
+			// A retry loop is safe while only consumers send messages into it.
+			if p.spec == nil || p.spec.Retry.Strategy != topology.DeadLetterLoop || rmqtopology.DeadLettersUnasked(q.Type, settings(q.Name)) {
+				cycle = m.Cycle(settings, q.Name)
+			}
+		})
 		if len(cycle) == 0 || !rt.firstOf(p.vhost, cycle) {
 			continue
 		}
@@ -392,16 +392,6 @@ func (p planned) checkDefaultType(ctx context.Context, _ *Runtime, view *rabbitm
 				p.vhost, about.DefaultQueueType, p.objects.Queues[at].Name, rmqtopology.ArgQueueType, p.convention, about.DefaultQueueType, warningDefaultType))
 	}
 	return nil
-}
-
-// planOf is what this run plans in a vhost: dead letters may go there.
-func (rt *Runtime) planOf(vhost string) *rabbitmqadmin.Plan {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	if rt.plans[vhost] == nil {
-		rt.plans[vhost] = rabbitmqadmin.NewPlan()
-	}
-	return rt.plans[vhost]
 }
 
 // firstOf reports whether nobody has said of these queues that they are a circle.

@@ -55,6 +55,14 @@ func (r *routing) planObjects(objects rmqtopology.Objects) {
 	r.plan(v)
 }
 
+// queue returns a planned queue.
+func (r *routing) queue(name string) (rmqtopology.Queue, bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	q, planned := r.queues[name]
+	return q, planned
+}
+
 // remove takes out live bindings that are about to go.
 func (r *routing) remove(bindings []rmqtopology.Binding) {
 	r.mu.Lock()

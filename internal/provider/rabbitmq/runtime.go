@@ -37,8 +37,6 @@ type Runtime struct {
 	mu sync.Mutex
 	// circles are those in which dead letters go that a plan said something about.
 	circles map[string]bool
-	// plans are what this run plans, by vhost.
-	plans map[string]*rabbitmqadmin.Plan
 	// routing is where messages go, by vhost.
 	routing map[string]*routing
 	// adoption reads a vhost for imports under the custom convention, by vhost.
@@ -63,7 +61,7 @@ type Runtime struct {
 func NewRuntime(defaults *tfutil.Run) *Runtime {
 	return &Runtime{
 		Run: defaults, vhost: types.StringValue(rmqtopology.DefaultVHost),
-		claims: newClaims(), circles: map[string]bool{}, plans: map[string]*rabbitmqadmin.Plan{}, routing: map[string]*routing{}, carried: map[string][]rmqtopology.Binding{}, arguments: map[string]map[string]string{},
+		claims: newClaims(), circles: map[string]bool{}, routing: map[string]*routing{}, carried: map[string][]rmqtopology.Binding{}, arguments: map[string]map[string]string{},
 		adoption: map[string]func() (*adopt.VHost, error){},
 	}
 }

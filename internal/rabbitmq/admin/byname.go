@@ -36,8 +36,8 @@ func deadLetteringByName(ctx context.Context, at reader, vhost, queue string) ([
 	}
 	for _, q := range all {
 		route, dead := routes[q.Name]
-		points := dead && route.exchange == "" && q.Name != queue && (route.keepsKey || route.key == queue) && !keepsUntilRouted(q, policies)
-		if points && route.keepsKey {
+		points := dead && route.Exchange == "" && q.Name != queue && (route.KeepsKey || route.Key == queue) && !keepsUntilRouted(q, policies)
+		if points && route.KeepsKey {
 			points, err = boundWithKey(ctx, at, vhost, q.Name, queue)
 		}
 		if err != nil {

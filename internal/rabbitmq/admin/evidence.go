@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/routes"
 )
 
 // newCounts is how often the work of a queue's process has to change before its counts are known to be new. The first change
@@ -205,18 +205,18 @@ func (c *Client) hides(ctx context.Context, vhost string, d depth) (bool, error)
 
 // deadLettersArrive reports whether what a queue dead-letters surely finds a queue that takes it.
 func (c *Client) deadLettersArrive(ctx context.Context, vhost string, q LiveQueue, policies []rmqtopology.Policy) (bool, error) {
-	routes, err := deadLetterRoutes(ctx, fresh{c}, vhost, []LiveQueue{q})
-	route, dead := routes[q.Name]
+	ways, err := deadLetterRoutes(ctx, fresh{c}, vhost, []LiveQueue{q})
+	route, dead := ways[q.Name]
 	switch {
 	case err != nil:
 		return false, err
 	case !dead:
 		return true, nil // it drops them
-	case route.keepsKey:
+	case route.KeepsKey:
 		return false, nil
 	}
-	targets := []string{route.key}
-	if route.exchange != "" {
+	targets := []string{route.Key}
+	if route.Exchange != "" {
 		if targets, err = c.boundQueues(ctx, vhost, route); err != nil {
 			return false, err
 		}
@@ -235,20 +235,12 @@ func (c *Client) deadLettersArrive(ctx context.Context, vhost string, q LiveQueu
 }
 
 // boundQueues are the queues to which an exchange sends what comes with the route's key.
-func (c *Client) boundQueues(ctx context.Context, vhost string, route deadLetterRoute) ([]string, error) {
-	exchange, err := c.Exchange(ctx, vhost, route.exchange)
+func (c *Client) boundQueues(ctx context.Context, vhost string, route routes.Route) ([]string, error) {
+	exchange, err := c.Exchange(ctx, vhost, route.Exchange)
 	if err != nil {
 		return nil, gone(err)
 	}
-	if !slices.Contains([]string{"direct", "topic", "fanout"}, exchange.Type) {
-		return nil, nil // nobody knows
-	}
-	bindings, err := c.BindingsFrom(ctx, vhost, route.exchange)
-	var queues []string
-	for _, b := range bindings {
-		if destinationType(b) == toQueue && mayRoute(exchange.Type, b.RoutingKey, route.key) {
-			queues = append(queues, b.Destination)
-		}
-	}
-	return queues, err
+	bindings, err := c.BindingsFrom(ctx, vhost, route.Exchange)
+	one := routes.VHost{Exchanges: []routes.Exchange{{Name: exchange.Name, Type: exchange.Type}}, Bindings: bindings}
+	return routes.New(one).Publish(route.Exchange, routes.Message{Key: route.Key, AnyHeaders: true}).Certain, err
 }

@@ -151,11 +151,6 @@ func TestLiveDeadLetterRoutesOfOwnPolicies(t *testing.T) {
 	work := rmqtopology.Queue{Name: "orders", Type: rmqtopology.Quorum, Arguments: topology.Arguments{
 		rmqtopology.ArgQueueType: "quorum", rmqtopology.ArgDeadLetterExchange: "", rmqtopology.ArgDeadLetterKey: "orders-hold-5s",
 	}}.ViaPolicy()
-	plan := NewPlan()
-	plan.Add(rmqtopology.Objects{Queues: []rmqtopology.Queue{hold, work}})
-	if cycle, err := c.View().DeadLetterCycle(t.Context(), vhost, "orders", plan); err != nil || !slices.Equal(cycle, []string{"orders", "orders-hold-5s"}) {
-		t.Errorf("planned, the circle is %q, %v", cycle, err)
-	}
 	for _, q := range []rmqtopology.Queue{hold, work} {
 		must(t, c.PutPolicy(t.Context(), vhost, *q.Policy))
 		must(t, c.CreateQueue(t.Context(), vhost, q))
@@ -163,10 +158,12 @@ func TestLiveDeadLetterRoutesOfOwnPolicies(t *testing.T) {
 	if by, err := c.PointingAt(t.Context(), vhost, "orders"); err != nil || !slices.Equal(by, []string{"orders-hold-5s"}) {
 		t.Errorf("pointed at by %q, %v", by, err)
 	}
-	if cycle, err := c.View().DeadLetterCycle(t.Context(), vhost, "orders-hold-5s", NewPlan()); err != nil || len(cycle) != 2 {
-		t.Errorf("there, the circle is %q, %v", cycle, err)
+	m, settings, err := c.View().Follow(t.Context(), vhost)
+	must(t, err)
+	if cycle := m.Cycle(settings, "orders-hold-5s"); len(cycle) != 2 {
+		t.Errorf("the cycle is %q", cycle)
 	}
-	_, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"orders"}, NotPointedAt: true})
+	_, err = c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"orders"}, NotPointedAt: true})
 	var pointed *PointedAtError
 	if !errors.As(err, &pointed) {
 		t.Errorf("deleted: %v", err)

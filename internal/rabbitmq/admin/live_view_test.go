@@ -192,19 +192,14 @@ func TestLiveDeadLetterCycles(t *testing.T) {
 	bind(t, c, vhost, rmqtopology.Binding{Source: "dlx", Destination: "onwards", DestinationType: toExchange, RoutingKey: "x.y"},
 		bindingTo("onwards", "b", "x.*"), bindingTo("onwards", "own-key", "z"))
 	putPolicy(t, b, vhost, "p", `{"pattern":"^by-policy$","apply-to":"queues","definition":{"dead-letter-exchange":"","dead-letter-routing-key":"by-policy"}}`)
-	plan := NewPlan()
-	plan.Add(rmqtopology.Objects{Queues: []rmqtopology.Queue{
-		{Name: "planned", Type: rmqtopology.Classic, Arguments: dead("new", "k")},
-		{Name: "straight", Type: rmqtopology.Classic}, // as it is going to be
-	}, Exchanges: []rmqtopology.Exchange{{Name: "new", Type: "direct"}}, Bindings: []rmqtopology.Binding{bindingTo("new", "planned", "k")}})
-	v := liveClient(t, b, nil).View()
+	m, settings, err := liveClient(t, b, nil).View().Follow(t.Context(), vhost)
+	must(t, err)
 	for queue, want := range map[string][]string{
 		"straight": nil, "end": nil, "missing": nil, "self": {"self"}, "a": {"a", "b"}, "b": {"b", "a"},
-		"own-key": {"own-key"}, "by-policy": {"by-policy"}, "planned": {"planned"},
+		"own-key": {"own-key"}, "by-policy": {"by-policy"},
 	} {
-		got, err := v.DeadLetterCycle(t.Context(), vhost, queue, plan)
-		if err != nil || !slices.Equal(got, want) {
-			t.Errorf("from %s: %v, %v, want %v", queue, got, err, want)
+		if got := m.Cycle(settings, queue); !slices.Equal(got, want) {
+			t.Errorf("from %s: %v, want %v", queue, got, want)
 		}
 	}
 }

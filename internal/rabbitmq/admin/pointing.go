@@ -3,11 +3,11 @@ package admin
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/routes"
 )
 
 const (
@@ -17,19 +17,9 @@ const (
 	policyDeadLetterKey      = "dead-letter-routing-key"
 )
 
-// deadLetterRoute is where a queue sends what it dead-letters.
-type deadLetterRoute struct {
-	exchange string
-	key      string
-	// keepsKey: there is no routing key of the queue's own, so that messages keep theirs, whatever they are.
-	keepsKey bool
-}
-
 // PointingAt names the queues whose dead letters can get to queue, in alphabetical order. A queue's own arguments count,
-// else its policy. Through the default exchange they get there if the key is the
-// queue's name; through another exchange if its bindings lead there for that key: exactly for direct, fanout and topic
-// exchanges, and on the assumption that every binding matches for all other types, for queues that keep the messages'
-// own keys, and for alternate exchanges.
+// else its policy. It errs on the safe side: a message that keeps its key may have any key, and an alternate exchange
+// may always be taken.
 //
 // In a vhost whose lists take long to read they may be some seconds old: see [sharedRead.recent].
 func (c *Client) PointingAt(ctx context.Context, vhost, queue string) ([]string, error) {
@@ -121,8 +111,8 @@ func pointingAt(ctx context.Context, at reader, vhost, queue string) ([]string, 
 	if err != nil {
 		return nil, err
 	}
-	routes, err := deadLetterRoutes(ctx, at, vhost, all)
-	if err != nil || len(routes) == 0 {
+	ways, err := deadLetterRoutes(ctx, at, vhost, all)
+	if err != nil || len(ways) == 0 {
 		return nil, err
 	}
 	inbound, err := inboundRouting(ctx, at, vhost, queue)
@@ -130,14 +120,14 @@ func pointingAt(ctx context.Context, at reader, vhost, queue string) ([]string, 
 		return nil, err
 	}
 	var out []string
-	for name, route := range routes {
+	for name, route := range ways {
 		var points bool
 		switch {
 		case name == queue:
-		case route.exchange != "":
-			points = inbound.reaches(route.exchange, route.key, route.keepsKey, nil)
-		case !route.keepsKey:
-			points = route.key == queue
+		case route.Exchange != "":
+			points = !inbound.Publish(route.Exchange, routes.Message{Key: route.Key, AnyKey: route.KeepsKey, AnyHeaders: true}).Nowhere()
+		case !route.KeepsKey:
+			points = route.Key == queue
 		default:
 			// The default exchange with the messages' own keys: it gets here what the queue receives by this queue's name.
 			if points, err = boundWithKey(ctx, at, vhost, name, queue); err != nil {
@@ -158,9 +148,9 @@ func boundWithKey(ctx context.Context, at reader, vhost, queue, key string) (boo
 }
 
 // deadLetterRoutes are the queues that dead-letter, by name.
-func deadLetterRoutes(ctx context.Context, at reader, vhost string, queues []LiveQueue) (map[string]deadLetterRoute, error) {
+func deadLetterRoutes(ctx context.Context, at reader, vhost string, queues []LiveQueue) (map[string]routes.Route, error) {
 	var policies map[string]topology.Arguments
-	out := map[string]deadLetterRoute{}
+	out := map[string]routes.Route{}
 	for _, q := range queues {
 		exchange, hasExchange := q.Arguments[rmqtopology.ArgDeadLetterExchange].(string)
 		key, hasKey := q.Arguments[rmqtopology.ArgDeadLetterKey].(string)
@@ -181,109 +171,49 @@ func deadLetterRoutes(ctx context.Context, at reader, vhost string, queues []Liv
 			}
 		}
 		if hasExchange {
-			out[q.Name] = deadLetterRoute{exchange: exchange, key: key, keepsKey: !hasKey}
+			out[q.Name] = routes.Route{Exchange: exchange, Key: key, KeepsKey: !hasKey}
 		}
 	}
 	return out, nil
 }
 
-// inbound is every exchange from which messages can get to one queue, and how.
-type inbound struct {
-	kinds map[string]string // exchange types
-	edges map[string][]inboundEdge
-}
-
-// inboundEdge is one step towards the queue: through a binding, or to an alternate exchange.
-type inboundEdge struct {
-	key string
-	// to is the next exchange; atQueue says that there is none.
-	to        string
-	atQueue   bool
-	alternate bool
-}
-
-// inboundRouting walks from the queue back to every exchange that leads to it.
-func inboundRouting(ctx context.Context, at reader, vhost, queue string) (inbound, error) {
-	out := inbound{kinds: map[string]string{}, edges: map[string][]inboundEdge{}}
+// inboundRouting reads the part of a vhost that leads to one queue, walking back from it.
+func inboundRouting(ctx context.Context, at reader, vhost, queue string) (*routes.Map, error) {
 	bindings, err := at.QueueBindings(ctx, vhost, queue)
 	if err != nil || len(bindings) == 0 {
-		return out, err
+		return routes.New(routes.VHost{}), err
 	}
 	exchanges, err := at.exchanges(ctx, vhost)
 	if err != nil {
-		return out, err
+		return nil, err
 	}
-	alternates := map[string][]string{}
+	part := routes.VHost{Bindings: slices.Clone(bindings)}
+	byName, alternateOf := map[string]LiveExchange{}, map[string][]string{}
 	for _, e := range exchanges {
-		out.kinds[e.Name] = e.Type
+		byName[e.Name] = e
 		if to, ok := e.Arguments[argAlternateExchange].(string); ok {
-			alternates[to] = append(alternates[to], e.Name)
+			alternateOf[to] = append(alternateOf[to], e.Name)
 		}
 	}
 	var next []string
-	step := func(from string, edge inboundEdge) {
-		if _, seen := out.edges[from]; !seen {
-			next = append(next, from)
-		}
-		out.edges[from] = append(out.edges[from], edge)
-	}
 	for _, b := range bindings {
-		step(b.Source, inboundEdge{key: b.RoutingKey, atQueue: true})
+		next = append(next, b.Source)
 	}
-	for len(next) > 0 {
-		exchange := next[0]
-		next = next[1:]
-		_, incoming, err := at.ExchangeBindings(ctx, vhost, exchange)
-		if err != nil {
-			return out, err
-		}
-		for _, b := range incoming {
-			step(b.Source, inboundEdge{key: b.RoutingKey, to: exchange})
-		}
-		for _, from := range alternates[exchange] {
-			step(from, inboundEdge{to: exchange, alternate: true})
-		}
-	}
-	return out, nil
-}
-
-// reaches reports whether a message that is published to exchange with key (any key, if anyKey) can get to the queue.
-func (in inbound) reaches(exchange, key string, anyKey bool, visited []string) bool {
-	if slices.Contains(visited, exchange) {
-		return false
-	}
-	visited = append(visited, exchange)
-	for _, edge := range in.edges[exchange] {
-		if !anyKey && !edge.alternate && !mayRoute(in.kinds[exchange], edge.key, key) {
+	for i := 0; i < len(next); i++ {
+		e, unseen := byName[next[i]]
+		if !unseen || e.Name == "" {
 			continue
 		}
-		if edge.atQueue || in.reaches(edge.to, key, anyKey, visited) {
-			return true
+		delete(byName, e.Name)
+		_, incoming, err := at.ExchangeBindings(ctx, vhost, e.Name)
+		if err != nil {
+			return nil, err
+		}
+		part.Exchanges = append(part.Exchanges, routes.Exchange{Name: e.Name, Type: e.Type, Arguments: e.Arguments})
+		part.Bindings, next = append(part.Bindings, incoming...), append(next, alternateOf[e.Name]...)
+		for _, b := range incoming {
+			next = append(next, b.Source)
 		}
 	}
-	return false
-}
-
-// mayRoute reports whether an exchange of this type can send a message with key through a binding.
-func mayRoute(kind, bindingKey, key string) bool {
-	switch kind {
-	case "direct":
-		return bindingKey == key
-	case "topic":
-		return topicMatches(strings.Split(bindingKey, "."), strings.Split(key, "."))
-	default:
-		// Fanout always does; the others decide by headers, hashes or what a plugin knows.
-		return true
-	}
-}
-
-// topicMatches compares word by word: * is one word, # any number of them.
-func topicMatches(pattern, words []string) bool {
-	if len(pattern) == 0 {
-		return len(words) == 0
-	}
-	if pattern[0] == "#" {
-		return topicMatches(pattern[1:], words) || len(words) > 0 && topicMatches(pattern, words[1:])
-	}
-	return len(words) > 0 && (pattern[0] == "*" || pattern[0] == words[0]) && topicMatches(pattern[1:], words[1:])
+	return routes.New(part), nil
 }

@@ -72,7 +72,7 @@ func (c *Client) usersIn(ctx context.Context, at reader, vhost, name string) (us
 		return nil, nil, err
 	}
 	for queue, route := range routes {
-		if route.exchange == name {
+		if route.Exchange == name {
 			queues = append(queues, queue)
 			users = append(users, fmt.Sprintf("%s, whose %s it is", queueObject(queue), rmqtopology.ArgDeadLetterExchange))
 		}

@@ -48,7 +48,7 @@ func (v *View) ExchangeUsers(ctx context.Context, vhost, name string) ([]Exchang
 		return nil, err
 	}
 	for _, q := range queues {
-		if route, ok := routes[q.Name]; ok && route.exchange == name {
+		if route, ok := routes[q.Name]; ok && route.Exchange == name {
 			users = append(users, ExchangeUser{Queue: q.Name})
 		}
 	}

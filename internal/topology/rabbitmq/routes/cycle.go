@@ -1,0 +1,31 @@
+package routes
+
+import "slices"
+
+// Cycle follows a queue's dead letters until they can be back in it. It returns the queues on the way, starting with
+// that one, or nil.
+func (m *Map) Cycle(settings SettingsOf, queue string) []string {
+	seen := map[string]bool{}
+	var from func(path []string) []string
+	from = func(path []string) []string {
+		last := path[len(path)-1]
+		route, routed := RouteOf(settings(last))
+		if !routed || route.Exchange == "" && route.KeepsKey { // then each message names its own queue
+			return nil
+		}
+		reached := m.DeadLetters(last, route)
+		for _, next := range slices.Concat(reached.Certain, reached.Possible) {
+			if next == queue {
+				return path
+			}
+			if !seen[next] {
+				seen[next] = true
+				if cycle := from(append(slices.Clone(path), next)); cycle != nil {
+					return cycle
+				}
+			}
+		}
+		return nil
+	}
+	return from([]string{queue})
+}
