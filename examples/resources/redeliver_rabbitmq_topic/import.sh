@@ -2,3 +2,5 @@
 # whatever the provider's default is:
 # '%2F/orders?convention=shove&consumer_group=eu'
 terraform import redeliver_rabbitmq_topic.orders '%2F/orders'
+
+# Under the custom convention the id has the queue's name: '%2F/orders?convention=custom'
