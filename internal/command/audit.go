@@ -3,7 +3,6 @@ package command
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -89,21 +88,11 @@ func (a *app) audit(ctx context.Context, f auditFlags) (ops.Audit, error) {
 	case f.file == "":
 		return a.brokers.RabbitMQ.Audit(ctx, f.vhost)
 	}
-	result, err := ops.Await(ctx, func() (ops.Audit, error) {
-		if f.file == "-" {
-			return rabbitmq.AuditFile(a.std.In, f.vhost)
-		}
-		file, err := os.Open(f.file)
-		if err != nil {
-			return ops.Audit{}, err
-		}
-		defer file.Close()
-		return rabbitmq.AuditFile(file, f.vhost)
-	})
+	vhosts, err := a.readDefinitions(ctx, f.file, f.vhost)
 	if err != nil {
-		err = fmt.Errorf("cannot audit %s: %w", shown(fileName(f.file)), err)
+		return ops.Audit{}, err
 	}
-	return result, err
+	return rabbitmq.AuditSnapshots(vhosts), nil
 }
 
 func (a *app) printAudit(result ops.Audit) error {

@@ -48,9 +48,9 @@ func TestAuditErrors(t *testing.T) {
 		"--all-vhosts --vhost shop":  "choose one source",
 		"definitions.json":           "with --definitions",
 		"--vhost a --name-prefix b":  "only with --sqs",
-		"--definitions missing.json": "cannot audit missing.json",
-		"--definitions -":            "cannot audit standard input: the file is empty",
-		"--definitions definitions.json --vhost other": `the file has no vhost "other"`,
+		"--definitions missing.json": "cannot read missing.json",
+		"--definitions -":            "cannot read standard input: the file is empty",
+		"--definitions definitions.json --vhost other": `definitions.json has no vhost "other"`,
 	} {
 		b.run(strings.Fields("audit " + args)...).exits(2).says(want)
 	}

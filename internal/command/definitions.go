@@ -8,12 +8,11 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/definitions"
 )
 
 // readDefinitions reads one vhost of a definitions file, or all if vhost is "". A file that names no vhost describes the
-// given one, or the default one.
+// given one.
 func (a *app) readDefinitions(ctx context.Context, name, vhost string) ([]definitions.Snapshot, error) {
 	vhosts, err := ops.Await(ctx, func() ([]definitions.Snapshot, error) {
 		if name == "-" {
@@ -29,7 +28,7 @@ func (a *app) readDefinitions(ctx context.Context, name, vhost string) ([]defini
 	if err != nil {
 		return nil, fmt.Errorf("cannot read %s: %w", shown(fileName(name)), err)
 	}
-	vhosts[0].VHost = cmp.Or(vhosts[0].VHost, vhost, rmqtopology.DefaultVHost)
+	vhosts[0].VHost = cmp.Or(vhosts[0].VHost, vhost)
 	if vhosts = slices.DeleteFunc(vhosts, func(s definitions.Snapshot) bool { return vhost != "" && s.VHost != vhost }); len(vhosts) == 0 {
 		return nil, fmt.Errorf("%s has no vhost %q: check the name, or leave --vhost out to read all vhosts", shown(fileName(name)), vhost)
 	}

@@ -3,6 +3,7 @@
 package rabbitmq
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
 	ops "github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/adopt"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/definitions"
 )
@@ -33,7 +35,7 @@ func Write(ctx context.Context, broker *ops.Broker, vhost string, o importconfig
 	return WriteSnapshots([]definitions.Snapshot{snapshot}, o)
 }
 
-// WriteSnapshots writes one configuration for one or more named vhosts.
+// WriteSnapshots writes one configuration for one or more vhosts. One without a name is the default vhost.
 func WriteSnapshots(vhosts []definitions.Snapshot, o importconfig.Options) (*importconfig.File, error) {
 	chosen, err := o.Chosen(topology.ConventionsAndCustom())
 	if err != nil {
@@ -42,6 +44,7 @@ func WriteSnapshots(vhosts []definitions.Snapshot, o importconfig.Options) (*imp
 	file := importconfig.NewFile()
 	var names []string
 	for _, s := range vhosts {
+		s.VHost = cmp.Or(s.VHost, rmqtopology.DefaultVHost)
 		skipped := len(file.Skipped)
 		w := &configWriter{File: file, v: index(s), custom: adopt.New(s), addresses: map[destination]address{}, owned: map[destination]bool{}}
 		w.vhost(chosen, o.Group)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
@@ -44,24 +43,8 @@ func (b *Broker) Audit(ctx context.Context, vhost string) (ops.Audit, error) {
 	return auditAll(snapshots, unchecked), nil
 }
 
-// AuditFile audits one vhost of a definitions file, or all if vhost is "". A file that names no vhost is taken to be the
-// given one.
-func AuditFile(file io.Reader, vhost string) (ops.Audit, error) {
-	snapshots, err := definitions.Read(file)
-	if err != nil {
-		return ops.Audit{}, err
-	}
-	if snapshots[0].VHost == "" {
-		snapshots[0].VHost = vhost
-	}
-	if vhost != "" {
-		snapshots = slices.DeleteFunc(snapshots, func(s definitions.Snapshot) bool { return s.VHost != vhost })
-	}
-	if len(snapshots) == 0 {
-		return ops.Audit{}, fmt.Errorf("the file has no vhost %q: check the name, or leave it out to audit all vhosts", vhost)
-	}
-	return auditAll(snapshots, nil), nil
-}
+// AuditSnapshots audits vhosts that were read from a definitions file.
+func AuditSnapshots(vhosts []definitions.Snapshot) ops.Audit { return auditAll(vhosts, nil) }
 
 func auditAll(snapshots []definitions.Snapshot, unchecked []string) ops.Audit {
 	var findings []topology.Finding

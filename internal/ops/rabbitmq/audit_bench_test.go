@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/definitions"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/audit/audittest"
 )
 
@@ -27,7 +28,8 @@ func BenchmarkAuditFile(b *testing.B) {
 				}
 				file := audittest.Definitions(strings.Join(statements, ";"))
 				for b.Loop() {
-					if result, err := rabbitmq.AuditFile(strings.NewReader(file), ""); err != nil || result.Queues != queues+1 {
+					vhosts, err := definitions.Read(strings.NewReader(file))
+					if result := rabbitmq.AuditSnapshots(vhosts); err != nil || result.Queues != queues+1 {
 						b.Fatalf("%d queues: %v", result.Queues, err)
 					}
 				}

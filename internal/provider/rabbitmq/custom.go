@@ -45,18 +45,15 @@ func sideQueueAttributes(own map[string]schema.Attribute) map[string]schema.Attr
 		MarkdownDescription: "The queue's type under `custom`: `classic` (the default) or `quorum`.",
 	}
 	own["bindings"] = schema.SetNestedAttribute{
-		Optional: true, Computed: true, NestedObject: bindingAttributes(false),
+		Optional: true, Computed: true,
+		NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
+			"exchange":    schema.StringAttribute{Optional: true, Computed: true, MarkdownDescription: "The exchange. Required in a configured binding."},
+			"routing_key": schema.StringAttribute{Optional: true, Computed: true, MarkdownDescription: "The routing key; `\"\"` for a fanout exchange. Required in a configured binding."},
+		}},
 		MarkdownDescription: "The bindings that route messages to the queue. Set them under `custom`; other conventions compute them. " +
 			"A missing binding shows as drift, and bindings made elsewhere stay.",
 	}
 	return own
-}
-
-func bindingAttributes(computed bool) schema.NestedAttributeObject {
-	return schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-		"exchange":    schema.StringAttribute{Required: !computed, Computed: computed, MarkdownDescription: "The exchange."},
-		"routing_key": schema.StringAttribute{Required: !computed, Computed: computed, MarkdownDescription: "The routing key; `\"\"` for a fanout exchange."},
-	}}
 }
 
 // known reports whether the attributes are known.
@@ -103,6 +100,11 @@ func (m *sideQueueModel) dropped(part *partModel, objects rmqtopology.Objects) [
 
 // refuseMisplaced refuses attributes that the convention does not have. customOnly and derivedOnly are the resource's own.
 func (m *sideQueueModel) refuseMisplaced(part *partModel, customOnly, derivedOnly map[string]attr.Value, diags *diag.Diagnostics) {
+	var bindings []bindingModel
+	m.Bindings.ElementsAs(context.Background(), &bindings, false)
+	if slices.ContainsFunc(bindings, func(b bindingModel) bool { return b.Exchange.IsNull() || b.RoutingKey.IsNull() }) {
+		diags.AddAttributeError(path.Root("bindings"), "Invalid binding", `Each binding needs exchange and routing_key. Use routing_key = "" for a fanout exchange.`)
+	}
 	if part.Convention.IsUnknown() {
 		return
 	}

@@ -165,3 +165,10 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 	}
 	maps.Copy(resp.Schema.Attributes, migrateAttributes(ctx, "the work queue"))
 }
+
+func bindingAttributes(computed bool) schema.NestedAttributeObject {
+	return schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
+		"exchange":    schema.StringAttribute{Required: !computed, Computed: computed, MarkdownDescription: "The exchange."},
+		"routing_key": schema.StringAttribute{Required: !computed, Computed: computed, MarkdownDescription: "The routing key; `\"\"` for a fanout exchange."},
+	}}
+}

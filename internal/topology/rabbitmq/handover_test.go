@@ -44,7 +44,7 @@ func TestHandOver(t *testing.T) {
 func TestWithHoldQueuesRefuses(t *testing.T) {
 	t.Parallel()
 	hold := func(name string, delay string, shard int) HoldRef {
-		return HoldRef{name, topologytest.Durations(t, delay)[0], shard}
+		return HoldRef{Name: name, Delay: topologytest.Durations(t, delay)[0], Shard: shard}
 	}
 	for name, tc := range map[string]struct {
 		refs       []HoldRef
@@ -69,7 +69,7 @@ func TestWithHoldQueuesRefuses(t *testing.T) {
 func TestHandedOverShardsAreChecked(t *testing.T) {
 	t.Parallel()
 	for _, delay := range []time.Duration{0, -time.Second, topology.MaxDelay + time.Millisecond} {
-		s, err := Spec{Identity: Identity{Topic: "orders"}}.WithHoldQueues([]HoldRef{{"orders-hold-5s", 5 * time.Second, 0}, {"orders-hold-5s.s1", delay, 1}})
+		s, err := Spec{Identity: Identity{Topic: "orders"}}.WithHoldQueues([]HoldRef{{Name: "orders-hold-5s", Delay: 5 * time.Second}, {Name: "orders-hold-5s.s1", Delay: delay, Shard: 1}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -38,8 +38,6 @@ func (id Identity) names() topology.Names {
 // Custom reports whether the queues follow no convention: no name or attribute is implied, and hazards are warnings.
 func (id Identity) Custom() bool { return id.Convention == topology.Custom }
 
-func (id Identity) allowsParkedQueue() bool { return id.Custom() || id.Convention.HasParkedQueue() }
-
 func (id Identity) queueType() topology.QueueType {
 	if id.FIFO {
 		return FIFO
@@ -145,7 +143,7 @@ func (id Identity) Validate(role topology.Role) error {
 			return err
 		}
 	}
-	if role == topology.RoleParked && !id.allowsParkedQueue() {
+	if role == topology.RoleParked && !id.Convention.HasParkedQueue() {
 		return noParkedQueue(convention)
 	}
 	for _, derived := range []string{id.WorkQueueName(), id.DeadLetterQueueName(), id.ParkedQueueName()} {

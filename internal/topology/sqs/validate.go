@@ -94,7 +94,7 @@ func (s Spec) validateFailureQueues() error {
 		}
 		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue%s, "+
 			"or accept the loss with allow_message_loss = true", s.Topic, derived)
-	case s.ParkedQueue != "" && !s.allowsParkedQueue():
+	case s.ParkedQueue != "" && !s.Convention.HasParkedQueue():
 		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, and unreadable messages go to the dead-letter queue", s.ParkedQueue, s.Convention.OrDefault())
 	case s.DeadLetterQueue != "" && s.DeadLetterQueue == s.ParkedQueue:
 		return fmt.Errorf("topic %q: %q is both the dead-letter queue and the parked queue; leave parked_queue out to have unreadable messages dead-lettered", s.Topic, s.ParkedQueue)

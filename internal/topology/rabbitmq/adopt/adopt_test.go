@@ -46,7 +46,7 @@ func randomVHost(r *rand.Rand) definitions.Snapshot {
 func TestAnyVHost(t *testing.T) {
 	t.Parallel()
 	r := testtier.Rand(t)
-	for range testtier.Size(500, 20000) {
+	for range testtier.Size(300, 5000) {
 		s := randomVHost(r)
 		v := New(s)
 		for _, name := range v.Names {

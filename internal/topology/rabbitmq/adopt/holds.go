@@ -19,17 +19,13 @@ func (v *VHost) findHoldQueues(names []string) {
 	for _, name := range names {
 		for _, target := range v.targets(name) {
 			targeted[target] = true
-			if _, found := v.loops[name]; !found && v.loopsThrough(name, target) {
+			if v.loops[name] == "" && v.loops[target] == "" && v.roles[name] != topology.RoleHold && v.loopsThrough(name, target) {
 				v.loops[name], v.roles[target] = target, topology.RoleHold
 			}
 		}
 	}
 	for _, name := range names {
-		if _, works := v.loops[name]; works {
-			delete(v.roles, name)
-			continue
-		}
-		if !targeted[name] && v.delays(name) {
+		if !targeted[name] && v.loops[name] == "" && v.delays(name) {
 			v.roles[name] = topology.RoleHold
 		}
 		if v.roles[name] == topology.RoleHold {
