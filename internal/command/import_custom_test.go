@@ -42,7 +42,7 @@ func (b *bundle) define(definitions json.RawMessage) {
 func TestImportConfigOfAFile(t *testing.T) {
 	b := offline(t)
 	b.estate()
-	b.golden("import_estate", b.run("import-config", "--definitions", "estate.json").exits(0).says("16 of 18 queues"))
+	b.golden("import_estate", b.run("import-config", "--definitions", "estate.json").exits(0).says("20 of 22 queues"))
 	b.runWith(`{"users": [{"name": "ann", "password_hash": "s3cret"}],
 		"queues": [{"name": "a", "vhost": "x"}, {"name": "a", "vhost": "y"}, {"name": "b", "vhost": "y", "auto_delete": true}],
 		"bindings": [{"vhost": "x", "source": "amq.topic", "destination": "gone", "destination_type": "queue"}]}`,
@@ -56,12 +56,12 @@ func TestImportConfigOfAFile(t *testing.T) {
 func TestImportConfigOfAnEstate(t *testing.T) {
 	b := setup(t)
 	b.define(b.estate())
-	live := b.run("import-config", "--vhost", b.vhost).exits(0).says("16 of 18 queues")
+	live := b.run("import-config", "--vhost", b.vhost).exits(0).says("20 of 22 queues")
 	lines := func(r result) []string { return slices.Sorted(strings.Lines(r.out)) }
 	if file := b.run("import-config", "--definitions", "estate.json", "--vhost", b.vhost); !slices.Equal(lines(file), lines(live)) {
 		t.Errorf("the file gives\n%s\nand the broker\n%s", file.out, live.out)
 	}
-	if out := b.plan(live.out); !strings.Contains(out, "Plan: 25 to import, 0 to add, 0 to change, 0 to destroy") {
+	if out := b.plan(live.out); !strings.Contains(out, "Plan: 29 to import, 0 to add, 0 to change, 0 to destroy") {
 		t.Errorf("%s\n%s", out, live.out)
 	}
 	vhost := adopt.New(b.snapshot())

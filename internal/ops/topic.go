@@ -144,7 +144,7 @@ func OthersNote(n int) []string {
 	if n == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s of other topics, which share the queue, %s left alone; --other-topics includes %s.", MessageCount(n), Plural(n, "was", "were"), Plural(n, "it", "them"))}
+	return []string{fmt.Sprintf("%s of other topics or of unknown origin %s left alone; --other-topics includes %s.", MessageCount(n), Plural(n, "was", "were"), Plural(n, "it", "them"))}
 }
 
 // Purge asks before it discards by purge, unless the queue is empty. purge says how many messages it discarded, and how many

@@ -59,7 +59,7 @@ func TestRefusals(t *testing.T) {
 		"a delay that is null":           {topic(good + `retry = { delays = ["1s", null] }`), "Delay number 2 is null"},
 		"a delay of zero":                {topic(good + `retry = { delays = ["0s"] }`), "delay"},
 		"a delay too long in place":      {topic(good + `retry = { delays = ["25m"] }`), `of RabbitMQ's consumer timeout of 30m only 22m30s may be used; shorten it, use the strategy "republish" or "hybrid"`},
-		"a strategy that is none":        {topic(good + `retry = { delays = ["5s"], strategy = "sometimes" }`), `value must be one of: ["in_place" "broker_delayed" "republish" "hybrid"]`},
+		"a strategy that is none":        {topic(good + `retry = { delays = ["5s"], strategy = "sometimes" }`), `value must be one of: ["in_place" "broker_delayed" "republish" "hybrid" "dead_letter_loop"]`},
 		"republish without hold queues":  {topic(good + `retry = { delays = ["5s"], strategy = "republish" }`), `Retry strategy "republish" waits in hold queues and topic "orders" was handed none`},
 		"broker_delayed with delays":     {topic(good + `retry = { strategy = "broker_delayed", delays = ["5s"], delay_min = "1s", delay_max = "1m" }`), "set retry.delay_min and retry.delay_max instead"},
 		"broker_delayed of zero":         {topic(good + `retry = { strategy = "broker_delayed", delay_min = "0s", delay_max = "1m" }`), "retry.delay_min is 0s, by which no broker delays: use a positive duration"},
@@ -101,7 +101,7 @@ func TestRefusals(t *testing.T) {
 		"another topic's hold queues":  {topic(good + `hold_queues = [{ delay = "5s", name = "invoices-hold-5s" }]`), `topic "orders" has "orders-hold-5s" there`},
 		"a binding to the default":     {topic(good + "bindings = [{ exchange = \"\", routing_key = \"a\" }]\n" + `retry = { delays = ["5s"] }`), "default exchange"},
 		"a group without convention":   {topic(good + "consumer_group = \"eu\"\n" + `retry = { delays = ["5s"] }`), "has no consumer groups, only shove has"},
-		"a convention that is none":    {topic(good + `convention = "kafka"`), `value must be one of: ["redeliver" "shove" "acemq" "rabbitkit" "queuey"]`},
+		"a convention that is none":    {topic(good + `convention = "kafka"`), `value must be one of: ["redeliver" "shove" "acemq" "rabbitkit" "queuey" "custom"]`},
 		"rabbitkit's one per attempt": {
 			topic(`name = "orders"` + "\nconvention = \"rabbitkit\"\ndead_letter_queue = \"orders.dlq\"\n" + `hold_queues = [{ delay = "5s", name = "orders.retry.1" }]`),
 			"one hold queue per attempt: 10 retries need 10 delays and there are 1; add delays, lower retry.max_retries, or set retry.last_delay_repeats = true",

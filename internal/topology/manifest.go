@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 //go:generate go run ./manifestschema/generate -out ../../schemas/manifest.v1.json
@@ -182,17 +183,28 @@ func (m Manifest) WorkQueues() []ManifestQueue {
 	return []ManifestQueue{m.WorkQueue}
 }
 
-// Owns reports whether a queue is one of the topic's, by its name: also a hold queue or a shard that the topic had once. ""
-// is: a message that does not say where it failed is the topic's whose dead-letter queue it is in.
+// Owns reports whether a queue is one of the topic's, by its name: also a hold queue or a shard that the topic had once.
+// "" stands for a message that does not say where it failed. It is the topic's, unless the queue that has it may be shared.
 func (m Manifest) Owns(queue string) bool {
 	known := func(q ManifestQueue) bool { return q.Name == queue }
 	switch {
-	case queue == "", slices.ContainsFunc(m.WorkQueues(), known), slices.ContainsFunc(m.HoldQueues, func(q ManifestHoldQueue) bool { return known(q.ManifestQueue) }):
+	case queue == "":
+		return m.Convention != Custom || m.namedAfterTopic(m.DeadLetter) && m.namedAfterTopic(m.Parked)
+	case slices.ContainsFunc(m.WorkQueues(), known), slices.ContainsFunc(m.HoldQueues, func(q ManifestHoldQueue) bool { return known(q.ManifestQueue) }):
 		return true
 	case m.DeadLetter != nil && known(m.DeadLetter.ManifestQueue), m.Parked != nil && known(m.Parked.ManifestQueue):
 		return true
 	}
 	return m.Convention.baseOf(queue) == m.Convention.baseOf(m.WorkQueue.Name)
+}
+
+// namedAfterTopic reports whether a queue's name is the topic's and one more word, as in "orders_error". No queue is too.
+func (m Manifest) namedAfterTopic(queue *ManifestTarget) bool {
+	if queue == nil {
+		return true
+	}
+	rest, found := strings.CutPrefix(strings.TrimSuffix(queue.Name, ".fifo"), strings.TrimSuffix(m.Topic, ".fifo"))
+	return found && strings.LastIndexAny(rest, "-_.:") == 0
 }
 
 // Encode writes the manifest as indented JSON that is the same, byte for byte,

@@ -192,9 +192,13 @@ func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*tr
 			return amqp.Credentials(c), err
 		}
 	}
+	loopQueue := ""
+	if m.Retry.Strategy == topology.DeadLetterLoop && queue.Name == m.WorkQueue.Name {
+		loopQueue = rmqtopology.RejectsTo(m)
+	}
 	return transport.NewBroker(transport.Config{
-		Check: cfg.checkDead(m, queue),
-		URL:   cfg.URL, Credentials: credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: name,
+		Check: cfg.checkDead(m, queue), LoopQueue: loopQueue,
+		URL: cfg.URL, Credentials: credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: name,
 		Topic: m.Topic, VHost: m.VHost, Queue: queue.Name, Headers: m.Headers,
 		Quorum: queue.Type == rmqtopology.Quorum, SingleActive: m.Sequence != nil, AckEach: cfg.Consumer.AckEach,
 		OnBlocked: func(reason string, blocked bool) {

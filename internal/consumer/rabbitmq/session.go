@@ -111,6 +111,11 @@ func (b *Broker) subscribe(conn *amqp.Conn, prefetch int) (*session, error) {
 	if _, err := conn.FindQueue(b.cfg.Queue); err != nil && amqp.ReplyCode(err) != amqp091.AccessRefused {
 		return nil, err
 	}
+	if b.cfg.LoopQueue != "" { // without it the broker would drop every retry
+		if _, err := conn.FindQueue(b.cfg.LoopQueue); amqp.ReplyCode(err) == amqp091.NotFound {
+			return nil, err // the broker's reply names the queue
+		}
+	}
 	version, _ := conn.Properties["version"].(string)
 	since43 := rmqtopology.AtLeast(version, "4.3")
 	s := &session{broker: b, conn: conn, queue: b.cfg.Queue, next: make(chan successor, 1), each: b.cfg.AckEach, quorum43: b.cfg.Quorum && since43}

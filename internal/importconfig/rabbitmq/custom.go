@@ -82,13 +82,17 @@ func (w *configWriter) customQueues(names []string) {
 
 func (w *configWriter) customTopic(body *hclwrite.Body, t adopt.Topic) {
 	route, routed := w.custom.Route(t.Topic)
-	switch {
-	case t.DeadLetterQueue != "":
-		body.SetAttributeRaw("dead_letter_queue", w.sideQueue(t.DeadLetterQueue))
-	case t.Retry.Strategy == topology.DeadLetterLoop:
+	switch loops := t.Retry.Strategy == topology.DeadLetterLoop; {
+	case loops && t.DeadLetterQueue == "":
 		w.Note(t.Topic, "its retry loop has no dead-letter queue, so this library's consumers discard a message after retry.max_retries; add one")
-	case routed:
+	case loops || !routed:
+	case w.custom.Cycles(t.Topic):
+		w.Note(t.Topic, "its dead letters can return to it, and not through one queue with a message TTL; no retry strategy describes that, so review retry")
+	case t.DeadLetterQueue == "" || t.DeadLetterVia != "":
 		w.Note(t.Topic, "it dead-letters to %s, and no dead-letter queue was found there; see redeliver audit", route)
+	}
+	if t.DeadLetterQueue != "" {
+		body.SetAttributeRaw("dead_letter_queue", w.sideQueue(t.DeadLetterQueue))
 	}
 	if t.AllowMessageLoss {
 		body.SetAttributeValue("allow_message_loss", cty.True)
@@ -102,6 +106,9 @@ func (w *configWriter) customTopic(body *hclwrite.Body, t adopt.Topic) {
 		body.SetAttributeValue("park", importconfig.Text(string(t.Park)))
 	}
 	retry := map[string]cty.Value{"max_retries": cty.NumberIntVal(int64(t.Retry.MaxRetries))}
+	if len(t.Retry.Delays) > 0 {
+		retry["delays"] = importconfig.Durations(t.Retry.Delays)
+	}
 	if len(t.Holds) > 0 {
 		var holds []hclwrite.Tokens
 		for _, ref := range t.Holds {

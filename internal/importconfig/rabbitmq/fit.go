@@ -12,7 +12,7 @@ import (
 func (w *configWriter) fits(t importedTopic) bool {
 	_, ours := w.v.exchanges[t.RetryExchangeName()]
 	named := t.DeadLetterQueue == t.DeadLetterQueueName() || t.Ladder || t.Convention == topology.AceMQ
-	if !ours && (!t.WorkQueue || !named) {
+	if !ours && (!t.WorkQueue || !named) || w.custom.Cycles(t.Topic) {
 		return false
 	}
 	why := w.v.misfit(t)
@@ -77,6 +77,9 @@ func (v *vhostState) misfit(t importedTopic) string {
 		for _, q := range objects.Queues {
 			live, _ := v.live(q.Name)
 			q.Arguments = live.Arguments
+			if beyond, _ := q.LibraryMismatch(t.Convention); len(beyond) > 0 && len(extra) > 0 {
+				return fmt.Sprintf("queue %q has arguments that its library does not declare", q.Name)
+			}
 			if _, overridden := q.Drift(t.Convention, live, v.Policies, v.queues[q.Name].Policy); len(overridden) > 0 {
 				return fmt.Sprintf("queue %q: %s", q.Name, overridden[0])
 			}

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/definitions"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/audit/audittest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/definitions"
 )
 
 // BenchmarkAuditFile reads and audits files of several shapes. Each shape is two queues, repeated with a number for N.

@@ -74,6 +74,11 @@ func (m *topicModel) importCustom(ctx context.Context, rt *Runtime) error {
 	m.DeadLetterQueue, m.ParkedQueue = tfutil.OptionalText(t.DeadLetterQueue), tfutil.OptionalText(t.ParkedQueue)
 	m.DeadLetterVia, m.Park = tfutil.OptionalText(string(t.DeadLetterVia)), tfutil.OptionalText(string(t.Park))
 	m.Retry = retriedTimes(t.Retry.Strategy, t.Retry.MaxRetries)
+	if len(t.Retry.Delays) > 0 {
+		retry := m.Retry.Attributes()
+		retry["delays"], _ = types.ListValueFrom(ctx, types.StringType, delayTexts(t.Retry.Delays))
+		m.Retry = types.ObjectValueMust(retryAttrTypes, retry)
+	}
 	if len(t.Holds) > 0 {
 		m.HoldQueues = topicHoldList(t.Holds)
 	}

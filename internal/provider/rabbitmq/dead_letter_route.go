@@ -99,11 +99,11 @@ func (rt *Runtime) checkCustomRoutes(ctx context.Context, spec rmqtopology.Spec,
 		case b.Unpublishable:
 			diags.AddAttributeError(path.Root("hold_queues"), fmt.Sprintf("Retries do not reach hold queue %q", b.To),
 				fmt.Sprintf("In vhost %q, %s. Take the name from the hold queue's resource, and check exchange and routing_key against its bindings.", spec.VHost, b.Why))
+		case b.Certain && b.To != spec.DeadLetterQueue: // allow_message_loss is about final failures
+			diags.AddError(fmt.Sprintf("Dead letters of queue %q are lost", b.From), problem+" Until then every retry would be dropped.")
 		case b.Certain && !spec.AllowMessageLoss:
-			if b.To == spec.DeadLetterQueue {
-				problem += fmt.Sprintf(" If consumers publish their failures, set dead_letter_via = %q.", rmqtopology.ViaPublish)
-			}
-			diags.AddError(fmt.Sprintf("Dead letters of queue %q are lost", b.From), problem+" To accept the loss, set allow_message_loss = true.")
+			diags.AddError(fmt.Sprintf("Dead letters of queue %q are lost", b.From),
+				fmt.Sprintf("%s If consumers publish their failures, set dead_letter_via = %q. To accept the loss, set allow_message_loss = true.", problem, rmqtopology.ViaPublish))
 		case !slices.Contains(acknowledged, warningRoute):
 			diags.AddWarning(fmt.Sprintf("Dead letters of queue %q may be lost", b.From), fmt.Sprintf("%s To accept the risk, set acknowledge_warnings = [%q].", problem, warningRoute))
 		}

@@ -90,7 +90,7 @@ func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequ
 
 	err = r.apply(ctx, admin, request, old, change, plan.DeleteNonEmpty.ValueBool())
 	if err == nil && !tfutil.WasImported(ctx, req.Private) {
-		err = r.rt.unbind(ctx, request.vhost, bindingsTo(state.dropped(&state.partModel, objects), queueNames(change.kept)...))
+		err = r.rt.unbindUnused(ctx, &plan.partModel, bindingsTo(state.dropped(&state.partModel, objects), queueNames(change.kept)...), &resp.Diagnostics)
 	}
 	if err != nil {
 		r.rt.addFailure(&resp.Diagnostics, "Could not update the hold ladder", err)

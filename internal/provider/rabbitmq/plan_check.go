@@ -348,13 +348,21 @@ func (p planned) checkConsumers(ctx context.Context, _ *Runtime, view *rabbitmqa
 }
 
 // checkCycle says where dead letters come back to where they came from.
-func (p planned) checkCycle(ctx context.Context, rt *Runtime, _ *rabbitmqadmin.View, diags *diag.Diagnostics) error {
+func (p planned) checkCycle(ctx context.Context, rt *Runtime, view *rabbitmqadmin.View, diags *diag.Diagnostics) error {
 	if slices.Contains(p.acknowledged, warningCycle) {
 		return nil
 	}
+	policies, err := view.Policies(ctx, p.vhost)
+	if err != nil {
+		return err
+	}
+	byPolicy := slices.ContainsFunc(policies, func(p rmqtopology.Policy) bool { return p.Over(nil)[rmqtopology.ArgDeadLetterExchange] != nil })
 	for _, q := range p.objects.Queues {
 		if q.Role == topology.RoleHold {
 			continue // seen from where its messages come from
+		}
+		if !byPolicy && q.Settings()[rmqtopology.ArgDeadLetterExchange] == nil {
+			continue // there is no need to read the vhost's routes
 		}
 		var cycle []string
 		rt.followRoutes(ctx, p.vhost, diags, func(m *routes.Map, settings routes.SettingsOf) {

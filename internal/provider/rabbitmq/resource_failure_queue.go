@@ -412,7 +412,7 @@ func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRe
 		err = r.rt.repairPolicies(ctx, plan.VHost.ValueString(), plan.MergePolicy.ValueBool(), plan.DeleteNonEmpty.ValueBool(), objects.Queues)
 	}
 	if err == nil && !tfutil.WasImported(ctx, req.Private) {
-		err = r.rt.unbind(ctx, plan.VHost.ValueString(), state.dropped(&state.partModel, objects))
+		err = r.rt.unbindUnused(ctx, &plan.partModel, state.dropped(&state.partModel, objects), &resp.Diagnostics)
 	}
 	if err != nil {
 		r.rt.addFailure(&resp.Diagnostics, "Could not update the "+r.noun(), err)

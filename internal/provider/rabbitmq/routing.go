@@ -24,8 +24,11 @@ type routing struct {
 
 // builtInExchanges are in every vhost, also in one that this run creates.
 var builtInExchanges = []routes.Exchange{
-	{Name: "amq.direct", Type: "direct"}, {Name: "amq.fanout", Type: "fanout"}, {Name: "amq.topic", Type: "topic"},
-	{Name: "amq.headers", Type: "headers"}, {Name: "amq.match", Type: "headers"},
+	{Name: "amq.direct", Type: "direct"},
+	{Name: "amq.fanout", Type: "fanout"},
+	{Name: "amq.topic", Type: "topic"},
+	{Name: "amq.headers", Type: "headers"},
+	{Name: "amq.match", Type: "headers"},
 }
 
 func (rt *Runtime) routingOf(vhost string) *routing {

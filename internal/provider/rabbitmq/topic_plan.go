@@ -36,6 +36,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	}
 	if plan == nil {
 		r.rt.checkQueues(ctx, state.queuePlan(ctx, state, nil), &resp.Diagnostics)
+		r.rt.planSourcesOf(ctx, state, destroysThem, &resp.Diagnostics)
 		r.rt.unbinds(state.VHost.ValueString(), state.bindings(), destroys)
 		return
 	}
@@ -56,12 +57,19 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	if resp.Diagnostics.HasError() {
 		return
 	}
+	if state != nil && !plan.Bindings.IsUnknown() {
+		r.rt.unbinds(state.VHost.ValueString(), without(state.bindings(), plan.bindings()), leaves)
+	}
 	if !known || !specKnown || !tfutil.AllKnown([]attr.Value{plan.Name, plan.SettingsVia, plan.MergePolicy}) {
 		r.planArguments(ctx, plan, state, resp)
 		if resp.Diagnostics.HasError() {
 			return
 		}
 		plan.unknown(ctx)
+		if plan.custom() && !r.rt.Applying.Load() {
+			resp.Diagnostics.AddWarning("The routes were not checked",
+				"The topic depends on values that are not known yet. Plan again after the apply, before you publish to it.")
+		}
 	} else {
 		objects, ok := r.fill(ctx, plan, spec, &resp.Diagnostics)
 		if !ok {
@@ -96,9 +104,6 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		}
 		r.rt.planMigration(ctx, plan.migration(ctx, state, objects), resp)
 	}
-	if state != nil && !plan.Bindings.IsUnknown() {
-		r.rt.unbinds(state.VHost.ValueString(), without(state.bindings(), plan.bindings()), leaves)
-	}
 	queues := plan.queuePlan(ctx, state, plan)
 	queues.replaced, queues.second = len(resp.RequiresReplace) > 0, replacing
 	queues.migratable = !plan.Sequenced.ValueBool() && !replacesAnyway(resp)
@@ -112,6 +117,9 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 			if err := r.planFailureQueues(ctx, plan.Manifest.ValueString()); err != nil {
 				resp.Diagnostics.AddError("The topic cannot be replaced", tfutil.Sentence(err)+createItFirst)
 			}
+		}
+		if !plan.DeleteNonEmpty.ValueBool() {
+			r.rt.planSourcesOf(ctx, state, replacesThem, &resp.Diagnostics)
 		}
 		r.warnOfLostBindings(ctx, state, queues, &resp.Diagnostics)
 		guardImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)

@@ -117,7 +117,7 @@ func (rt *runtime) noteServing(topic served, queue string) {
 
 // refuseRedriven refuses to destroy a dead-letter queue and its topic if another queue still redrives to it: the topic would be
 // deleted first. If no topic is at stake it only warns, because another provider may destroy that queue in time. own is the
-// work queue of the dead-letter queue's topic; under the custom convention a sole source is taken for it.
+// work queue of the dead-letter queue's topic.
 func (rt *runtime) refuseRedriven(ctx context.Context, state *partModel, name, own string, diags *diag.Diagnostics) {
 	if state.DeleteNonEmpty.ValueBool() || rt.Applying.Load() {
 		return
@@ -131,7 +131,7 @@ func (rt *runtime) refuseRedriven(ctx context.Context, state *partModel, name, o
 	if err != nil && !errors.Is(err, sqsadmin.ErrNotFound) {
 		rt.saySQSUnchecked(diags, err)
 	}
-	if len(by) == 0 || len(by) == 1 && state.custom() || slices.Equal(by, []string{place.address(own).ARN}) {
+	if len(by) == 0 || slices.Equal(by, []string{place.address(own).ARN}) {
 		return // its own topic goes with it as a rule
 	}
 	var staying []string

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -60,6 +61,15 @@ type reader interface {
 	QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtopology.Binding, error)
 	ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []rmqtopology.Binding, err error)
 	Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error)
+	cachedPolicies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error)
+}
+
+func (c *Client) cachedPolicies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error) {
+	return c.View().Policies(ctx, vhost)
+}
+
+func (v *View) cachedPolicies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error) {
+	return v.Policies(ctx, vhost)
 }
 
 // recent is a reader whose lists may be some seconds old, if it takes long to read them. aged says that one was.
@@ -187,12 +197,23 @@ func inboundRouting(ctx context.Context, at reader, vhost, queue string) (*route
 	if err != nil {
 		return nil, err
 	}
-	part := routes.VHost{Bindings: slices.Clone(bindings)}
+	policies, err := at.cachedPolicies(ctx, vhost)
+	if err != nil && !errors.Is(err, ErrUnauthorized) {
+		return nil, err
+	}
+	policies = slices.DeleteFunc(slices.Clone(policies), func(p rmqtopology.Policy) bool { return p.Definition[argAlternateExchange] == nil })
+	part := routes.VHost{Bindings: slices.Clone(bindings), Policies: policies}
 	byName, alternateOf := map[string]LiveExchange{}, map[string][]string{}
 	for _, e := range exchanges {
 		byName[e.Name] = e
 		if to, ok := e.Arguments[argAlternateExchange].(string); ok {
 			alternateOf[to] = append(alternateOf[to], e.Name)
+		}
+		for _, p := range policies {
+			to, _ := p.Definition[argAlternateExchange].(string)
+			if matches, known := p.MatchesName(e.Name); matches || !known {
+				alternateOf[to] = append(alternateOf[to], e.Name)
+			}
 		}
 	}
 	var next []string

@@ -41,7 +41,7 @@ func (m *mover) checkGuard() error {
 	}
 	if g.strands {
 		return fmt.Errorf("moving to queue %[1]q by its name %[2]w: the queue dead-letters by each message's routing key, and the key %[1]q is not known to have a route. "+
-			"A message that fails again would be dropped. Bind that key in the dead-letter exchange, or move through an exchange with the original keys", m.o.RoutingKey, rmqtopology.ErrMayLose)
+			"A message that fails again would be dropped. Bind that key in the dead-letter exchange, or move through an exchange, which copies messages to every queue that their keys match", m.o.RoutingKey, rmqtopology.ErrMayLose)
 	}
 	version, _ := m.source.conn.Properties["version"].(string)
 	if err := g.source.Check(version); err != nil || g.target.Refuses || !g.target.Below(rmqtopology.Boundless()) {

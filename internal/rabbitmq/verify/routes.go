@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/routes"
 	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
 
@@ -26,6 +28,9 @@ func (v *verification) routes(m topology.Manifest) error {
 			work.Status = verify.Unknown
 		}
 		return nil
+	}
+	if route, routed := routes.RouteOf(settings(m.WorkQueue.Name)); routed && rmqtopology.RejectsTo(m) == "" && vhost.DeadLetters(m.WorkQueue.Name, route).Nowhere() {
+		v.report.Warnings = append(v.report.Warnings, fmt.Sprintf("Queue %q dead-letters to %s, which leads to no queue. Its dead letters are lost.", m.WorkQueue.Name, route))
 	}
 	for _, b := range vhost.Breaks(m, settings) {
 		switch from := queue(b.From); {

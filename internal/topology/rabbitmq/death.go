@@ -1,6 +1,9 @@
 package rabbitmq
 
 import (
+	"cmp"
+	"net/url"
+	"path"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -106,6 +109,11 @@ type Origin struct {
 	KeyKnown bool
 }
 
+// frameworkOrigins name the queue in which a message failed, for NServiceBus and Rebus. massTransitOrigin has its URL.
+var frameworkOrigins = []string{"NServiceBus.FailedQ", "rbs2-source-queue"}
+
+const massTransitOrigin = "MT-Fault-InputAddress"
+
 // OriginOf reads where a message failed: in its dead-letter history, and in the
 // convention's own headers where a consumer published it.
 func OriginOf(headers map[string]any, h topology.Headers) Origin {
@@ -118,6 +126,12 @@ func OriginOf(headers map[string]any, h topology.Headers) Origin {
 	}
 	if o.Queue == "" {
 		o.Queue = topology.HeaderText(headers[topology.HeaderFailedIn])
+	}
+	for _, header := range frameworkOrigins {
+		o.Queue = cmp.Or(o.Queue, topology.HeaderText(headers[header]))
+	}
+	if address, err := url.Parse(topology.HeaderText(headers[massTransitOrigin])); o.Queue == "" && err == nil && address.Path != "" {
+		o.Queue = path.Base(address.Path)
 	}
 	if queue, ok := headers[h.OriginalQueue]; ok && h.OriginalQueue != "" {
 		o.Queue = topology.HeaderText(queue)

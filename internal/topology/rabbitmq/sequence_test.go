@@ -192,7 +192,9 @@ func TestInPlaceTotal(t *testing.T) {
 func TestShardsAreHandedOver(t *testing.T) {
 	t.Parallel()
 	topic := Spec{Identity: Identity{Topic: "orders", Convention: topology.Shove}, Sequenced: true, SequenceShards: 2}
-	hold := func(name string, delay time.Duration, shard int) HoldRef { return HoldRef{Name: name, Delay: delay, Shard: shard} }
+	hold := func(name string, delay time.Duration, shard int) HoldRef {
+		return HoldRef{Name: name, Delay: delay, Shard: shard}
+	}
 	for name, tc := range map[string]struct {
 		refs       []HoldRef
 		essentials []string

@@ -5,6 +5,7 @@ package adopt
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -22,6 +23,7 @@ type VHost struct {
 	routes   *routes.Map
 	queues   map[string]definitions.Queue
 	settings map[string]topology.Arguments
+	hints    map[string]definitions.Hints
 	bindings map[string][]rabbitmq.Binding // by queue
 	own      map[string]rabbitmq.Policy    // by queue
 
@@ -37,12 +39,13 @@ type VHost struct {
 // New follows the routes of a vhost.
 func New(s definitions.Snapshot) *VHost {
 	v := &VHost{
-		name: s.VHost, routes: s.Routes(), own: rabbitmq.OwnPolicies(s.Policies),
+		name: s.VHost, routes: s.Routes(), own: rabbitmq.OwnPolicies(s.Policies), hints: map[string]definitions.Hints{},
 		queues: map[string]definitions.Queue{}, settings: map[string]topology.Arguments{}, bindings: map[string][]rabbitmq.Binding{},
 		loops: map[string]string{}, holds: map[string][]rabbitmq.HoldRef{}, failures: map[string]failureQueues{}, roles: map[string]topology.Role{},
 	}
 	for _, q := range s.Queues {
 		v.queues[q.Name], v.settings[q.Name] = q, v.routes.Settings(q.Topology(), q.Policy)
+		v.hints[q.Name] = definitions.HintsOf(q.Name)
 	}
 	for _, b := range s.Bindings {
 		if b.DestinationType != rabbitmq.BindingToExchange {
@@ -111,6 +114,7 @@ func (v *VHost) Queue(role topology.Role, name string) Queue {
 			q.Bindings = append(q.Bindings, b)
 		}
 	}
+	slices.SortFunc(q.Bindings, func(a, b rabbitmq.Binding) int { return strings.Compare(a.Key(), b.Key()) })
 	return q
 }
 
@@ -143,9 +147,17 @@ func (v *VHost) Topic(name string) Topic {
 	if retrying, err := t.WithHoldQueues(holds); err == nil && len(holds) > 0 {
 		t.Spec, t.Holds = retrying, holds
 		t.Retry.Strategy, t.Retry.MaxRetries = strategy, topology.DefaultMaxRetries
+	} else if t.AllowMessageLoss && v.settings[name][rabbitmq.ArgConsumerTimeout] == nil {
+		patient := t // otherwise the first failure would discard a message
+		patient.Retry.MaxRetries, patient.Retry.Delays = topology.DefaultMaxRetries, delaysWithoutDeadLetters
+		if patient.Validate() == nil {
+			return patient
+		}
 	}
 	return t
 }
+
+var delaysWithoutDeadLetters = []time.Duration{5 * time.Second, 30 * time.Second, 2 * time.Minute}
 
 // ttl is the message TTL that applies to a queue; 0 if there is none.
 func (v *VHost) ttl(name string) time.Duration {

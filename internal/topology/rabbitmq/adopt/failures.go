@@ -9,21 +9,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
-const (
-	deadWords   = `dlq|dlx|dead|dead[-_.]?letters?|poison|quarantine|parking[-_.]?lot|xq`
-	errorWords  = deadWords + `|errors?|failed|failures?`
-	parkedWords = `skipped|parked`
-	separator   = `[-_.:]`
-)
-
-var (
-	// deadName matches what people call only a dead-letter queue. failureName also matches names that events can have.
-	deadName    = regexp.MustCompile(`(?i)(^|` + separator + `)(` + deadWords + `)($|` + separator + `)|dlq$`)
-	failureName = regexp.MustCompile(deadName.String() + `|(^|` + separator + `)(` + errorWords + `)($|` + separator + `)`)
-	// errorOf and parkedOf capture the work queue's name in that of a queue which applications publish failures to.
-	errorOf  = regexp.MustCompile(`(?is)^(?:(.+)` + separator + `(?:` + errorWords + `)|(?:` + errorWords + `)` + separator + `(.+))$`)
-	parkedOf = regexp.MustCompile(`(?is)^(.+)` + separator + `(?:` + parkedWords + `)$`)
-)
+// parkedOf captures the work queue's name in that of its parked queue.
+var parkedOf = regexp.MustCompile(`(?is)^(.+)[-_.:](?:skipped|parked)$`)
 
 // failureQueues are where a work queue's failed messages go.
 type failureQueues struct {
@@ -32,18 +19,30 @@ type failureQueues struct {
 	published bool
 }
 
+func (v *VHost) namesFailures(name string) bool { return v.hints[name].Failure || v.hints[name].Exit }
+
 func (v *VHost) findFailureQueues(names []string) {
-	errors, parked := v.siblings(names, errorOf), v.siblings(names, parkedOf)
+	byStem, parked := map[string][]string{}, map[string]string{}
+	for _, name := range names {
+		switch match := parkedOf.FindStringSubmatch(name); {
+		case v.roles[name] == topology.RoleHold || v.Cycles(name):
+		case match != nil:
+			parked[match[1]] = name
+		case v.namesFailures(name):
+			byStem[v.hints[name].Stem] = append(byStem[v.hints[name].Stem], name)
+		}
+	}
 	for _, name := range names {
 		if v.roles[name] == topology.RoleHold {
 			continue
 		}
 		f := failureQueues{parked: parked[name]}
-		if _, loops := v.loops[name]; !loops {
-			f.deadLetter = likeliest(name, v.targets(name))
+		if !v.Cycles(name) && v.loops[name] == "" { // a queue in a cycle holds live work
+			f.deadLetter = v.likeliest(name, v.targets(name))
 		}
-		if f.deadLetter == "" && errors[name] != "" {
-			f.deadLetter, f.published = errors[name], true
+		if f.deadLetter == "" && !v.namesFailures(name) && !v.hints[name].Hold {
+			f.deadLetter = v.errorQueue(name, byStem[v.hints[name].Stem])
+			f.published = f.deadLetter != ""
 		}
 		if f.parked == f.deadLetter {
 			f.parked = ""
@@ -52,48 +51,49 @@ func (v *VHost) findFailureQueues(names []string) {
 	}
 	for _, name := range names {
 		f := v.failures[name]
-		// A queue that dead-letters in its turn, or that a delay queue feeds, is probably consumed.
-		if _, onwards := v.Route(f.deadLetter); failureName.MatchString(f.deadLetter) || !onwards && !holdName.MatchString(name) {
+		// A queue that dead-letters in its turn is probably consumed.
+		if _, onwards := v.Route(f.deadLetter); v.namesFailures(f.deadLetter) || !onwards {
 			v.assign(f.deadLetter, topology.RoleDeadLetter)
 		}
 		v.assign(f.parked, topology.RoleParked)
-		if _, onwards := v.Route(name); !onwards && deadName.MatchString(name) {
+		if _, onwards := v.Route(name); !onwards && (v.hints[name].Failure || v.hints[name].Exit && v.hints[name].Stem == "") {
 			v.assign(name, topology.RoleDeadLetter)
 		}
 	}
 }
 
+// Cycles reports whether a queue's dead letters can return to it through other queues.
+func (v *VHost) Cycles(name string) bool { return len(v.routes.Cycle(v.settingsOf, name)) > 1 }
+
 // assign gives a role to a queue that has none and that no hold queue routes back to.
 func (v *VHost) assign(name string, role topology.Role) {
-	_, loops := v.loops[name]
-	if _, has := v.roles[name]; name != "" && !has && !loops && len(v.holds[name]) == 0 {
+	if _, has := v.roles[name]; name != "" && !has && v.loops[name] == "" && len(v.holds[name]) == 0 && !v.Cycles(name) {
 		v.roles[name] = role
 	}
 }
 
-// siblings finds queues whose names add a word to another queue's name, by that name. A queue that is bound to one of the
-// other's exchanges is left out: "payment.failed" next to "payment" may hold events.
-func (v *VHost) siblings(names []string, pattern *regexp.Regexp) map[string]string {
-	found := map[string]string{}
-	for _, name := range names {
-		match := pattern.FindStringSubmatch(name)
-		if match == nil || v.roles[name] == topology.RoleHold {
-			continue
-		}
-		work := strings.Join(match[1:], "")
+// errorQueue picks the queue that applications publish a work queue's failures to, from those that are named after it.
+// One that shares an exchange with the work queue may hold events, as "payment.failed" next to "payment" does.
+func (v *VHost) errorQueue(work string, named []string) string {
+	for _, name := range named {
 		shared := slices.ContainsFunc(v.bindings[name], func(b rabbitmq.Binding) bool {
 			return slices.ContainsFunc(v.bindings[work], func(other rabbitmq.Binding) bool { return other.Source == b.Source })
 		})
-		if found[work] == "" && (!shared || deadName.MatchString(name)) {
-			found[work] = name
+		if !shared || v.hints[name].Failure {
+			return name
 		}
 	}
-	return found
+	return ""
 }
 
-// likeliest picks the dead-letter queue from the queues that a work queue's dead letters reach.
-func likeliest(work string, targets []string) string {
-	for _, fits := range []func(string) bool{func(name string) bool { return strings.Contains(name, work) }, failureName.MatchString, func(string) bool { return true }} {
+// likeliest picks the dead-letter queue from the queues that a work queue's dead letters reach. It picks no queue that
+// passes messages on for another attempt, and no work queue that a delay queue feeds.
+func (v *VHost) likeliest(work string, targets []string) string {
+	targets = slices.DeleteFunc(targets, func(name string) bool {
+		_, onwards := v.Route(name)
+		return !v.namesFailures(name) && (v.hints[work].Hold || onwards && v.hints[name].Hold) || v.roles[name] == topology.RoleHold
+	})
+	for _, fits := range []func(string) bool{func(name string) bool { return strings.Contains(name, work) }, v.namesFailures, func(string) bool { return true }} {
 		if at := slices.IndexFunc(targets, fits); at >= 0 {
 			return targets[at]
 		}

@@ -2,17 +2,12 @@ package adopt
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
-	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/routes"
 )
-
-// holdName matches what people call a hold queue. Names decide only what routes leave open.
-var holdName = regexp.MustCompile(`(?i)retry|delay|wait|hold|defer|backoff|ttl|later|schedul`)
 
 func (v *VHost) findHoldQueues(names []string) {
 	targeted := map[string]bool{}
@@ -43,7 +38,7 @@ func (v *VHost) loopsThrough(work, wait string) bool {
 		return false
 	}
 	if v.ttl(work) > 0 { // either could be the hold queue
-		if mine, theirs := holdName.MatchString(work), holdName.MatchString(wait); mine && !theirs || mine == theirs && v.ttl(work) <= v.ttl(wait) {
+		if mine, theirs := v.hints[work].Hold, v.hints[wait].Hold; mine && !theirs || mine == theirs && v.ttl(work) <= v.ttl(wait) {
 			return false
 		}
 	}
@@ -58,10 +53,10 @@ func (v *VHost) delays(name string) bool {
 		return false
 	}
 	targets := v.targets(name)
-	if slices.ContainsFunc(targets, failureName.MatchString) {
+	if slices.ContainsFunc(targets, v.namesFailures) {
 		return false
 	}
-	return holdName.MatchString(name) || len(targets) > 0 && v.ttl(name) < time.Hour || slices.ContainsFunc(targets, func(target string) bool {
+	return v.hints[name].Hold || slices.ContainsFunc(targets, func(target string) bool {
 		_, onwards := v.Route(target)
 		return onwards || slices.ContainsFunc(v.bindings[target], func(b rabbitmq.Binding) bool { return b.Source != route.Exchange })
 	})

@@ -3,7 +3,6 @@
 //
 //	audit.go     the rule names, and [Run]
 //	queue.go     a queue's effective settings and its role
-//	names.go     the roles that names suggest
 //	trace.go     the path of dead letters through hold queues
 //	routing.go   rules about dead-letter routes, hold queues and loops
 //	limits.go    rules about limits and expiry

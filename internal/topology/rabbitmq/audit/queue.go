@@ -21,7 +21,7 @@ type queue struct {
 	// ttl is in milliseconds, and valid if hasTTL is true.
 	ttl    int64
 	hasTTL bool
-	name   name
+	name   definitions.Hints
 
 	traced
 
@@ -31,7 +31,7 @@ type queue struct {
 }
 
 func (v *vhost) newQueue(defined definitions.Queue) *queue {
-	q := &queue{Queue: defined, name: parseName(defined.Name)}
+	q := &queue{Queue: defined, name: definitions.HintsOf(defined.Name)}
 	if q.isStream() {
 		return q // a stream does not dead-letter, and its consumers remove nothing
 	}
@@ -48,7 +48,7 @@ func (q *queue) isStream() bool { return q.Type == "stream" }
 func (q *queue) isConsumed() bool { return q.Consumers != nil && *q.Consumers > 0 }
 
 // forwards reports whether the queue passes messages on after a delay. Publishers can set the delay on each message.
-func (q *queue) forwards() bool { return q.routed && (q.hasTTL || q.name.hold) }
+func (q *queue) forwards() bool { return q.routed && (q.hasTTL || q.name.Hold) }
 
 // atLeastOnce reports whether the queue keeps a dead letter until a target accepts it.
 func (q *queue) atLeastOnce() bool {
@@ -76,9 +76,9 @@ func (q *queue) isTemporary() bool { return q.Exclusive || q.AutoDelete }
 func (v *vhost) findHoldQueues() {
 	for _, q := range v.queues {
 		// A consumed queue that does not pass its messages on for another attempt is a work queue, whatever its name.
-		works := q.isConsumed() && (!q.routed || slices.ContainsFunc(q.targets, func(t *queue) bool { return t.name.failure }))
-		q.hold = q.hold || q.name.hold && q.hasTTL && !works
-		if q.name.hold || q.name.failure {
+		works := q.isConsumed() && (!q.routed || slices.ContainsFunc(q.targets, func(t *queue) bool { return t.name.Failure }))
+		q.hold = q.hold || q.name.Hold && q.hasTTL && !works
+		if q.name.Hold || q.name.Failure {
 			continue
 		}
 		for _, step := range q.loop {
@@ -97,11 +97,11 @@ func (v *vhost) findHoldQueues() {
 func (v *vhost) findDeadLetterQueues() {
 	stems := map[string]bool{}
 	for _, q := range v.queues {
-		stems[q.name.stem] = stems[q.name.stem] || !q.name.exit
+		stems[q.name.Stem] = stems[q.name.Stem] || !q.name.Exit
 	}
 	for _, q := range v.queues {
-		q.dlq = q.dlq || !q.hold && (q.name.failure || q.name.exit && stems[q.name.stem] && !q.isTemporary())
-		if q.hold || q.name.hold && !q.isConsumed() || q.name.failure {
+		q.dlq = q.dlq || !q.hold && (q.name.Failure || q.name.Exit && stems[q.name.Stem] && !q.isTemporary())
+		if q.hold || q.name.Hold && !q.isConsumed() || q.name.Failure {
 			continue // its dead letters return to a work queue
 		}
 		for _, target := range q.targets {

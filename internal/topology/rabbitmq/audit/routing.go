@@ -22,7 +22,7 @@ func (v *vhost) lostKey(q *queue) *routes.Key {
 	switch {
 	case q.lost == nil, q.fed && (q.hold || q.dlq): // these get their keys from other queues, not from publishers
 		return q.lostFed
-	case q.name.hold && q.lost.Open && !v.routes.DeadLetters(q.Name, q.route).Nowhere():
+	case q.name.Hold && q.lost.Open && !v.routes.DeadLetters(q.Name, q.route).Nowhere():
 		return q.lostFed // consumers publish to a hold queue with the original key, which routes to the work queue
 	}
 	return q.lost
@@ -125,13 +125,13 @@ func describeLoop(q *queue) string {
 func (v *vhost) checkExits() {
 	exits := map[string]bool{}
 	for _, q := range v.queues {
-		if (q.name.failure || q.name.exit) && !q.hold && q.loop == nil {
-			exits[q.name.stem] = true
+		if (q.name.Failure || q.name.Exit) && !q.hold && q.loop == nil {
+			exits[q.name.Stem] = true
 		}
 	}
 	looping := map[*queue]group{}
 	for _, q := range v.queues {
-		if q.loop == nil || q.hold || q.dlq || exits[q.name.stem] || exits[""] {
+		if q.loop == nil || q.hold || q.dlq || exits[q.name.Stem] || exits[""] {
 			continue
 		}
 		if first := q.loop[0]; first == q || first.hold && first.hasTTL {

@@ -81,7 +81,7 @@ func (m *Map) Follow(settings SettingsOf, messages []Message, path ...string) []
 			messages = []Message{{Key: route.Key, AnyHeaders: true}}
 		}
 		var arrived []Message
-		for _, message := range messages {
+		for _, message := range ownNameLast(messages, path[0]) {
 			reached := m.Publish(route.Exchange, message)
 			if has(reached.Certain, b.To) || has(reached.Possible, b.To) {
 				arrived = append(arrived, message)
@@ -98,6 +98,26 @@ func (m *Map) Follow(settings SettingsOf, messages []Message, path ...string) []
 		}
 	}
 	return doubts[:min(1, len(doubts))]
+}
+
+// ownNameLast puts the keys that publishers use before the queue's name, which only replays use.
+func ownNameLast(messages []Message, queue string) []Message {
+	if at := slices.IndexFunc(messages, func(m Message) bool { return m.Key == queue }); at >= 0 {
+		return slices.Concat(messages[:at], messages[at+1:], messages[at:at+1])
+	}
+	return messages
+}
+
+// Strands reports whether dead letters of a queue that arrive somewhere now would reach no queue in another map.
+func (m *Map) Strands(after *Map, queue string, route Route) bool {
+	keys := []Key{{Text: route.Key}}
+	if route.KeepsKey {
+		keys = append(m.Keys(queue), Key{Text: queue})
+	}
+	return slices.ContainsFunc(keys, func(key Key) bool {
+		message := Message{Key: key.Text, AnyHeaders: true}
+		return !m.Publish(route.Exchange, message).Nowhere() && after.Publish(route.Exchange, message).Nowhere()
+	})
 }
 
 // outcome says why a message is not certain to reach a queue.
