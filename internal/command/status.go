@@ -57,7 +57,7 @@ in a dead-letter or parked queue need a human (redeliver dlq list counts them, a
 		},
 	}
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "draw it again and again, in place")
-	cmd.Flags().DurationVar(&interval, "interval", interval, "how often, with --watch")
+	cmd.Flags().Var((*durationFlag)(&interval), "interval", "how often, with --watch")
 	return a.connects(cmd)
 }
 

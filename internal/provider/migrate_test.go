@@ -602,7 +602,7 @@ func TestPlanOfAMigration(t *testing.T) {
 	expect(t, c.planFails(), `Whether queue "orders" is replaced or migrated`, "not known yet")
 
 	c.configure(b.provider + shovePair(`timeouts = { update = "0s" }`))
-	expect(t, c.planFails(), "A timeout of 0s is over before anything is done")
+	expect(t, c.planFails(), "A timeout of 0s is too short")
 }
 
 func TestPlansOfMigrationsShareTheirReads(t *testing.T) {

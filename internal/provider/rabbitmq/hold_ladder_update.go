@@ -76,10 +76,7 @@ func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequ
 		return
 	}
 	change := plan.change(&state, objects, tfutil.StringsOf(ctx, plan.IgnoreArguments))
-	limit, diags := plan.Timeouts.Update(ctx, defaultLadderTimeout+change.removedDelay)
-	if resp.Diagnostics.Append(diags...); diags.HasError() {
-		return
-	}
+	limit := tfutil.Timeout(plan.Timeouts, "update", defaultLadderTimeout+change.removedDelay)
 	old, err := r.objects(ctx, &state, nil)
 	if AddBrokerError(&resp.Diagnostics, "Invalid hold ladder", err); err != nil {
 		return

@@ -251,10 +251,7 @@ func (rt *Runtime) migrate(ctx context.Context, p migrationPlan, diags *diag.Dia
 	options.Replaced = func(ctx context.Context, made bool) error {
 		return rt.repairPolicies(ctx, p.vhost(), merge, made || options.AllowOverflow, queues)
 	}
-	limit, failed := p.plan.Timeouts.Update(ctx, defaultMigrationTimeout)
-	if diags.Append(failed...); failed.HasError() {
-		return nil
-	}
+	limit := tfutil.Timeout(p.plan.Timeouts, "update", defaultMigrationTimeout)
 	defer rt.Locks.Lock(tfutil.ObjectKey("queue", p.vhost(), p.queue.Name))()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -334,10 +331,7 @@ func (rt *Runtime) finishMigration(ctx context.Context, admin *rabbitmqadmin.Cli
 	if err != nil || !migrating {
 		return err
 	}
-	limit, failed := m.Timeouts.Delete(ctx, defaultMigrationTimeout)
-	if failed.HasError() {
-		return errors.New(failed[0].Detail())
-	}
+	limit := tfutil.Timeout(m.Timeouts, "delete", defaultMigrationTimeout)
 	defer rt.Locks.Lock(tfutil.ObjectKey("queue", vhost, name))()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -41,10 +40,7 @@ func (m *partModel) finished(ctx context.Context, address sqsadmin.Address, attr
 
 // createSQS makes a queue, or takes over the one that is there. made says that it is the resource's now, whatever else failed.
 func (rt *runtime) createSQS(ctx context.Context, place location, m *partModel, queue sqsadmin.Queue, resourceType string) (made bool, err error) {
-	ctx, cancel, err := withTimeout(ctx, m.Timeouts.Create)
-	if err != nil {
-		return false, err
-	}
+	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(m.Timeouts, "create", sqsTimeout))
 	defer cancel()
 	if m.AccessPolicy.IsNull() {
 		delete(queue.Attributes, sqstopology.AttrPolicy)
@@ -86,10 +82,7 @@ func (rt *runtime) updateSQS(ctx context.Context, place location, m *partModel, 
 	if err := place.refuseElsewhere(m.ARN.ValueString()); err != nil {
 		return err
 	}
-	ctx, cancel, err := withTimeout(ctx, m.Timeouts.Update)
-	if err != nil {
-		return err
-	}
+	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(m.Timeouts, "update", sqsTimeout))
 	defer cancel()
 	defer rt.Locks.Lock(sqsKey(queue.ARN))()
 	return place.client.Update(ctx, queue)
@@ -105,10 +98,7 @@ func (rt *runtime) deleteSQS(ctx context.Context, state *partModel, name string,
 	if err := place.refuseElsewhere(state.ARN.ValueString()); err != nil {
 		return err
 	}
-	ctx, cancel, err := withTimeout(ctx, state.Timeouts.Delete)
-	if err != nil {
-		return err
-	}
+	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(state.Timeouts, "delete", sqsTimeout))
 	defer cancel()
 	address := place.address(name)
 	defer rt.Locks.Lock(sqsKey(address.ARN))()
@@ -121,16 +111,6 @@ func (rt *runtime) deleteSQS(ctx context.Context, state *partModel, name string,
 	rt.ForgetCreated(sqsKey(address.ARN))
 	rt.gone.Add(address.ARN)
 	return nil
-}
-
-// withTimeout bounds an operation by what timeouts says of it.
-func withTimeout(ctx context.Context, of func(context.Context, time.Duration) (time.Duration, diag.Diagnostics)) (context.Context, context.CancelFunc, error) {
-	limit, diags := of(ctx, sqsTimeout)
-	if diags.HasError() {
-		return nil, nil, errors.New(diags[0].Detail())
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	return ctx, cancel, nil
 }
 
 // readSQS reads the queue that the state has and shows it there. found is false where it is gone, ok where nothing was read.

@@ -7,23 +7,38 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// TimeoutsAttribute is the framework's, which has no description and takes durations in which nothing can be done.
+// TimeoutsAttribute is the framework's attribute with a description and this provider's duration syntax. Read its
+// values with [Timeout].
 func TimeoutsAttribute(ctx context.Context, opts timeouts.Opts) schema.Attribute {
 	nested := timeouts.Attributes(ctx, opts).(schema.SingleNestedAttribute)
 	nested.MarkdownDescription = "How long operations may take, as durations such as `30m`."
 	for name, attribute := range nested.Attributes {
 		operation := attribute.(schema.StringAttribute)
-		operation.Validators = append(operation.Validators, positiveTimeout)
+		operation.Validators = []validator.String{positiveTimeout}
 		nested.Attributes[name] = operation
 	}
 	return nested
 }
 
 var positiveTimeout = textValidator{"longer than zero", "Invalid duration", func(text string) error {
-	if d, err := time.ParseDuration(text); err == nil && d <= 0 { // what is no duration the framework refuses
-		return fmt.Errorf("a timeout of %s is over before anything is done: use a longer one, or leave it out for the default", text)
+	d, err := topology.ParseGoDuration(text)
+	if err == nil && d <= 0 {
+		return fmt.Errorf("a timeout of %s is too short: use a positive duration, or omit it for the default", text)
 	}
-	return nil
+	return err
 }}
+
+// Timeout is the configured timeout of "create", "update" or "delete", or fallback if there is none.
+func Timeout(configured timeouts.Value, operation string, fallback time.Duration) time.Duration {
+	text, _ := configured.Attributes()[operation].(types.String)
+	if d, err := topology.ParseGoDuration(text.ValueString()); err == nil { // positiveTimeout has refused invalid text
+		return d
+	}
+	return fallback
+}
