@@ -1,6 +1,7 @@
 package redeliver
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -9,33 +10,39 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
-// Manifest is the document that a topic resource computes (its attribute
-// "manifest") and that a consumer binds to: which queue, what is retried after
-// which delays, where messages go that failed for good. It is read with
-// [LoadManifest], [ManifestFromEnv] or [ParseManifest], which validate it.
+// Manifest is the "manifest" attribute of a topic resource. It names the queue to consume, the retry policy, and the
+// queues for failed messages. [LoadManifest], [ManifestFromEnv] and [ParseManifest] read and validate it.
 //
-// It holds no secrets. The zero value is no manifest and is refused.
+// A manifest contains no secrets. The zero value is invalid.
 type Manifest struct {
 	text []byte
 	doc  topology.Manifest
 }
 
-// ParseManifest reads a manifest. A manifest of a version that is newer than
-// this library, a field it does not know, and one whose names or arguments were
-// edited by hand are refused. (The retry policy is no part of the fingerprint.)
+// ParseManifest reads a manifest of up to 8 MiB, in UTF-8 or UTF-16, with or without a byte order mark. It accepts the
+// output of "terraform output NAME" with -raw, with -json or with neither.
+//
+// It refuses a version that is newer than this library, unknown fields, and edited names or arguments. The fingerprint
+// does not cover the retry policy.
 func ParseManifest(text []byte) (Manifest, error) {
 	doc, err := brokers.All.Decode(text)
 	if err != nil {
 		return Manifest{}, err
 	}
-	return Manifest{text: append([]byte(nil), text...), doc: doc}, nil
+	text, err = topology.ManifestJSON(text)
+	return Manifest{text: bytes.Clone(text), doc: doc}, err
 }
 
-// LoadManifest reads the manifest in a file.
+// LoadManifest reads a manifest from a file. It accepts the same input as [ParseManifest].
 func LoadManifest(path string) (Manifest, error) {
-	text, err := os.ReadFile(path)
+	file, err := os.Open(path)
 	if err != nil {
-		return Manifest{}, fmt.Errorf("reading the manifest: %w; write the topic resource's manifest attribute to it", err)
+		return Manifest{}, fmt.Errorf("reading the manifest: %w; save the topic resource's manifest attribute to this file", err)
+	}
+	defer file.Close()
+	text, err := topology.ReadAtMost(file, topology.MaxManifestSize)
+	if err != nil {
+		return Manifest{}, fmt.Errorf("reading the manifest in %s: %w; %s", path, err, topology.HowToSaveManifest)
 	}
 	m, err := ParseManifest(text)
 	if err != nil {
@@ -67,12 +74,12 @@ func (m Manifest) VHost() string { return m.doc.VHost }
 // WorkQueue is the name of the queue that is consumed.
 func (m Manifest) WorkQueue() string { return m.doc.WorkQueue.Name }
 
-// Bytes is the manifest's text as it was read.
+// Bytes is the manifest's JSON as it was read, in UTF-8, without a byte order mark or Terraform's quoting.
 func (m Manifest) Bytes() []byte { return append([]byte(nil), m.text...) }
 
 // Contract is what the manifest says, for the other packages of this module: its
 // type is internal, and may change in any release. It is not to be modified.
 func (m Manifest) Contract() topology.Manifest { return m.doc }
 
-// ErrNoManifest is returned where a zero [Manifest] was used.
+// ErrNoManifest is returned if a zero [Manifest] was used.
 var ErrNoManifest = errors.New("there is no manifest: read one with redeliver.LoadManifest, ManifestFromEnv or ParseManifest")

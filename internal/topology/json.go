@@ -6,14 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
+	"unicode/utf8"
 )
 
-// maxJSONDepth bounds how deeply a document may nest; a manifest needs a handful.
+// maxJSONDepth is the nesting limit of [DecodeStrict].
 const maxJSONDepth = 100
 
-// DecodeStrict reads one JSON value and nothing after it, with numbers kept as
-// they are written. Unlike encoding/json it refuses an object that has a key
-// twice: which one counts would be up to the reader.
+var errTruncated = errors.New("the JSON ends too early")
+
+// DecodeStrict reads exactly one JSON value and keeps numbers as they are written. Unlike encoding/json, it refuses
+// duplicate keys, because readers disagree on which one counts.
 func DecodeStrict(text []byte) (any, error) {
 	dec := json.NewDecoder(bytes.NewReader(text))
 	dec.UseNumber()
@@ -22,14 +25,14 @@ func DecodeStrict(text []byte) (any, error) {
 		return nil, err
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("there is more text after its end")
+		return nil, errors.New("the JSON has more text after its end")
 	}
 	return value, nil
 }
 
 func decodeValue(dec *json.Decoder, depth int) (any, error) {
 	if depth > maxJSONDepth {
-		return nil, fmt.Errorf("it nests deeper than %d levels", maxJSONDepth)
+		return nil, fmt.Errorf("the JSON nests deeper than %d levels", maxJSONDepth)
 	}
 	token, err := nextToken(dec)
 	if err != nil {
@@ -56,7 +59,7 @@ func decodeValue(dec *json.Decoder, depth int) (any, error) {
 			}
 			name, _ := key.(string)
 			if _, twice := object[name]; twice {
-				return nil, fmt.Errorf("field %q is there twice", name)
+				return nil, fmt.Errorf("field %q appears twice", name)
 			}
 			if object[name], err = decodeValue(dec, depth+1); err != nil {
 				return nil, err
@@ -72,7 +75,33 @@ func decodeValue(dec *json.Decoder, depth int) (any, error) {
 func nextToken(dec *json.Decoder) (json.Token, error) {
 	token, err := dec.Token()
 	if errors.Is(err, io.EOF) {
-		return nil, errors.New("it ends too early")
+		return nil, errTruncated
 	}
 	return token, err
+}
+
+// CheckSyntax checks that text is one JSON value within the nesting limit of encoding/json. The error gives a position
+// and no excerpt, because the text there can be a secret.
+func CheckSyntax(text []byte) error {
+	var syntax *json.SyntaxError
+	if !errors.As(json.Unmarshal(text, new(struct{})), &syntax) {
+		return nil
+	}
+	at := Position(text, syntax.Offset)
+	switch message := syntax.Error(); {
+	case message == "unexpected end of JSON input":
+		return errTruncated
+	case strings.HasSuffix(message, "exceeded max depth"):
+		return fmt.Errorf("%s: the JSON nests deeper than 10,000 levels", at)
+	case strings.HasSuffix(message, "after top-level value"):
+		return fmt.Errorf("%s: the JSON has more text after its end", at)
+	}
+	return fmt.Errorf("%s: invalid JSON", at)
+}
+
+// Position names the line and column of the last of the first n bytes.
+func Position(text []byte, n int64) string {
+	before := text[:min(max(n-1, 0), int64(len(text)))]
+	line := before[bytes.LastIndexByte(before, '\n')+1:]
+	return fmt.Sprintf("line %d, column %d", bytes.Count(before, []byte("\n"))+1, utf8.RuneCount(line)+1)
 }

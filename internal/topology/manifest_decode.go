@@ -10,15 +10,22 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 )
 
-// Decode reads a manifest. A manifest of a newer version, a field that
-// is unknown, missing or there twice, and anything else that no topic resource
-// would have written are refused with the name of the field. White space, the
-// order of fields and how characters are escaped do not matter, so that a
-// manifest may pass through other JSON tools.
-func (b Brokers) Decode(text []byte) (Manifest, error) {
+// restoreManifest is the fix for a manifest that the provider would not have written.
+const restoreManifest = "if the manifest was edited by hand, export it from Terraform again"
+
+// Decode reads a manifest in any form that [ManifestJSON] accepts. It refuses a newer version, and names any field that
+// is unknown, missing, repeated or invalid. White space, field order and escaping do not matter, so a manifest may pass
+// through other JSON tools.
+func (b Brokers) Decode(raw []byte) (Manifest, error) {
+	text, err := ManifestJSON(raw)
+	if errors.As(err, new(TooLargeError)) {
+		err = fmt.Errorf("%w: %s", err, HowToSaveManifest)
+	}
+	if err != nil {
+		return Manifest{}, fmt.Errorf("manifest: %w", err)
+	}
 	tree, err := manifestTree(text)
 	if err != nil {
 		return Manifest{}, fmt.Errorf("manifest: %w", err)
@@ -27,15 +34,15 @@ func (b Brokers) Decode(text []byte) (Manifest, error) {
 	if err := json.Unmarshal(text, &m); err != nil {
 		var mistyped *json.UnmarshalTypeError
 		if errors.As(err, &mistyped) {
-			return Manifest{}, fmt.Errorf("manifest: field %q is a %s, which it cannot be; was it edited by hand?", mistyped.Field, mistyped.Value)
+			return Manifest{}, fmt.Errorf("manifest: field %q cannot be a JSON %s; %s", mistyped.Field, mistyped.Value, restoreManifest)
 		}
 		return Manifest{}, fmt.Errorf("manifest: %w", err)
 	}
 	broker, wrong := b.Find(m.Broker)
-	if wrong != nil && m.Broker != "" { // what else must be there depends on it
+	if wrong != nil && m.Broker != "" { // the required fields depend on the broker
 		return Manifest{}, fmt.Errorf("manifest of topic %q: %w", m.Topic, wrong)
 	}
-	// What was read is written again: a field that the reader passed over or filled in by itself shows as a difference.
+	// Encoding the result again reveals every field that encoding/json skipped or left at its zero value.
 	written, err := DecodeStrict(m.Encode())
 	if err == nil {
 		err = diffTrees("", tree, written)
@@ -52,61 +59,57 @@ func (b Brokers) Decode(text []byte) (Manifest, error) {
 	return m, nil
 }
 
-// manifestTree reads the text as a JSON object of a version that can be read.
+// manifestTree reads the text as a JSON object of a supported version.
 func manifestTree(text []byte) (map[string]any, error) {
 	if len(bytes.TrimSpace(text)) == 0 {
-		return nil, errors.New("it is empty; write the topic resource's manifest attribute to it")
+		return nil, errors.New("the input is empty; " + HowToSaveManifest)
 	}
-	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("<<")) {
-		return nil, errors.New("it is Terraform's way of showing a text, not the text; write it with: terraform output -raw NAME")
-	}
-	if !utf8.Valid(text) {
-		return nil, errors.New("it is not UTF-8; write the topic resource's manifest attribute to it as it is")
+	if err := CheckSyntax(text); err != nil {
+		return nil, fmt.Errorf("%w; %s", err, HowToSaveManifest)
 	}
 	value, err := DecodeStrict(text)
 	if err != nil {
-		return nil, fmt.Errorf("it is not a manifest in JSON: %w", err)
-	}
-	if _, encoded := value.(string); encoded {
-		return nil, errors.New("it is a JSON string and not an object: the manifest attribute is JSON already and was encoded once more; write it as it is")
+		return nil, fmt.Errorf("%w; %s", err, HowToSaveManifest)
 	}
 	tree, ok := value.(map[string]any)
 	if !ok {
-		return nil, fmt.Errorf("it is %s and not an object; write the topic resource's manifest attribute to it", KindOf(value))
+		return nil, fmt.Errorf("the input is %s and not an object; %s", KindOf(value), HowToSaveManifest)
+	}
+	if tree["terraform_version"] != nil || tree["format_version"] != nil {
+		return nil, errors.New("the input is a Terraform state or plan, not one manifest; " + HowToSaveManifest)
 	}
 	number, ok := tree["version"].(json.Number)
 	if !ok {
-		return nil, errors.New("it has no version; is it the manifest attribute of a topic resource?")
+		return nil, errors.New("the input has no version number; " + HowToSaveManifest)
 	}
 	version, err := strconv.ParseInt(number.String(), 10, 64)
 	switch {
 	case err != nil || version < 1:
-		return nil, fmt.Errorf("its version is %s and versions are whole numbers from 1; is it the manifest attribute of a topic resource?", number)
+		return nil, fmt.Errorf("the version is %s, but versions are whole numbers from 1; %s", number, HowToSaveManifest)
 	case version > ManifestVersion:
-		return nil, fmt.Errorf("it has version %d and this library reads up to %d; upgrade the library, or pin the provider to a release that writes version %d",
+		return nil, fmt.Errorf("version %d is too new: this library reads up to %d; upgrade the library, or pin the provider to a release that writes version %d",
 			version, ManifestVersion, ManifestVersion)
 	}
 	return tree, nil
 }
 
-// diffTrees names the first field in which the text that was read is not what
-// a topic resource would have written. path is the field's, with a dot at its end.
+// diffTrees names the first field that differs between the input and its encoding. path is empty or ends with a dot.
 func diffTrees(path string, read, written any) error {
 	switch want := written.(type) {
 	case map[string]any:
 		got, ok := read.(map[string]any)
 		if !ok {
-			return fmt.Errorf("field %q is %s and must be an object", strings.TrimSuffix(path, "."), KindOf(read))
+			return fmt.Errorf("field %q is %s and must be an object; %s", strings.TrimSuffix(path, "."), KindOf(read), restoreManifest)
 		}
 		for _, key := range slices.Sorted(maps.Keys(got)) {
 			if _, known := want[key]; !known {
-				return fmt.Errorf("field %q is unknown in version %d; was it edited by hand, or written by a newer provider?", path+key, ManifestVersion)
+				return fmt.Errorf("field %q is unknown in version %d; remove it, or upgrade the library if a newer provider wrote it", path+key, ManifestVersion)
 			}
 		}
 		for _, key := range slices.Sorted(maps.Keys(want)) {
 			value, present := got[key]
 			if !present {
-				return fmt.Errorf("field %q is missing; was it edited by hand?", path+key)
+				return fmt.Errorf("field %q is missing; %s", path+key, restoreManifest)
 			}
 			if err := diffTrees(path+key+".", value, want[key]); err != nil {
 				return err
@@ -116,7 +119,7 @@ func diffTrees(path string, read, written any) error {
 	case []any:
 		got, ok := read.([]any)
 		if !ok || len(got) != len(want) {
-			return fmt.Errorf("field %q is %s and must be a list", strings.TrimSuffix(path, "."), KindOf(read))
+			return fmt.Errorf("field %q is %s and must be a list; %s", strings.TrimSuffix(path, "."), KindOf(read), restoreManifest)
 		}
 		for i := range want {
 			if err := diffTrees(fmt.Sprintf("%s[%d].", strings.TrimSuffix(path, "."), i), got[i], want[i]); err != nil {
@@ -126,13 +129,13 @@ func diffTrees(path string, read, written any) error {
 		return nil
 	default:
 		if got, want := CanonicalValue(read), CanonicalValue(written); got != want {
-			return fmt.Errorf("field %q is %s and a topic resource would have written %s; was it edited by hand?", strings.TrimSuffix(path, "."), got, want)
+			return fmt.Errorf("field %q is %s, but the provider would have written %s; %s", strings.TrimSuffix(path, "."), got, want, restoreManifest)
 		}
 		return nil
 	}
 }
 
-// KindOf says what a JSON value is.
+// KindOf names the type of a JSON value.
 func KindOf(value any) string {
 	switch value.(type) {
 	case nil:
@@ -156,10 +159,10 @@ func (m Manifest) validate(broker Broker) error {
 		return err
 	}
 	if m.Convention == "" || m.Topic == "" {
-		return fmt.Errorf("topic %q and convention %q: one of them is empty", m.Topic, m.Convention)
+		return fmt.Errorf("topic %q and convention %q must not be empty; %s", m.Topic, m.Convention, restoreManifest)
 	}
 	if m.Fingerprint != m.Digest() {
-		return errors.New("its fingerprint does not match its content: it was edited after the provider wrote it; take the topic resource's manifest attribute as it is")
+		return errors.New("the fingerprint does not match the content; " + restoreManifest)
 	}
 	return errors.Join(broker.Validate(m), m.Retry.validate(m), m.validateModes())
 }
@@ -174,21 +177,22 @@ func (r ManifestRetry) validate(m Manifest) error {
 	}
 	switch {
 	case !slices.Contains(Strategies(), r.Strategy):
-		return fmt.Errorf("retry.strategy %q is not known: use one of %s", r.Strategy, QuotedList(Strategies()))
+		return fmt.Errorf("retry.strategy %q is unknown: use one of %s", r.Strategy, QuotedList(Strategies()))
 	case r.MaxRetries < 0:
-		return fmt.Errorf("retry.max_retries %d is negative", r.MaxRetries)
+		return fmt.Errorf("retry.max_retries %d is negative: use 0 or more", r.MaxRetries)
 	case r.MaxRetries > 0 && len(r.Delays) == 0 && r.Strategy != BrokerDelayed:
-		return fmt.Errorf("retry: %d retries with no delays is no policy", r.MaxRetries)
+		return fmt.Errorf("retry has %d retries with no delays: add retry.delays", r.MaxRetries)
 	case (r.Strategy == BrokerDelayed) != (r.DelayMin > 0) || r.DelayMax < r.DelayMin || r.DelayMin == 0 && r.DelayMax > 0:
-		return fmt.Errorf("retry.delay_min %s and delay_max %s are no waits of the %s strategy", r.DelayMin, r.DelayMax, r.Strategy)
+		return fmt.Errorf("retry.delay_min %s and delay_max %s are invalid for the %s strategy: set both only for %s, with 0s < delay_min <= delay_max",
+			r.DelayMin, r.DelayMax, r.Strategy, BrokerDelayed)
 	case (r.Strategy == Hybrid) != (r.HoldFrom > 0):
-		return fmt.Errorf("retry.hold_from %s is no border of the %s strategy", r.HoldFrom, r.Strategy)
+		return fmt.Errorf("retry.hold_from %s is invalid for the %s strategy: set it above 0s for %s, and omit it otherwise", r.HoldFrom, r.Strategy, Hybrid)
 	case !(r.Jitter >= 0 && r.Jitter < 1):
-		return fmt.Errorf("retry.jitter %v is not from 0 to below 1", r.Jitter)
+		return fmt.Errorf("retry.jitter %v is out of range: use at least 0 and less than 1", r.Jitter)
 	case r.ConsumerTimeout <= 0:
-		return fmt.Errorf("retry.consumer_timeout %s is not positive", r.ConsumerTimeout)
+		return fmt.Errorf("retry.consumer_timeout %s is too short: use more than 0s", r.ConsumerTimeout)
 	case (r.Strategy == Republish || r.Strategy == Hybrid) && r.MaxRetries > 0 && len(m.HoldQueues) == 0:
-		return fmt.Errorf("retry.strategy %q waits in hold queues and there are none", r.Strategy)
+		return fmt.Errorf("retry.strategy %q needs hold queues, but there are none: set the topic's hold_queues", r.Strategy)
 	case r.Strategy == DeadLetterLoop && (m.Convention != Custom || len(m.HoldQueues) != 1 || m.DeadLetter != nil && m.Final != FinalPublish):
 		return fmt.Errorf("retry.strategy %q needs the %s convention, one hold queue, and dead letters that are published", r.Strategy, Custom)
 	}
@@ -198,13 +202,13 @@ func (r ManifestRetry) validate(m Manifest) error {
 func (m Manifest) validateModes() error {
 	switch {
 	case m.Park != ParkReject && m.Park != ParkPublish:
-		return fmt.Errorf("park %q is not known: use %q or %q", m.Park, ParkReject, ParkPublish)
+		return fmt.Errorf("park %q is unknown: use %q or %q", m.Park, ParkReject, ParkPublish)
 	case m.Final != FinalBroker && m.Final != FinalPublish:
-		return fmt.Errorf("final %q is not known: use %q or %q", m.Final, FinalBroker, FinalPublish)
+		return fmt.Errorf("final %q is unknown: use %q or %q", m.Final, FinalBroker, FinalPublish)
 	case m.Park == ParkPublish && m.Parked == nil:
-		return fmt.Errorf("park = %q without a parked queue", m.Park)
+		return fmt.Errorf("park = %q needs a parked queue: set the topic's parked_queue", m.Park)
 	case m.Final == FinalPublish && m.DeadLetter == nil:
-		return fmt.Errorf("final = %q without a dead-letter queue", m.Final)
+		return fmt.Errorf("final = %q needs a dead-letter queue: set the topic's dead_letter_queue", m.Final)
 	}
 	return nil
 }

@@ -116,7 +116,7 @@ func TestParseCanonicalRefuses(t *testing.T) {
 		"":                     "ends too early",
 		"5000 6000":            "more text after its end",
 		"[1,]":                 "invalid character",
-		`{"a":1,"a":2}`:        `"a" is there twice`,
+		`{"a":1,"a":2}`:        `"a" appears twice`,
 		`{"a":1`:               "ends too early",
 		"[1":                   "ends too early",
 		`{"a"}`:                "invalid character",

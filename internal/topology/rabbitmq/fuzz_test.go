@@ -14,7 +14,7 @@ import (
 
 // Whatever is read as a duration is written in one form, which reads as the same.
 func FuzzParseDuration(f *testing.F) {
-	for _, seed := range []string{"", "0s", "500ms", "5s", "2m", "1h30m", "1d", "1d2h3m4s5ms", "90s", "007s", "-5s", "5", "s", "1s1s", "5µs", "106751d23h47m16s854ms", "9223372036854775807ms"} {
+	for _, seed := range []string{"", "0s", "500ms", "5s", "2m", "1h30m", "1d", "1d2h3m4s5ms", "90s", "007s", "-5s", "5", "s", "1s1s", "5µs", "106751d23h47m16s854ms", "9223372036854775807ms", "1.5 S", "P1DT5M", "00:05:00"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
@@ -45,7 +45,7 @@ func FuzzDecodeManifest(f *testing.F) {
 			f.Add(m.Encode())
 		}
 	}
-	for _, seed := range []string{"", "{}", "null", `{"version":1}`, `{"version":2}`, `"{}"`, `{"version":1,"parked":null}`, `[1]`, `{"version":1e0}`} {
+	for _, seed := range []string{"", "{}", "null", `{"version":1}`, `{"version":2}`, `"{}"`, `{"version":1,"parked":null}`, `[1]`, `{"version":1e0}`, "<<EOT\n{}\n\nEOT\n", "\xff\xfe{\x00}\x00"} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {

@@ -131,8 +131,8 @@ func TestDecodeSQSManifestRefusesImpossible(t *testing.T) {
 		"no redrive":    {func(m *topology.Manifest) { delete(m.WorkQueue.Attributes, AttrRedrivePolicy) }, []string{"redrive policy does not lead to"}},
 		"redrive":       {func(m *topology.Manifest) { m.WorkQueue.Attributes[AttrRedrivePolicy] = "{}" }, []string{"redrive policy does not lead to"}},
 		"to nobody":     {func(m *topology.Manifest) { m.DeadLetter, m.Final = nil, topology.FinalBroker }, []string{"a redrive policy and no dead-letter queue"}},
-		"no dead end":   {func(m *topology.Manifest) { m.DeadLetter = nil; delete(m.WorkQueue.Attributes, AttrRedrivePolicy) }, []string{`final = "publish" without a dead-letter queue`}},
-		"park":          {func(m *topology.Manifest) { m.Parked = nil }, []string{`park = "publish" without a parked queue`}},
+		"no dead end":   {func(m *topology.Manifest) { m.DeadLetter = nil; delete(m.WorkQueue.Attributes, AttrRedrivePolicy) }, []string{`final = "publish" needs a dead-letter queue`}},
+		"park":          {func(m *topology.Manifest) { m.Parked = nil }, []string{`park = "publish" needs a parked queue`}},
 		"no topic":      {func(m *topology.Manifest) { m.Topic = "" }, []string{`topic ""`}},
 	} {
 		t.Run(name, func(t *testing.T) {

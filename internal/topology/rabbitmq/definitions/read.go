@@ -6,17 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"unicode/utf8"
+	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // MaxSize is the size limit of a definitions file in bytes.
 const MaxSize = 128 << 20
 
-// Read reads a definitions file and returns its vhosts, sorted by name. The file is JSON in UTF-8, or in UTF-16 with a
-// byte order mark. It covers one vhost or all. Unknown keys are ignored.
+// Read reads a definitions file and returns its vhosts, sorted by name. The file is JSON in UTF-8 or UTF-16.
+// It covers one vhost or all. Unknown keys are ignored.
 func Read(r io.Reader) ([]Snapshot, error) {
 	text, err := readText(r, MaxSize)
 	if err != nil {
@@ -36,15 +35,15 @@ const howToExport = `export the definitions with "rabbitmqctl export_definitions
 
 // readText returns the input as UTF-8 without a byte order mark.
 func readText(r io.Reader, limit int) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
+	text, err := topology.ReadAtMost(r, limit)
+	if errors.As(err, new(topology.TooLargeError)) {
+		return nil, fmt.Errorf("%w: export one vhost at a time", err)
+	}
+	if err == nil {
+		text, err = topology.DecodeText(text)
+	}
 	if err != nil {
 		return nil, err
-	}
-	if len(text) > limit {
-		return nil, fmt.Errorf("the file is larger than %d MiB: export one vhost at a time", limit>>20)
-	}
-	if text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), text); err != nil || !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 {
-		return nil, errors.New("the file is not UTF-8 or UTF-16 text: save it as UTF-8")
 	}
 	if len(bytes.TrimSpace(text)) == 0 {
 		return nil, errors.New("the file is empty: " + howToExport)
@@ -59,19 +58,14 @@ func explain(text []byte, err error) error {
 	switch {
 	case errors.As(err, &syntax) && syntax.Offset >= int64(len(text)) && syntax.Error() == "unexpected end of JSON input":
 		return errors.New("the JSON ends too early: add the missing bracket or quote, or export the file again")
+	case errors.As(err, &syntax) && strings.HasSuffix(syntax.Error(), "exceeded max depth"):
+		return fmt.Errorf("%w: %s", topology.CheckSyntax(text), howToExport)
 	case errors.As(err, &syntax):
-		return fmt.Errorf("%s: invalid JSON: check quotes and commas, and remove comments", position(text, syntax.Offset))
+		return fmt.Errorf("%s: invalid JSON: check quotes and commas, and remove comments", topology.Position(text, syntax.Offset))
 	case errors.As(err, &mismatch) && mismatch.Field == "":
 		return errors.New("the file is not a JSON object: " + howToExport)
 	case errors.As(err, &mismatch):
-		return fmt.Errorf("%s: %q cannot be a JSON %s: compare it with an exported file", position(text, mismatch.Offset), mismatch.Field, mismatch.Value)
+		return fmt.Errorf("%s: %q cannot be a JSON %s: compare it with an exported file", topology.Position(text, mismatch.Offset), mismatch.Field, mismatch.Value)
 	}
 	return err
-}
-
-// position names the place of the last of the first n bytes.
-func position(text []byte, n int64) string {
-	before := text[:min(max(n-1, 0), int64(len(text)))]
-	line := before[bytes.LastIndexByte(before, '\n')+1:]
-	return fmt.Sprintf("line %d, column %d", bytes.Count(before, []byte("\n"))+1, utf8.RuneCount(line)+1)
 }
