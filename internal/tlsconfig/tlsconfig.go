@@ -3,10 +3,12 @@
 package tlsconfig
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 )
@@ -82,7 +84,7 @@ func read(part Part, text string) ([]byte, error) {
 	if strings.ContainsAny(text, "\r\n") {
 		return nil, &Error{part, errors.New("it is neither PEM text (there is no -----BEGIN in it) nor a file's name")}
 	}
-	content, err := os.ReadFile(text)
+	content, err := readFile(text)
 	var failed *os.PathError
 	if part == Key && errors.As(err, &failed) {
 		err = failed.Err // the name may be a key without its PEM frame
@@ -91,4 +93,21 @@ func read(part Part, text string) ([]byte, error) {
 		return nil, &Error{part, fmt.Errorf("it is not PEM text and cannot be read as a file: %w", err)}
 	}
 	return content, nil
+}
+
+// maxFileSize is the size limit of a PEM file in bytes.
+const maxFileSize = 8 << 20
+
+// readFile reads a PEM file and drops its byte order mark, which would hide the first block.
+func readFile(name string) ([]byte, error) {
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	content, err := io.ReadAll(io.LimitReader(file, maxFileSize+1))
+	if len(content) > maxFileSize {
+		return nil, fmt.Errorf("the file is larger than %d MiB: check the path", maxFileSize>>20)
+	}
+	return bytes.TrimPrefix(content, []byte("\ufeff")), err
 }

@@ -172,15 +172,26 @@ func (s Settings) Read() (rabbitmqadmin.Config, []*rabbitmqadmin.SettingError) {
 // AuthMechanisms are those that can be chosen for AMQP; the first is the default.
 func AuthMechanisms() []string { return []string{"PLAIN", "EXTERNAL"} }
 
+// maxSecretSize is the size limit of a password or token file in bytes.
+const maxSecretSize = 1 << 20
+
 // ReadSecret reads a secret from a file. The error leaves out the file's name, which may be a secret in the wrong place.
 func ReadSecret(name string) (string, error) {
-	content, err := os.ReadFile(name)
+	var content []byte
+	file, err := os.Open(name)
+	if err == nil {
+		defer file.Close()
+		content, err = topology.ReadAtMost(file, maxSecretSize)
+	}
 	var failed *os.PathError
 	if errors.As(err, &failed) {
 		err = failed.Err
 	}
 	if err != nil {
 		return "", fmt.Errorf("the file cannot be read: %w", err)
+	}
+	if text, err := topology.DecodeText(content); err == nil { // a password need not be text
+		content = text
 	}
 	return strings.TrimRight(string(content), "\r\n"), nil
 }
