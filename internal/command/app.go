@@ -41,7 +41,9 @@ type app struct {
 	// understood: the command line says something that can be done.
 	understood bool
 	// read: standard input was read, which is possible once.
-	read     bool
+	read bool
+	// topic is the value of --topic.
+	topic    string
 	coloured bool
 	conn     connection
 	brokers  *brokers.Brokers // nil until the command line is understood

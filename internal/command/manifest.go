@@ -21,7 +21,7 @@ func (a *app) manifestCommand() *cobra.Command {
 		Example: "  redeliver manifest show orders.json\n  redeliver manifest validate manifests/*.json\n  redeliver manifest diff before.json after.json",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return usagef("there is no command %q of manifest", args[0])
+				return usagef("unknown command %q: use show, validate or diff", args[0])
 			}
 			return nil
 		},
@@ -33,8 +33,9 @@ func (a *app) manifestCommand() *cobra.Command {
 
 func (a *app) showCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "show MANIFEST...", Short: "Show what a manifest says",
-		Long:    "Show prints a manifest for people: queues with their arguments, exchanges, bindings and the retry policy. As JSON it is the manifest itself.",
+		Use: "show MANIFEST...", Short: "Show the contents of manifests",
+		Long: `Show prints each manifest's queues, arguments, exchanges, bindings and retry policy.
+With --output json it prints the manifest itself, or a list if there are several.`,
 		Example: "  redeliver manifest show orders.json",
 		Args:    manifestArgs(1, 0),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -64,7 +65,7 @@ func (a *app) printManifest(m topology.Manifest) {
 	about := table{indent: "  "}
 	line := func(name, text string) { about.add(cell{name, dim}, cell{text: shown(text)}) }
 	if len(m.Retry.Delays) > 0 {
-		line("delays", joined(m.Retry.Delays))
+		line("delays", topology.JoinDurations(m.Retry.Delays))
 	}
 	if m.Retry.DelayMin > 0 {
 		line("delays", fmt.Sprintf("%s per retry, at most %s", m.Retry.DelayMin, m.Retry.DelayMax))
@@ -113,37 +114,35 @@ func attributesText(q topology.ManifestQueue) string {
 	return strings.Join(out, " ")
 }
 
-func joined(delays []topology.Duration) string {
-	texts := make([]string, len(delays))
-	for i, d := range delays {
-		texts[i] = d.String()
-	}
-	return strings.Join(texts, ", ")
-}
-
 func (a *app) validateCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "validate MANIFEST...", Short: "Check that manifests are what a topic resource writes",
-		Long: `Validate reads manifests as a consumer does: one of a newer version, with a field that is unknown, missing or edited by hand is refused,
-with the name of the field. The exit code is 1 where any is, and 2 where a file cannot be read.`,
-		Example: "  redeliver manifest validate manifests/*.json",
+		Use: "validate MANIFEST...", Short: "Check that manifests are valid",
+		Long: `Validate checks manifests as a consumer does. It reports a version that is too new, a field that is
+unknown or missing, and edited names or arguments.
+
+A file can be one manifest, a state file, or the output of "terraform output" or
+"terraform show -json". Validate lists every manifest in it.
+
+The exit code is 1 if a manifest is invalid, and 2 if a file cannot be read or is too large.`,
+		Example: "  redeliver manifest validate manifests/*.json\n  terraform show -json | redeliver manifest validate -",
 		Args:    manifestArgs(1, 0),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			type verdict struct {
-				File  string `json:"file"`
-				Topic string `json:"topic,omitempty"`
-				Valid bool   `json:"valid"`
-				Error string `json:"error,omitempty"`
+				File    string `json:"file"`
+				Address string `json:"address,omitempty"`
+				Topic   string `json:"topic,omitempty"`
+				Valid   bool   `json:"valid"`
+				Error   string `json:"error,omitempty"`
 			}
-			verdicts := make([]verdict, len(args))
+			found, err := a.sources(cmd.Context(), args...)
+			if err != nil {
+				return err
+			}
+			verdicts := make([]verdict, len(found))
 			valid := true
-			for i, name := range args {
-				text, err := a.readFile(cmd.Context(), name)
-				if err != nil {
-					return err
-				}
-				m, err := brokers.All.Decode(text)
-				verdicts[i] = verdict{File: fileName(name), Topic: m.Topic, Valid: err == nil}
+			for i, s := range found {
+				m, err := s.decode()
+				verdicts[i] = verdict{File: s.file, Address: s.address, Topic: m.Topic, Valid: err == nil}
 				if err != nil {
 					verdicts[i].Error = err.Error()
 					valid = false
@@ -154,11 +153,11 @@ with the name of the field. The exit code is 1 where any is, and 2 where a file 
 					return err
 				}
 			} else {
-				for _, v := range verdicts {
+				for i, v := range verdicts {
 					if v.Valid {
-						a.printf("%s: %s, topic %s\n", shown(v.File), a.styled(good, "valid"), shown(v.Topic))
+						a.printf("%s: %s, topic %s\n", shown(found[i].name()), a.styled(good, "valid"), shown(v.Topic))
 					} else {
-						a.printf("%s: %s: %s\n", shown(v.File), a.styled(bad, "invalid"), shown(v.Error))
+						a.printf("%s: %s: %s\n", shown(found[i].name()), a.styled(bad, "invalid"), shown(v.Error))
 					}
 				}
 			}
@@ -172,26 +171,30 @@ with the name of the field. The exit code is 1 where any is, and 2 where a file 
 
 func (a *app) diffCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "diff OLD NEW", Short: "Compare two manifests",
-		Long: `Diff says in what two manifests differ: objects that are only in one, arguments of queues that are in both with what the change means for
-messages, and everything else field by field. The exit code is 1 where they differ.
+		Use: "diff OLD_MANIFEST NEW_MANIFEST", Short: "Compare two manifests",
+		Long: `Diff lists added and removed objects, changed queue arguments with their effect on messages, and all
+other changed fields. The exit code is 1 if the manifests differ.
 
 If consumers need the new manifest, diff says when to redeploy them. In JSON this is the last entry:
 "what" is "redeploy", and "new" is "after_apply", "before_apply" or "stop_first".`,
 		Example: "  redeliver manifest diff before.json after.json",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 2 {
-				return usagef("%d arguments are given and two manifests are expected", len(args))
+				return usagef("diff needs two manifests, but got %d: name the old one and the new one", len(args))
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			manifests, err := a.manifests(cmd.Context(), args)
+			before, err := a.manifest(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			changes := changesBetween(manifests[0], manifests[1])
-			redeploy := brokers.All.Redeploy(manifests[0], manifests[1])
+			after, err := a.manifest(cmd.Context(), args[1])
+			if err != nil {
+				return err
+			}
+			changes := changesBetween(before, after)
+			redeploy := brokers.All.Redeploy(before, after)
 			needed := redeploy.Order != topology.RedeployNotNeeded
 			if a.json() {
 				if needed {

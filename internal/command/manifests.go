@@ -1,71 +1,213 @@
 package command
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
-// readFile reads a file that an argument names; - is standard input.
-func (a *app) readFile(ctx context.Context, name string) ([]byte, error) {
-	var text []byte
-	var err error
-	switch {
-	case name != "-":
-		if text, err = os.ReadFile(name); err != nil {
-			return nil, fmt.Errorf("reading the manifest: %w", err)
-		}
-	case a.read:
-		return nil, usagef("- names standard input, which can be read once, and it is given twice: name a file for all manifests but one")
-	case a.std.In != nil:
-		a.read = true
-		if text, err = ops.Await(ctx, func() ([]byte, error) { return io.ReadAll(a.std.In) }); err != nil {
-			return nil, fmt.Errorf("reading standard input: %w", err)
-		}
+// maxStateSize is the size limit of Terraform's JSON in bytes.
+const maxStateSize = 128 << 20
+
+// maxListed is the number of manifests that an error lists.
+const maxListed = 20
+
+// addTopicFlag adds --topic to every command that takes manifests as arguments.
+func (a *app) addTopicFlag(cmd *cobra.Command) {
+	if strings.Contains(cmd.Use, "MANIFEST") {
+		cmd.Flags().StringVar(&a.topic, "topic", "", "select a manifest by topic `name` or Terraform address")
 	}
-	if mark := slices.IndexFunc(byteOrderMarks, func(mark string) bool { return strings.HasPrefix(string(text), mark) }); mark >= 0 {
-		return nil, fmt.Errorf("reading the manifest: %s begins with a byte order mark, which JSON has not, and which consumers refuse too: write it as UTF-8 without one "+
-			"(Windows PowerShell: terraform output -raw NAME | Out-File -Encoding ascii FILE, or use cmd.exe or PowerShell 7)", fileName(name))
+	for _, child := range cmd.Commands() {
+		a.addTopicFlag(child)
 	}
-	return text, nil
 }
 
-// byteOrderMarks are those of UTF-8 and UTF-16.
-var byteOrderMarks = []string{"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"}
-
-// manifest reads one manifest.
+// manifest reads the one manifest that a file has, or that --topic selects in it.
 func (a *app) manifest(ctx context.Context, name string) (topology.Manifest, error) {
-	text, err := a.readFile(ctx, name)
+	found, err := a.sources(ctx, name)
 	if err != nil {
 		return topology.Manifest{}, err
 	}
-	m, err := brokers.All.Decode(text)
-	if err != nil {
-		return topology.Manifest{}, fmt.Errorf("%s: %w", fileName(name), err)
+	if len(found) > 1 {
+		return topology.Manifest{}, usagef("%s has %d manifests, but this command needs one: pass one of these names or addresses to --topic:%s",
+			fileName(name), len(found), listSources(found))
 	}
-	return m, nil
+	return found[0].manifest()
 }
 
-// manifests reads all that are named.
+// manifests reads all manifests in the files, or those that --topic selects.
 func (a *app) manifests(ctx context.Context, names []string) ([]topology.Manifest, error) {
-	out := make([]topology.Manifest, len(names))
-	for i, name := range names {
-		var err error
-		if out[i], err = a.manifest(ctx, name); err != nil {
+	found, err := a.sources(ctx, names...)
+	if err != nil {
+		return nil, err
+	}
+	out := make([]topology.Manifest, len(found))
+	for i, s := range found {
+		if out[i], err = s.manifest(); err != nil {
 			return nil, err
 		}
 	}
 	return out, nil
 }
 
-// fileName is how messages call an argument.
+// sources reads the files and applies --topic. The result is never empty. A manifest that a file has twice, as a
+// resource and as an output for example, is returned once.
+func (a *app) sources(ctx context.Context, names ...string) ([]source, error) {
+	var all, selected []source
+	for _, name := range names {
+		raw, err := a.readFile(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		found, err := findManifests(raw)
+		if err != nil {
+			found = []source{{err: err}}
+		}
+		for i := range found {
+			found[i].file = fileName(name)
+		}
+		all = append(all, distinct(found)...)
+		selected = append(selected, distinct(slices.DeleteFunc(found, func(s source) bool { return !s.matches(a.topic) }))...)
+	}
+	if len(selected) == 0 {
+		return nil, usagef("--topic %q matches no manifest: use one of these names or addresses:%s", a.topic, listSources(all))
+	}
+	return selected, nil
+}
+
+// readFile reads the file that an argument names; - is standard input.
+func (a *app) readFile(ctx context.Context, name string) ([]byte, error) {
+	if name == "-" {
+		if a.read {
+			return nil, usagef("standard input (-) is given twice, but can be read only once: use files for the other manifests")
+		}
+		a.read = true
+	}
+	raw, err := ops.Await(ctx, func() ([]byte, error) {
+		if name == "-" {
+			return readLimited(a.std.In)
+		}
+		file, err := os.Open(name)
+		if err != nil {
+			return nil, err
+		}
+		defer file.Close()
+		return readLimited(file)
+	})
+	if errors.As(err, new(topology.TooLargeError)) {
+		err = fmt.Errorf("%w: %s", err, topology.HowToSaveManifest)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading %s: %w", fileName(name), err)
+	}
+	return raw, nil
+}
+
+// readLimited allows the size of a state only if the input starts like a long JSON document.
+func readLimited(r io.Reader) ([]byte, error) {
+	const headSize = 4096
+	head, err := io.ReadAll(io.LimitReader(r, headSize))
+	if err != nil || len(head) < headSize {
+		return head, err
+	}
+	err = json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(head, []byte("\ufeff")))).Decode(new(jsonKind))
+	limit, utf16 := topology.MaxManifestSize, slices.Contains(head, 0)
+	if startsAsJSON(head) && (utf16 || errors.Is(err, io.ErrUnexpectedEOF)) {
+		limit = maxStateSize
+	}
+	return topology.ReadAtMost(io.MultiReader(bytes.NewReader(head), r), limit)
+}
+
+func (s source) decode() (topology.Manifest, error) {
+	if s.err != nil {
+		return topology.Manifest{}, s.err
+	}
+	return brokers.All.Decode(s.text)
+}
+
+// manifest is decode with the file and address in the error.
+func (s source) manifest() (topology.Manifest, error) {
+	m, err := s.decode()
+	if err != nil {
+		return m, fmt.Errorf("%s: %w", shown(s.name()), err)
+	}
+	return m, nil
+}
+
+func (s source) name() string {
+	if s.address == "" {
+		return s.file
+	}
+	return s.file + ": " + s.address
+}
+
+// topic is the topic's name, even if the manifest is invalid. It is empty if the manifest has none.
+func (s source) topic() string {
+	var m struct {
+		Topic string `json:"topic"`
+	}
+	text, _ := topology.ManifestJSON(s.text)
+	_ = json.Unmarshal(text, &m)
+	return m.Topic
+}
+
+// matches reports whether --topic selects s. An unreadable file always matches, so that its error is reported.
+func (s source) matches(selector string) bool {
+	if selector == "" || selector == s.address {
+		return true
+	}
+	topic := s.topic()
+	return topic == selector || topic == "" && s.address == ""
+}
+
+// distinct drops every valid manifest that equals an earlier one.
+func distinct(sources []source) []source {
+	if len(sources) < 2 {
+		return sources
+	}
+	seen := map[string]bool{}
+	return slices.DeleteFunc(slices.Clone(sources), func(s source) bool {
+		m, err := s.decode()
+		if err != nil {
+			return false
+		}
+		key := string(m.Encode())
+		duplicate := seen[key]
+		seen[key] = true
+		return duplicate
+	})
+}
+
+// listSources lists the values that --topic accepts, one manifest per line.
+func listSources(sources []source) string {
+	var list strings.Builder
+	for i, s := range sources {
+		if i == maxListed {
+			fmt.Fprintf(&list, "\n  and %d more; \"redeliver manifest validate\" lists them all", len(sources)-i)
+			break
+		}
+		about := s.topic()
+		if m, err := s.decode(); err == nil {
+			about += " (" + brokers.All.Location(m) + ")"
+		}
+		list.WriteString("\n  " + shown(strings.TrimSpace(about+"  "+s.address)))
+	}
+	return list.String()
+}
+
+// fileName is an argument's name in messages.
 func fileName(name string) string {
 	if name == "-" {
 		return "standard input"

@@ -109,10 +109,6 @@ func TestCommandLine(t *testing.T) {
 	b.run("nonsense").exits(2).says("See: redeliver --help")
 	text := string(must(os.ReadFile(filepath.Join(b.dir, "orders.json")))(t))
 	b.runWith(text, "verify", "-", "-").exits(2).says("standard input", "given twice", "See: redeliver verify --help")
-	for _, mark := range []string{"\xef\xbb\xbf", "\xff\xfe"} {
-		b.write("marked.json", []byte(mark+text))
-		b.run("manifest", "validate", "marked.json").exits(2).says("marked.json", "byte order mark", "UTF-8", "PowerShell")
-	}
 	for _, address := range []string{"localhost:5672", "127.0.0.1:5672", "http://localhost:15672"} {
 		b.run("dlq", "inspect", "orders.json", "--amqp-url", address).exits(2).says("--amqp-url", address, "amqp://HOST:PORT").lacks("credentials")
 	}

@@ -130,6 +130,7 @@ func (a *app) root() *cobra.Command {
 		a.auditCommand(), a.verifyCommand(), a.statusCommand(), a.failedQueueCommand(deadLetters), a.failedQueueCommand(parked), a.graphCommand(), a.manifestCommand(),
 		a.permissionsCommand(), a.scheduleCommand(), a.importCommand(), a.versionCommand(),
 	)
+	a.addTopicFlag(root)
 	return root
 }
 

@@ -1,0 +1,254 @@
+package command
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// A state contains secrets. Only manifests and the addresses of resources and outputs leave this file, errors included.
+
+// source is one manifest in a file, not yet decoded.
+type source struct {
+	file string
+	// address is that of the Terraform resource or output, if there is one.
+	address string
+	text    []byte
+	// err says why there is no text.
+	err error
+}
+
+// terraformJSON is a state file, or the output of "terraform show -json" for a state or a saved plan.
+type terraformJSON struct {
+	Version       int             `json:"version"`
+	Resources     []stateResource `json:"resources"`
+	Outputs       outputValues    `json:"outputs"`
+	Values        shownValues     `json:"values"`
+	PlannedValues shownValues     `json:"planned_values"`
+}
+
+type outputValues map[string]struct {
+	Value json.RawMessage `json:"value"`
+}
+
+type stateResource struct {
+	resourceKind
+	Module    string `json:"module"`
+	Name      string `json:"name"`
+	Instances []struct {
+		IndexKey   json.RawMessage    `json:"index_key"`
+		Deposed    string             `json:"deposed"`
+		Attributes resourceAttributes `json:"attributes"`
+	} `json:"instances"`
+}
+
+type shownValues struct {
+	Outputs    outputValues `json:"outputs"`
+	RootModule shownModule  `json:"root_module"`
+}
+
+type shownModule struct {
+	Resources []struct {
+		resourceKind
+		Address    string             `json:"address"`
+		DeposedKey string             `json:"deposed_key"`
+		Values     resourceAttributes `json:"values"`
+	} `json:"resources"`
+	ChildModules []shownModule `json:"child_modules"`
+}
+
+type resourceKind struct {
+	Mode string `json:"mode"`
+	Type string `json:"type"`
+}
+
+func (k resourceKind) isTopic() bool {
+	return k.Mode == "managed" && strings.HasPrefix(k.Type, "redeliver_") && strings.HasSuffix(k.Type, "_topic")
+}
+
+type resourceAttributes struct {
+	// Manifest is raw because other providers have attributes of this name that are not strings.
+	Manifest json.RawMessage `json:"manifest"`
+}
+
+func (r resourceAttributes) source(address string) source {
+	var text string
+	if json.Unmarshal(r.Manifest, &text) != nil || text == "" {
+		return source{address: address, err: errors.New(`the manifest is not known yet: run "terraform apply" first`)}
+	}
+	return source{address: address, text: []byte(text)}
+}
+
+// findManifests returns the manifests in a file, at least one. If the file is not Terraform's JSON, the result is the
+// file itself, so that the manifest decoder reports what is wrong with it.
+func findManifests(raw []byte) ([]source, error) {
+	text, err := topology.DecodeText(raw)
+	if err != nil {
+		return nil, err
+	}
+	if !startsAsJSON(text) {
+		return []source{{text: raw}}, nil
+	}
+	if err := topology.CheckSyntax(text); err != nil {
+		return nil, fmt.Errorf("%w; %s", err, topology.HowToSaveManifest)
+	}
+	var top map[string]jsonKind
+	_ = json.Unmarshal(text, &top) // a list has no keys
+	var found []source
+	switch {
+	case top["encrypted_data"] == '"':
+		return nil, errors.New(`the state is encrypted: pass the output of "tofu show -json" instead`)
+	case top["terraform_version"] == '"' || top["format_version"] == '"':
+		return manifestsInState(text)
+	case top["fingerprint"] == '"':
+		// The file is one manifest.
+	case areOutputs(text):
+		var outputs outputValues
+		_ = json.Unmarshal(text, &outputs) // areOutputs checked the shape
+		if found = outputs.sources(); len(found) == 0 {
+			return nil, errors.New(`no output contains a manifest: add one for the topic's manifest attribute, or pass the output of "terraform show -json"`)
+		}
+	default:
+		found = manifestsInValue("", text)
+	}
+	if len(found) == 0 {
+		return []source{{text: raw}}, nil
+	}
+	return found, nil
+}
+
+// startsAsJSON reports whether UTF-8 or UTF-16 text starts as a JSON object or array.
+func startsAsJSON(text []byte) bool {
+	text = bytes.TrimLeft(text, "\ufeff\xff\x00 \t\r\n") // \xff stands for every byte that is not UTF-8
+	return len(text) > 0 && (text[0] == '{' || text[0] == '[')
+}
+
+// jsonKind is the first character of a JSON value.
+type jsonKind byte
+
+func (k *jsonKind) UnmarshalJSON(value []byte) error {
+	*k = jsonKind(value[0])
+	return nil
+}
+
+// areOutputs reports whether text is the output of "terraform output -json".
+func areOutputs(text []byte) bool {
+	var outputs map[string]struct {
+		Sensitive *bool `json:"sensitive"`
+	}
+	if json.Unmarshal(text, &outputs) != nil {
+		return false
+	}
+	for _, output := range outputs {
+		if output.Sensitive == nil {
+			return false
+		}
+	}
+	return true
+}
+
+func manifestsInState(text []byte) ([]source, error) {
+	var doc terraformJSON
+	if json.Unmarshal(text, &doc) != nil || doc.Version != 0 && doc.Version != 4 {
+		return nil, errors.New(`the state has an unknown format: pass the output of "terraform show -json" instead`)
+	}
+	var found []source
+	for _, r := range doc.Resources {
+		found = append(found, r.sources()...)
+	}
+	found = slices.Concat(found, doc.Values.RootModule.sources(), doc.PlannedValues.RootModule.sources())
+	slices.SortStableFunc(found, func(a, b source) int { return strings.Compare(a.address, b.address) })
+	found = slices.Concat(found, doc.Outputs.sources(), doc.Values.Outputs.sources(), doc.PlannedValues.Outputs.sources())
+	if len(found) == 0 {
+		return nil, errors.New(`the state has no topic and no output with a manifest: check the directory and workspace, or run "terraform apply" first`)
+	}
+	return found, nil
+}
+
+func (r stateResource) sources() (found []source) {
+	for _, instance := range r.Instances {
+		if !r.isTopic() || instance.Deposed != "" {
+			continue
+		}
+		address := strings.TrimPrefix(r.Module+"."+r.Type+"."+r.Name, ".")
+		if key := string(instance.IndexKey); key != "" {
+			var name string
+			if json.Unmarshal(instance.IndexKey, &name) == nil {
+				key = fmt.Sprintf("%q", name) // JSON escapes more characters than an address does
+			}
+			address += "[" + key + "]"
+		}
+		found = append(found, instance.Attributes.source(address))
+	}
+	return found
+}
+
+func (m shownModule) sources() (found []source) {
+	for _, r := range m.Resources {
+		if r.isTopic() && r.DeposedKey == "" {
+			found = append(found, r.Values.source(r.Address))
+		}
+	}
+	for _, child := range m.ChildModules {
+		found = append(found, child.sources()...)
+	}
+	return found
+}
+
+func (o outputValues) sources() (found []source) {
+	for _, name := range slices.Sorted(maps.Keys(o)) {
+		found = append(found, manifestsInValue("output."+name, o[name].Value)...)
+	}
+	return found
+}
+
+// manifestsInValue finds the manifests at any depth of an output's value. It numbers them if there are several,
+// because the keys of a sensitive map are sensitive too.
+func manifestsInValue(address string, text []byte) (found []source) {
+	if !bytes.Contains(text, []byte("work_queue")) {
+		return nil
+	}
+	var value any
+	dec := json.NewDecoder(bytes.NewReader(text))
+	dec.UseNumber()
+	_ = dec.Decode(&value) // findManifests checked the syntax
+	texts := manifestTexts(value)
+	for i, text := range texts {
+		s := source{address: address, text: text}
+		if len(texts) > 1 {
+			s.address = fmt.Sprintf("%s#%d", cmp.Or(address, "output"), i+1)
+		}
+		found = append(found, s)
+	}
+	return found
+}
+
+func manifestTexts(value any) (texts [][]byte) {
+	switch value := value.(type) {
+	case string:
+		var keys map[string]jsonKind
+		if json.Unmarshal([]byte(value), &keys) == nil && keys["fingerprint"] == '"' && keys["work_queue"] == '{' {
+			return [][]byte{[]byte(value)}
+		}
+	case []any:
+		for _, element := range value {
+			texts = append(texts, manifestTexts(element)...)
+		}
+	case map[string]any:
+		if _, is := value["fingerprint"].(string); is && value["work_queue"] != nil { // the result of jsondecode
+			text, _ := json.Marshal(value)
+			return [][]byte{text}
+		}
+		for _, key := range slices.Sorted(maps.Keys(value)) {
+			texts = append(texts, manifestTexts(value[key])...)
+		}
+	}
+	return texts
+}
