@@ -233,8 +233,7 @@ func manifestsInValue(address string, text []byte) (found []source) {
 func manifestTexts(value any) (texts [][]byte) {
 	switch value := value.(type) {
 	case string:
-		var keys map[string]jsonKind
-		if json.Unmarshal([]byte(value), &keys) == nil && keys["fingerprint"] == '"' && keys["work_queue"] == '{' {
+		if looksLikeManifest(value) {
 			return [][]byte{[]byte(value)}
 		}
 	case []any:
@@ -251,4 +250,13 @@ func manifestTexts(value any) (texts [][]byte) {
 		}
 	}
 	return texts
+}
+
+// looksLikeManifest also accepts a manifest with a syntax error, so that it is reported and not skipped.
+func looksLikeManifest(text string) bool {
+	var keys map[string]jsonKind
+	if json.Unmarshal([]byte(text), &keys) == nil {
+		return keys["fingerprint"] == '"' && keys["work_queue"] == '{'
+	}
+	return strings.HasPrefix(text, "{") && strings.Contains(text, `"work_queue"`)
 }
