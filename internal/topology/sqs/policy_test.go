@@ -120,7 +120,7 @@ func TestCanonicalPolicyRefused(t *testing.T) {
 		"condition":          {statement(`"Condition":[]`), []string{"Condition", "a list"}},
 		"condition, inside":  {statement(`"Condition":{"Bool":true}`), []string{"Condition: Bool", "a boolean"}},
 		"condition, values":  {statement(`"Condition":{"Bool":{"k":{}}}`), []string{"Bool: k", "an object"}},
-		"condition, letters": {statement(`"Condition":{"Bool":{"k":1,"K":2}}`), []string{`"k" appears twice`}},
+		"condition, letters": {statement(`"Condition":{"Bool":{"k":1,"K":2}}`), []string{`"k" is there twice`}},
 		"too deep":           {strings.Repeat("[", 200), []string{"nests deeper"}},
 	} {
 		t.Run(name, func(t *testing.T) {
