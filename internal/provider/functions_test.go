@@ -166,7 +166,7 @@ func TestBuildSchedule(t *testing.T) {
 		"Attempts 0": {"fixed", map[string]attr.Value{"delay": types.StringValue("30s")}},
 		`Option "initial" does not exist here; there are attempts, broker, delay, granularity`: {"fixed", exponential("5", "1s", "60s")},
 		"Delay 0s: a delay must be positive":                                                   {"fixed", map[string]attr.Value{"attempts": num("2")}},
-		`Option initial: duration "1 s"`:                                                       {"exponential", exponential("5", "1 s", "60s")},
+		`Option initial: duration "1M"`:                                                       {"exponential", exponential("5", "1M", "60s")},
 		"Delay 12h cannot be waited on SQS":                                                    {"fixed", map[string]attr.Value{"attempts": num("2"), "delay": types.StringValue("12h"), "broker": types.StringValue("sqs")}},
 		"is shorter than the initial one":                                                      {"exponential", exponential("5", "2m", "60s")},
 	} {
