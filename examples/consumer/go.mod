@@ -1,6 +1,6 @@
 module github.com/redeliver/terraform-provider-redeliver/examples/consumer
 
-go 1.26.8
+go 1.26.0
 
 require (
 	github.com/rabbitmq/amqp091-go v1.16.0
