@@ -10,10 +10,11 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/buildversion"
 	"github.com/redeliver/terraform-provider-redeliver/internal/command"
 )
 
-// version is set when a release is built.
+// version is set by the linker in make build, make install and make dist.
 var version = "dev"
 
 func main() {
@@ -43,5 +44,5 @@ func run() int {
 			}
 		}
 	}()
-	return command.Run(ctx, version, os.Args[1:], command.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
+	return command.Run(ctx, buildversion.Resolve(version), os.Args[1:], command.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 }
