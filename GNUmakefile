@@ -11,6 +11,17 @@ SHELL := bash
 # Tools are pinned in a module of their own, so that they are no dependency of the provider.
 TOOL := go tool -modfile=tools/go.mod
 
+# The version that build, install and dist give the programs. Only the command line overrides it: make VERSION=1.2.3
+VERSION := $(shell scripts/version.sh)
+BUILDFLAGS = -trimpath -ldflags '-X main.version=$(VERSION)'
+# The local plugin mirror, which Terraform and OpenTofu search without any configuration.
+PLUGIN_DIR := $(if $(filter Windows_NT,$(OS)),$(APPDATA)/terraform.d,$(HOME)/.terraform.d)/plugins
+# The platforms that dist builds. Empty means all in .goreleaser.yml.
+TARGETS :=
+# Installed programs to use instead of the pinned ones in tools/, which take minutes to build.
+export GORELEASER ?=
+ACTIONLINT ?= go tool -modfile=tools/actionlint/go.mod actionlint
+
 # The RabbitMQ series that test-full covers.
 VERSIONS ?= 3.10 4.0 4.3
 # How long each fuzz target runs.
@@ -30,11 +41,20 @@ help: ## this list
 
 .PHONY: build
 build: ## build the provider and the commands into bin/, each one static file
-	CGO_ENABLED=0 go build -trimpath -o bin/ . $(patsubst %,./%,$(wildcard cmd/*))
+	CGO_ENABLED=0 go build $(BUILDFLAGS) -o bin/ . $(patsubst %,./%,$(wildcard cmd/*))
 
 .PHONY: install
-install: ## install the provider and the commands into Go's bin directory, for dev_overrides
-	CGO_ENABLED=0 go install -trimpath . $(patsubst %,./%,$(wildcard cmd/*))
+install: ## install the provider for terraform init and tofu init, and the commands into Go's bin directory
+	CGO_ENABLED=0 go install $(BUILDFLAGS) . $(patsubst %,./%,$(wildcard cmd/*))
+	@scripts/install.sh '$(VERSION)' '$(PLUGIN_DIR)'
+
+.PHONY: uninstall
+uninstall: ## remove every version of the provider from the local plugin mirror
+	rm -rf '$(PLUGIN_DIR)'/registry.{terraform.io,opentofu.org}/redeliver/redeliver
+
+.PHONY: dist
+dist: ## build the release files into dist/; TARGETS=linux_amd64 builds one platform
+	scripts/dist.sh '$(VERSION)' $(TARGETS)
 
 # The SQS emulators, from npm at pinned versions: 230 MB the first time, most of it Node.
 .PHONY: emulators
@@ -65,7 +85,9 @@ test-full: need-npm withbroker ## all tests, also the long ones, with the race d
 		echo "=== RabbitMQ $$version"; \
 		REDELIVER_TEST_FULL=1 bin/withbroker -version $$version -- scripts/test.sh -timeout 80m $(TESTFLAGS) || failed="$$failed $$version"; \
 	done; \
-	test -z "$$failed" || { echo "make: failed on RabbitMQ$$failed" >&2; exit 1; }
+	$(MAKE) --keep-going lint-workflows test-amqp test-install || status=$$?; \
+	test -z "$$failed" || { echo "make: failed on RabbitMQ$$failed" >&2; exit 1; }; \
+	exit $${status:-0}
 
 .PHONY: test-matrix
 test-matrix: test-full
@@ -82,6 +104,23 @@ test-newest: need-npm withbroker ## the consumer and the life of a topic, on the
 test-tofu: need-npm withbroker ## the provider's acceptance tests on OpenTofu, which it builds first
 	tofu=$$(scripts/terraform.sh tofu); \
 	TF_ACC_TERRAFORM_PATH=$$tofu PACKAGES=./internal/provider bin/withbroker -- scripts/test.sh -timeout 80m $(TESTFLAGS)
+
+.PHONY: test-install
+test-install: withbroker ## install from the release files and from a git URL in a temporary home, apply, and consume
+	bin/withbroker -- scripts/test-install.sh
+
+# The oldest supported version is the one in go.mod: Go gives no application an older one.
+AMQP_VERSIONS ?= $(shell go list -m -f '{{.Version}}' github.com/rabbitmq/amqp091-go) latest
+.PHONY: test-amqp
+test-amqp: need-npm withbroker ## the AMQP decoder and the consumer, with the oldest supported and the newest amqp091-go
+	work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
+	for version in $(AMQP_VERSIONS); do \
+		cp go.mod go.sum "$$work"; \
+		go get -modfile="$$work/go.mod" github.com/rabbitmq/amqp091-go@$$version; \
+		echo "=== $$(go list -modfile="$$work/go.mod" -m github.com/rabbitmq/amqp091-go)"; \
+		GOFLAGS="$$(go env GOFLAGS) -modfile=$$work/go.mod" PACKAGES='./internal/rabbitmq/amqp ./redeliver/rabbitmq' \
+			bin/withbroker -- scripts/test.sh $(TESTFLAGS); \
+	done
 
 # Figures mean something on a machine that does nothing else. A short run prints its table and writes no file; LONG=1 is
 # the run whose results are committed. Flags come last: make bench BENCHFLAGS='-only republish'
@@ -117,6 +156,10 @@ lint: ## linters and shell scripts
 	else \
 		echo "make: skipping the shell scripts: shellcheck is not installed" >&2; \
 	fi
+
+.PHONY: lint-workflows
+lint-workflows: ## check the GitHub workflows with actionlint
+	$(ACTIONLINT)
 
 .PHONY: fmt
 fmt: ## format Go and Terraform files
@@ -154,4 +197,4 @@ demo-sqs: emulators ## the demonstration on Amazon SQS, without an AWS account
 
 .PHONY: clean
 clean: ## remove what was built or installed here; what is in the user's cache directory (redeliver/) stays
-	rm -rf bin internal/sqstest/npm/node_modules
+	rm -rf bin dist internal/sqstest/npm/node_modules
