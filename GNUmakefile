@@ -113,7 +113,7 @@ test-install: withbroker ## install from the release files and from a git URL in
 AMQP_VERSIONS ?= $(shell go list -m -f '{{.Version}}' github.com/rabbitmq/amqp091-go) latest
 .PHONY: test-amqp
 test-amqp: need-npm withbroker ## the AMQP decoder and the consumer, with the oldest supported and the newest amqp091-go
-	work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
+	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
 	for version in $(AMQP_VERSIONS); do \
 		cp go.mod go.sum "$$work"; \
 		go get -modfile="$$work/go.mod" github.com/rabbitmq/amqp091-go@$$version; \
