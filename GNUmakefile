@@ -113,14 +113,15 @@ test-install: withbroker ## install from the release files and from a git URL in
 AMQP_VERSIONS ?= $(shell go list -m -f '{{.Version}}' github.com/rabbitmq/amqp091-go) latest
 .PHONY: test-amqp
 test-amqp: need-npm withbroker ## the AMQP decoder and the consumer, with the oldest supported and the newest amqp091-go
-	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
+	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; failed=; \
 	for version in $(AMQP_VERSIONS); do \
 		cp go.mod go.sum "$$work"; \
 		go get -modfile="$$work/go.mod" github.com/rabbitmq/amqp091-go@$$version; \
 		echo "=== $$(go list -modfile="$$work/go.mod" -m github.com/rabbitmq/amqp091-go)"; \
 		GOFLAGS="$$(go env GOFLAGS) -modfile=$$work/go.mod" PACKAGES='./internal/rabbitmq/amqp ./redeliver/rabbitmq' \
-			bin/withbroker -- scripts/test.sh $(TESTFLAGS); \
-	done
+			bin/withbroker -- scripts/test.sh $(TESTFLAGS) || failed="$$failed $$version"; \
+	done; \
+	test -z "$$failed" || { echo "make: failed with amqp091-go$$failed" >&2; exit 1; }
 
 # Figures mean something on a machine that does nothing else. A short run prints its table and writes no file; LONG=1 is
 # the run whose results are committed. Flags come last: make bench BENCHFLAGS='-only republish'
