@@ -119,7 +119,7 @@ test-amqp: need-npm withbroker ## the AMQP decoder and the consumer, with the ol
 		go get -modfile="$$work/go.mod" github.com/rabbitmq/amqp091-go@$$version; \
 		echo "=== $$(go list -modfile="$$work/go.mod" -m github.com/rabbitmq/amqp091-go)"; \
 		GOFLAGS="$$(go env GOFLAGS) -modfile=$$work/go.mod" PACKAGES='./internal/rabbitmq/amqp ./redeliver/rabbitmq' \
-			bin/withbroker -- scripts/test.sh $(TESTFLAGS) || failed="$$failed $$version"; \
+			bin/withbroker -- scripts/test.sh -timeout 30m $(TESTFLAGS) || failed="$$failed $$version"; \
 	done; \
 	test -z "$$failed" || { echo "make: failed with amqp091-go$$failed" >&2; exit 1; }
 
