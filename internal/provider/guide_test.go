@@ -12,9 +12,13 @@ import (
 // "Invalid ...") are explained there by what follows them.
 func TestTroubleshootingHasEveryMessage(t *testing.T) {
 	t.Parallel()
-	guide, err := os.ReadFile("../../templates/guides/troubleshooting.md")
-	if err != nil {
-		t.Fatal(err)
+	var guide []byte
+	for _, page := range []string{"troubleshooting.md", "troubleshooting_sqs.md"} {
+		text, err := os.ReadFile(filepath.Join("../../templates/guides", page))
+		if err != nil {
+			t.Fatal(err)
+		}
+		guide = append(guide, text...)
 	}
 	var files []string
 	for _, dir := range []string{".", "tfutil", "rabbitmq", "sqs"} {
