@@ -16,7 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
 
-// order is what the demo's messages say.
+// order is the body of the demo's messages.
 type order struct {
 	Wish string `json:"wish"`
 }
@@ -28,22 +28,22 @@ type story struct {
 
 var stories = []story{
 	{"ok", `{"wish":"ack"}`, "handled at once"},
-	{"flaky", `{"wish":"fail twice"}`, "fails twice, waits tiers 0 and 1, then succeeds"},
-	{"hopeless", `{"wish":"fail"}`, "fails always: three retries, then the DLQ"},
-	{"early", `{"wish":"defer once"}`, "is deferred once, which counts here, then succeeds"},
-	{"refused", `{"wish":"reject"}`, "is rejected: the DLQ at once"},
-	{"unreadable", `not JSON`, "does not decode: the DLQ, before the handler sees it"},
+	{"flaky", `{"wish":"fail twice"}`, "fails twice, then succeeds"},
+	{"hopeless", `{"wish":"fail"}`, "always fails: dead-lettered after three retries"},
+	{"early", `{"wish":"defer once"}`, "is deferred once, which counts as a retry on SQS, then succeeds"},
+	{"refused", `{"wish":"reject"}`, "is rejected: dead-lettered at once"},
+	{"unreadable", `not JSON`, "does not decode: dead-lettered before the handler sees it"},
 }
 
-// handle decides by what the order wishes.
+// handle returns the outcome that the order asks for.
 func handle(_ context.Context, o order, msg *redeliver.Message) redeliver.Outcome {
 	switch o.Wish {
 	case "fail twice":
 		if msg.RetryCount < 2 {
-			return redeliver.Retry(errors.New("the payment service is away"))
+			return redeliver.Retry(errors.New("the payment service timed out"))
 		}
 	case "fail":
-		return redeliver.Retry(errors.New("the payment service is gone"))
+		return redeliver.Retry(errors.New("the payment service is down"))
 	case "defer once":
 		if msg.RetryCount == 0 {
 			return redeliver.Defer()
@@ -54,7 +54,7 @@ func handle(_ context.Context, o order, msg *redeliver.Message) redeliver.Outcom
 	return redeliver.Ack()
 }
 
-// consume sends the stories, lets a consumer live on them until each has ended, and counts where they are.
+// consume sends the stories, consumes until each is settled, and counts the messages in each queue.
 func consume(ctx context.Context, service *sqstest.Service, manifest redeliver.Manifest) error {
 	settings := service.Config()
 	client := awssqs.NewFromConfig(settings)
@@ -92,7 +92,7 @@ func consume(ctx context.Context, service *sqstest.Service, manifest redeliver.M
 			return err
 		}
 	}
-	// SQS moves a message on the receive after the last, so it takes the consumer to bring it to the dead-letter queue.
+	// SQS redrives a message on the receive after the last one, so the consumer must keep running.
 	if err := count(ctx, client, manifest, 3); err != nil {
 		return err
 	}
@@ -105,9 +105,9 @@ func await(ctx context.Context, ended <-chan struct{}, done <-chan error) error 
 	case <-ended:
 		return nil
 	case err := <-done:
-		return errors.Join(errors.New("the consumer ended early"), err, ctx.Err())
+		return errors.Join(errors.New("the consumer stopped early"), err, ctx.Err())
 	case <-time.After(time.Minute):
-		return errors.New("after a minute some messages have not ended")
+		return errors.New("some messages were not settled within a minute")
 	}
 }
 
@@ -141,7 +141,7 @@ func tell(start time.Time, name string, e redeliver.Event) {
 	fmt.Printf("%7.3fs  %-11s attempt %d  %s\n", time.Since(start).Seconds(), name, e.Message.Attempt(), text)
 }
 
-// count asks where the messages are, until they are where they belong.
+// count waits until each queue has the expected number of messages.
 func count(ctx context.Context, client *awssqs.Client, manifest redeliver.Manifest, dead int) error {
 	fmt.Println()
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
@@ -204,9 +204,9 @@ func handleDead(ctx context.Context, service *sqstest.Service, manifest redelive
 		case text := <-seen:
 			fmt.Println(text)
 		case err := <-done:
-			return errors.Join(errors.New("the consumer of dead letters ended early"), err, ctx.Err())
+			return errors.Join(errors.New("the dead-letter consumer stopped early"), err, ctx.Err())
 		case <-time.After(time.Minute):
-			return errors.New("after a minute some dead letters have not come")
+			return errors.New("some dead letters did not arrive within a minute")
 		}
 	}
 	stop()

@@ -1,8 +1,6 @@
-// Command demo-sqs shows the whole idea on Amazon SQS, without an AWS account:
-// Terraform provisions a topic with its dead-letter queue, a small consumer lives
-// on it without a permission to send, a plan catches an attribute that was
-// changed by hand, and an operator deals with the dead letters. It cleans up
-// after itself, also when it fails or is interrupted.
+// Command demo-sqs runs the quickstart for Amazon SQS without an AWS account. Terraform provisions a topic and its
+// dead-letter queue, a consumer handles messages without permission to send, a plan detects an attribute that was changed
+// by hand, and an operator handles the dead letters. The demo cleans up even if it fails or is interrupted.
 //
 // The service is an emulator (fauxqs) on loopback: see internal/sqstest.
 package main
@@ -20,11 +18,11 @@ import (
 
 func main() { demo.Main(run) }
 
-// delays are the quickstart's, shortened so that nobody has to wait for minutes.
+// delays are the quickstart's, shortened to keep the demo quick.
 const delays = `["1s", "2s"]`
 
 func run(ctx context.Context) (err error) {
-	demo.Heading("1. Amazon SQS, or what stands in for it")
+	demo.Heading("1. Start an Amazon SQS emulator")
 	if err := sqstest.Install(ctx); err != nil {
 		return err
 	}
@@ -35,7 +33,7 @@ func run(ctx context.Context) (err error) {
 	defer demo.CleanUp(&err, service.Stop)
 	fmt.Printf("%s at %s, account %s\n", service.Name(), service.Endpoint(), service.Account())
 
-	// It may have to be built, which takes minutes: not before the rest has started.
+	// Building OpenTofu can take minutes, so an emulator that fails to start is reported first.
 	cli, err := demo.FindCLI(ctx)
 	if err != nil {
 		return err
@@ -61,20 +59,20 @@ func run(ctx context.Context) (err error) {
 		return err
 	}
 
-	demo.Heading("3. A consumer that may receive from one queue, and send to none")
-	fmt.Printf("its role's policy:\n%s\n\n", policy)
+	demo.Heading("3. A consumer handles messages without permission to send")
+	fmt.Printf("consumer IAM policy:\n%s\n\n", policy)
 	if err := consume(ctx, service, manifest); err != nil {
 		return err
 	}
 
-	demo.Heading("4. " + cli.Name + " plan finds nothing to do")
+	demo.Heading("4. " + cli.Name + " plan shows no changes")
 	if err := ws.Show(ctx, "plan"); err != nil {
 		return err
 	}
 
-	demo.Heading("5. Somebody changes the visibility timeout by hand")
+	demo.Heading("5. An operator changes the visibility timeout by hand")
 	url := manifest.Contract().WorkQueue.URL
-	fmt.Println("orders: VisibilityTimeout 30 -> 5, which is less than a handler may take")
+	fmt.Println("orders: VisibilityTimeout 30 -> 5, shorter than the handler timeout")
 	_, err = sqs.NewFromConfig(service.Config()).SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{
 		QueueUrl: &url, Attributes: map[string]string{"VisibilityTimeout": "5"},
 	})
@@ -85,15 +83,15 @@ func run(ctx context.Context) (err error) {
 		return err
 	}
 
-	demo.Heading("6. An operator deals with the dead letters, and everything is destroyed")
+	demo.Heading("6. Handle the dead letters, then destroy the queues")
 	if err := handleDead(ctx, service, manifest); err != nil {
 		return err
 	}
-	fmt.Println("$ " + cli.Name + " destroy, which refuses a queue that holds messages ...")
+	fmt.Println("$ " + cli.Name + " destroy")
 	if err := ws.Run(ctx, "destroy", "-input=false", "-auto-approve", "-no-color"); err != nil {
 		return err
 	}
-	fmt.Println("both queues are gone.")
+	fmt.Println("Both queues were empty and are deleted.")
 	return nil
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 )
 
-// broker is the broker the demo runs on and the vhost it made there.
+// broker is the broker the demo runs on and the vhost it created there.
 type broker struct {
 	endpoint, username, password string
 	amqp                         *url.URL
@@ -42,7 +42,7 @@ func openBroker(ctx context.Context) (*broker, error) {
 		Version string `json:"rabbitmq_version"`
 	}
 	if err := b.request(ctx, http.MethodGet, "overview", nil, &overview); err != nil {
-		err = fmt.Errorf("the broker at %s does not answer: %w", b.endpoint, err)
+		err = fmt.Errorf("cannot reach the broker at %s: %w", b.endpoint, err)
 		if b.private != nil {
 			err = errors.Join(err, b.private.Stop())
 		}
@@ -60,8 +60,8 @@ func openBroker(ctx context.Context) (*broker, error) {
 	return b, nil
 }
 
-// configuredBroker is the one that the environment names, by the variables that "make broker" prints, or nil. Of several
-// endpoints the demo uses the first.
+// configuredBroker reads the variables that "make broker" prints. It returns nil if they are not set, and uses the first
+// of several endpoints.
 func configuredBroker() (*broker, error) {
 	first := func(variable string) string {
 		address, _, _ := strings.Cut(os.Getenv(variable), ",")
@@ -77,7 +77,7 @@ func configuredBroker() (*broker, error) {
 	address := cmp.Or(os.Getenv("REDELIVER_DEMO_AMQP_URL"), first("REDELIVER_RABBITMQ_AMQP_ENDPOINTS"), os.Getenv("AMQP_URL"))
 	if address == "" || b.username == "" {
 		return nil, errors.New("REDELIVER_RABBITMQ_ENDPOINTS is set, so REDELIVER_RABBITMQ_USERNAME, REDELIVER_RABBITMQ_PASSWORD and " +
-			"REDELIVER_RABBITMQ_AMQP_ENDPOINTS (amqp://host:5672) must be too; unset it to have the demo start a private broker")
+			"REDELIVER_RABBITMQ_AMQP_ENDPOINTS (amqp://host:5672) must be set too; unset it to use a private broker")
 	}
 	var err error
 	if b.amqp, err = url.Parse(address); err != nil || b.amqp.Host == "" {
@@ -90,7 +90,7 @@ func configuredBroker() (*broker, error) {
 
 // privateBroker starts one on loopback.
 func privateBroker(ctx context.Context) (*broker, error) {
-	fmt.Println("starting a private one on loopback ...")
+	fmt.Println("starting a private RabbitMQ on loopback ...")
 	private, err := brokertest.Start(ctx, brokertest.Options{Install: true, Progress: os.Stdout})
 	if err != nil {
 		return nil, err
@@ -104,7 +104,7 @@ func privateBroker(ctx context.Context) (*broker, error) {
 	}, nil
 }
 
-// close removes what the demo made. It is done also when the demo was interrupted.
+// close removes what the demo created, even after an interrupt.
 func (b *broker) close() error {
 	if b.private != nil {
 		return b.private.Stop()
@@ -117,7 +117,7 @@ func (b *broker) close() error {
 	)
 }
 
-// consumerURL makes the consumer's user with the permissions that Terraform computed.
+// consumerURL creates the consumer's user with the permissions that Terraform computed.
 func (b *broker) consumerURL(ctx context.Context, permissions permissions) (string, error) {
 	password := fmt.Sprintf("%x", time.Now().UnixNano())
 	if err := b.request(ctx, http.MethodPut, "users/"+b.consumer, map[string]any{"password": password, "tags": ""}, nil); err != nil {
@@ -136,7 +136,7 @@ func (b *broker) urlOf(user *url.Userinfo) string {
 	return u.String()
 }
 
-// tamper replaces a hold queue by one with another time to live, as somebody at a console might.
+// tamper recreates a hold queue with another TTL, as an operator might in the management UI.
 func (b *broker) tamper(ctx context.Context, vhost, queue string, ttl int) error {
 	at := "queues/" + url.PathEscape(vhost) + "/" + queue
 	var live struct {
@@ -158,6 +158,25 @@ func (b *broker) tamper(ctx context.Context, vhost, queue string, ttl int) error
 	} {
 		if err := b.request(ctx, step.method, step.path, step.body, nil); err != nil {
 			return err
+		}
+	}
+	return b.awaitCounts(ctx, at)
+}
+
+// awaitCounts waits until the management API reports the message count of a new queue, which takes a few seconds. Until
+// then a plan that replaces the queue warns that it may hold messages. If the count never comes, that warning is right.
+func (b *broker) awaitCounts(ctx context.Context, queuePath string) error {
+	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); {
+		var queue struct {
+			Messages *int `json:"messages"`
+		}
+		if err := b.request(ctx, http.MethodGet, queuePath, nil, &queue); err != nil || queue.Messages != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(250 * time.Millisecond):
 		}
 	}
 	return nil

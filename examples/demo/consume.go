@@ -15,7 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
-// order is what the demo's messages say.
+// order is the body of the demo's messages.
 type order struct {
 	Wish string `json:"wish"`
 }
@@ -27,14 +27,14 @@ type story struct {
 
 var stories = []story{
 	{"ok", `{"wish":"ack"}`, "handled at once"},
-	{"flaky", `{"wish":"fail twice"}`, "fails twice, waits tiers 0 and 1, then succeeds"},
-	{"hopeless", `{"wish":"fail"}`, "fails always: three retries, then the DLQ"},
+	{"flaky", `{"wish":"fail twice"}`, "fails twice, then succeeds"},
+	{"hopeless", `{"wish":"fail"}`, "always fails: dead-lettered after three retries"},
 	{"early", `{"wish":"defer twice"}`, "is deferred twice without counting, then succeeds"},
-	{"refused", `{"wish":"reject"}`, "is rejected: the DLQ at once"},
+	{"refused", `{"wish":"reject"}`, "is rejected: dead-lettered at once"},
 	{"unreadable", `not JSON`, "does not decode: parked, before the handler sees it"},
 }
 
-// handler decides by what the order wishes. It keeps how often a message was deferred, which the broker does not count.
+// handler returns the outcome that the order asks for. It counts deferrals, because the broker does not.
 type handler struct {
 	mu       sync.Mutex
 	deferred map[string]int
@@ -44,10 +44,10 @@ func (h *handler) handle(_ context.Context, o order, msg *redeliver.Message) red
 	switch o.Wish {
 	case "fail twice":
 		if msg.RetryCount < 2 {
-			return redeliver.Retry(errors.New("the payment service is away"))
+			return redeliver.Retry(errors.New("the payment service timed out"))
 		}
 	case "fail":
-		return redeliver.Retry(errors.New("the payment service is gone"))
+		return redeliver.Retry(errors.New("the payment service is down"))
 	case "defer twice":
 		h.mu.Lock()
 		defer h.mu.Unlock()
@@ -60,7 +60,7 @@ func (h *handler) handle(_ context.Context, o order, msg *redeliver.Message) red
 	return redeliver.Ack()
 }
 
-// consume publishes the stories, lets a consumer live on them until each has ended, and counts where they are.
+// consume publishes the stories, consumes until each is settled, and counts the messages in each queue.
 func consume(ctx context.Context, b *broker, consumerURL string, manifest redeliver.Manifest) error {
 	conn, err := amqp.DialConfig(b.urlOf(url.UserPassword(b.username, b.password)), amqp.Config{Heartbeat: 10 * time.Second})
 	if err != nil {
@@ -105,9 +105,9 @@ func consume(ctx context.Context, b *broker, consumerURL string, manifest redeli
 		select {
 		case <-ended:
 		case err := <-done:
-			return errors.Join(errors.New("the consumer ended early"), err)
+			return errors.Join(errors.New("the consumer stopped early"), err)
 		case <-time.After(time.Minute):
-			return errors.New("after a minute some messages have not ended")
+			return errors.New("some messages were not settled within a minute")
 		}
 	}
 	stop()
@@ -146,7 +146,7 @@ func publish(ctx context.Context, ch *amqp.Channel) error {
 			return err
 		}
 		if ok, err := confirmation.WaitContext(ctx); err != nil || !ok {
-			return fmt.Errorf("the broker did not take message %s: %w", s.id, err)
+			return fmt.Errorf("the broker did not confirm message %s: %w", s.id, err)
 		}
 	}
 	fmt.Println()
@@ -165,8 +165,7 @@ func tell(start time.Time, e redeliver.Event) {
 	fmt.Printf("%s  %-11s attempt %d  %s\n", since(start), e.Message.ID, e.Message.Attempt(), text)
 }
 
-// count asks the broker where the messages are. A quorum queue dead-letters at least once and in its own time, so that
-// the last ones may still be on their way.
+// count waits until each queue has the expected number of messages: the last ones may still be in flight.
 func count(ctx context.Context, ch *amqp.Channel) error {
 	fmt.Println()
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)

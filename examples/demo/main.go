@@ -1,10 +1,8 @@
-// Command demo shows the whole idea against a real broker: Terraform
-// provisions a retry topology, a small consumer lives on it with read
-// permission and little more, and a plan catches an argument that was changed
-// by hand. It cleans up after itself, also when it fails or is interrupted.
+// Command demo runs the quickstart against a real broker. Terraform provisions a retry topology, a consumer with minimal
+// permissions handles messages, and a plan detects an argument that was changed by hand. The demo cleans up even if it
+// fails or is interrupted.
 //
-// It uses the broker that the variables which "make broker" prints name, in a
-// vhost of its own, or starts a private one on loopback.
+// It creates a vhost on the broker named by the variables that "make broker" prints, or starts a private broker on loopback.
 package main
 
 import (
@@ -18,11 +16,11 @@ import (
 
 func main() { demo.Main(run) }
 
-// delays are the quickstart's, shortened so that nobody has to wait for minutes.
+// delays are the quickstart's, shortened to keep the demo quick.
 const delays = `["500ms", "1s", "2s"]`
 
 func run(ctx context.Context) (err error) {
-	demo.Heading("1. A broker")
+	demo.Heading("1. Connect to RabbitMQ")
 	b, err := openBroker(ctx)
 	if err != nil {
 		return err
@@ -30,7 +28,7 @@ func run(ctx context.Context) (err error) {
 	defer demo.CleanUp(&err, b.close)
 	fmt.Printf("RabbitMQ %s at %s, vhost %s\n", b.version, b.endpoint, b.vhost)
 
-	// It may have to be built, which takes minutes: not before the rest has started.
+	// Building OpenTofu can take minutes, so a broker that fails to start is reported first.
 	cli, err := demo.FindCLI(ctx)
 	if err != nil {
 		return err
@@ -55,8 +53,8 @@ func run(ctx context.Context) (err error) {
 		return err
 	}
 
-	demo.Heading("3. A consumer that may read one queue, and write to one exchange")
-	fmt.Printf("its user's permissions: configure=%s  write=%s  read=%s\n\n", permissions.Configure, permissions.Write, permissions.Read)
+	demo.Heading("3. A consumer handles messages with access to one queue and one exchange")
+	fmt.Printf("consumer permissions: configure=%s  write=%s  read=%s\n\n", permissions.Configure, permissions.Write, permissions.Read)
 	url, err := b.consumerURL(ctx, permissions)
 	if err != nil {
 		return err
@@ -65,19 +63,19 @@ func run(ctx context.Context) (err error) {
 		return err
 	}
 
-	demo.Heading("4. " + cli.Name + " plan finds nothing to do")
+	demo.Heading("4. " + cli.Name + " plan shows no changes")
 	if err := ws.Show(ctx, "plan"); err != nil {
 		return err
 	}
 
-	demo.Heading("5. Somebody makes a hold queue anew by hand, with another x-message-ttl")
+	demo.Heading("5. An operator recreates a hold queue with another x-message-ttl")
 	if err := b.tamper(ctx, manifest.VHost(), "orders-hold-1s", 1500); err != nil {
 		return err
 	}
 	if err := ws.Show(ctx, "plan"); err != nil {
 		return err
 	}
-	fmt.Println("\nThe plan names the argument, both values and what they mean for messages. Cleaning up.")
+	fmt.Println("\nThe plan shows the drifted argument, both values and the effect on messages. Cleaning up.")
 	return nil
 }
 

@@ -1,5 +1,5 @@
-# One topic with everything that belongs to it: a ladder of hold queues, a
-# dead-letter queue, a parked queue, and where its messages come from.
+# A topic with a binding, a ladder of hold queues, a dead-letter queue and a parked queue. Retries wait in the hold
+# queues. The default strategy, in_place, waits in the consumer and needs no ladder.
 terraform {
   required_providers {
     redeliver = { source = "redeliver/redeliver" }
@@ -45,18 +45,16 @@ resource "redeliver_rabbitmq_topic" "orders" {
   dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.orders.name
   parked_queue      = redeliver_rabbitmq_parked_queue.orders.name
   hold_queues       = redeliver_rabbitmq_hold_ladder.orders.queues
-  retry             = { max_retries = 3 }
-  dead_letter_via   = "publish" # dead letters say why they failed
-  park              = "publish"
+  retry             = { strategy = "republish", max_retries = 3 }
   bindings          = [{ exchange = redeliver_rabbitmq_exchange.shop.name, routing_key = "order.*" }]
 }
 
 output "manifest" {
-  description = "What a consumer binds to."
+  description = "The topic's manifest, for consumers and publishers."
   value       = redeliver_rabbitmq_topic.orders.manifest
 }
 
 output "consumer_permissions" {
-  description = "What a consumer's user needs, and nothing more."
+  description = "The minimal permissions of the consumer's user."
   value       = provider::redeliver::build_permissions(redeliver_rabbitmq_topic.orders.manifest, "consumer")
 }

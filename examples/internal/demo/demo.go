@@ -1,6 +1,6 @@
-// Package demo is what the demonstrations have in common: a program that cleans
-// up after itself also when it is interrupted, and a working directory of
-// Terraform with the provider as it is in this repository.
+// Package demo has what the demos share: a main function that cleans up after
+// an interrupt, and a Terraform working directory with the provider built from
+// this repository.
 package demo
 
 import (
@@ -13,8 +13,8 @@ import (
 	"syscall"
 )
 
-// Main runs a demonstration until it ends or is interrupted, and says what went
-// wrong. It exits where something did.
+// Main runs a demonstration until it ends or is interrupted. On an error it
+// prints the error and exits.
 func Main(run func(ctx context.Context) error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx)
@@ -26,7 +26,7 @@ func Main(run func(ctx context.Context) error) {
 	case !interrupted:
 		fmt.Fprintln(os.Stderr, "\ndemo:", err)
 	case errors.As(err, new(cleanupError)):
-		fmt.Fprintln(os.Stderr, "\ndemo: interrupted, and something was left:", err)
+		fmt.Fprintln(os.Stderr, "\ndemo: interrupted, and cleanup failed:", err)
 	default:
 		fmt.Fprintln(os.Stderr, "\ndemo: interrupted; everything was cleaned up")
 	}

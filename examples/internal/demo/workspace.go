@@ -124,12 +124,12 @@ func (ws *Workspace) Show(ctx context.Context, command string, args ...string) e
 	return nil
 }
 
-// Run runs a command of the CLI, and shows what it printed only where it failed.
+// Run runs a command of the CLI, and shows what it printed only if it failed.
 func (ws *Workspace) Run(ctx context.Context, args ...string) error {
 	return ws.run(ctx, ws.dir(), ws.cli.Path, args...)
 }
 
-// run runs a command and shows what it printed only where it failed.
+// run runs a command and shows what it printed only if it failed.
 func (ws *Workspace) run(ctx context.Context, dir, name string, args ...string) error {
 	if out, err := ws.command(ctx, dir, name, args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%s %s: %w\n%s", name, strings.Join(args, " "), err, out)
