@@ -7,7 +7,7 @@
 //
 // It ends on SIGINT or SIGTERM, after the handlers that run have returned. The
 // folder service has a larger one: several topics, a codec, middleware, health
-// and OpenTelemetry; deadletters handles what failed for good; onsqs is on Amazon
+// and OpenTelemetry; deadletters handles dead letters; onsqs is on Amazon
 // SQS.
 package main
 
@@ -33,7 +33,7 @@ func main() {
 	err := run(ctx, os.Getenv("AMQP_URL"), *manifest, *workers)
 	stop()
 	if err != nil {
-		slog.Error("the consumer ended", "error", err)
+		slog.Error("the consumer stopped", "error", err)
 		os.Exit(1)
 	}
 }
@@ -65,7 +65,7 @@ type order struct {
 // newestVersion is the newest version of an order that this program can read.
 const newestVersion = 2
 
-// handle says what becomes of an order: one line for each outcome there is.
+// handle returns the outcome of an order. It shows each kind of outcome.
 func handle(ctx context.Context, o order, msg *redeliver.Message) redeliver.Outcome {
 	if o.Version > newestVersion {
 		return redeliver.Park(fmt.Errorf("orders of version %d are not known here", o.Version))

@@ -1,13 +1,13 @@
-# One topic on Amazon SQS: its work queue, and the dead-letter queue to which SQS itself moves what failed for good, so
-# that a consumer sends nothing anywhere.
+# One topic on Amazon SQS: a work queue and its dead-letter queue. SQS redrives failed messages itself, so the
+# consumer needs no permission to send.
 terraform {
   required_providers {
     redeliver = { source = "redeliver/redeliver" }
   }
 }
 
-# Region and credentials come from where every AWS SDK looks for them: AWS_REGION, AWS_PROFILE and so on. An emulator is
-# named by AWS_ENDPOINT_URL_SQS, and needs AWS_ACCOUNT_ID.
+# Region and credentials come from the AWS SDK's default chain: AWS_REGION, AWS_PROFILE and so on. For an emulator,
+# set AWS_ENDPOINT_URL_SQS and AWS_ACCOUNT_ID.
 provider "redeliver" {}
 
 variable "delays" {
@@ -28,15 +28,15 @@ resource "redeliver_sqs_topic" "orders" {
   visibility_timeout = "30s"
   tags               = { team = "shop" }
 
-  acknowledge_warnings = ["few_receives"] # every receive counts as a retry, one after Defer too: meant
+  acknowledge_warnings = ["few_receives"] # accept that every receive counts as a retry, even after Defer
 }
 
 output "manifest" {
-  description = "What a consumer binds to."
+  description = "The topic's manifest, for consumers and publishers."
   value       = redeliver_sqs_topic.orders.manifest
 }
 
 output "consumer_policy" {
-  description = "What a consumer's role needs, and nothing more."
+  description = "The least-privilege IAM policy of the consumer's role."
   value       = provider::redeliver::build_iam_policy(redeliver_sqs_topic.orders.manifest, "consumer").document
 }

@@ -1,5 +1,5 @@
 variable "name" {
-  description = "The topic's name, which is also its work queue's."
+  description = "The topic's name, which is also the name of its work queue."
   type        = string
   nullable    = false
 }

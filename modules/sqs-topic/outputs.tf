@@ -24,7 +24,7 @@ output "parked_queue" {
 }
 
 output "iam_policies" {
-  description = "The least IAM policy in JSON, by role: consumer, publisher and operator."
+  description = "The least-privilege IAM policy in JSON, by role: consumer, publisher and operator."
   value = {
     for role in ["consumer", "publisher", "operator"] :
     role => provider::redeliver::build_iam_policy(redeliver_sqs_topic.this.manifest, role).document

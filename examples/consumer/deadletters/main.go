@@ -1,7 +1,6 @@
-// Command deadletters takes the dead letters of a topic out of its dead-letter
-// queue into a file, one JSON document per line, for people to look into. To look
-// without taking, and to have them back on the topic, there is the command
-// redeliver (redeliver dlq inspect, redeliver dlq replay).
+// Command deadletters moves a topic's dead letters into a file, one JSON
+// document per line. To inspect or replay them instead, use "redeliver dlq
+// inspect" and "redeliver dlq replay".
 //
 //	AMQP_URL=amqp://user:password@localhost:5672 go run ./deadletters -manifest orders.manifest.json -out orders.dead.jsonl
 //
@@ -31,7 +30,7 @@ func main() {
 	err := run(ctx, os.Getenv("AMQP_URL"), *manifest, *out)
 	stop()
 	if err != nil {
-		slog.Error("the consumer of dead letters ended", "error", err)
+		slog.Error("the dead-letter consumer stopped", "error", err)
 		os.Exit(1)
 	}
 }
@@ -70,8 +69,8 @@ type letter struct {
 	Body   []byte    `json:"body"` // base64: it may be anything
 }
 
-// handle returns nil when the letter is safe, and it is gone from the queue
-// then. An error, such as a full disk, makes it wait and come again.
+// handle returns nil once the letter is stored, which removes it from the queue.
+// After an error, such as a full disk, the letter is retried later.
 func (a *archive) handle(_ context.Context, msg *redeliver.DeadMessage) error {
 	line, err := json.Marshal(letter{
 		ID: msg.ID, Queue: msg.OriginalQueue, Reason: msg.Reason, Deaths: msg.DeathCount, Time: time.Now(), Body: msg.Body,

@@ -1,12 +1,12 @@
 // Command onsqs is an application that consumes the topic "orders" on Amazon
-// SQS, and what has failed there for good.
+// SQS, and its dead letters.
 //
 //	terraform output -raw orders_manifest > orders.manifest.json
 //	cd examples/consumer && go run ./onsqs -manifest /path/to/orders.manifest.json
 //
-// Credentials come from where the AWS SDK finds them; build_iam_policy says the
-// little that they must allow. The handlers are what they would be on RabbitMQ:
-// only Open is another package's.
+// Credentials come from the AWS SDK's default chain, and build_iam_policy
+// computes their policy. The handlers are the same as on RabbitMQ: only Open
+// comes from another package.
 package main
 
 import (
@@ -30,7 +30,7 @@ func main() {
 	err := run(ctx, *manifest)
 	stop()
 	if err != nil {
-		slog.Error("the consumer ended", "error", err)
+		slog.Error("the consumer stopped", "error", err)
 		os.Exit(1)
 	}
 }
@@ -62,7 +62,7 @@ type order struct {
 	Address string `json:"address"`
 }
 
-// handle says what becomes of an order.
+// handle returns the outcome of an order.
 func handle(ctx context.Context, o order, _ *redeliver.Message) redeliver.Outcome {
 	if o.Address == "" {
 		return redeliver.Reject(errors.New("the order has no address"))
@@ -81,8 +81,7 @@ func ship(_ context.Context, o order) error {
 	return nil
 }
 
-// tell hears of a message that failed for good. It is gone from the dead-letter
-// queue when tell returns nil.
+// tell logs a dead letter. Returning nil deletes it from the dead-letter queue.
 func tell(_ context.Context, msg *redeliver.DeadMessage) error {
 	slog.Error("an order was not shipped", "body", fmt.Sprintf("%.200s", msg.Body), "reason", msg.Reason)
 	return nil

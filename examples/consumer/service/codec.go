@@ -10,12 +10,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// maxInvoice is the longest invoice that is unpacked. What a few bytes unpack to
-// is the publisher's choice, and MaxMessageSize does not see it.
+// maxInvoice is the longest invoice that is unpacked. A small body can unpack to
+// any size, and MaxMessageSize limits only the packed size.
 const maxInvoice = 1 << 20
 
 // packedJSON is a codec for JSON that may be compressed, as ContentEncoding
-// says. It needs one method. Its errors mean that nobody can read the body:
+// says. It needs one method. Its errors mean that the body is unreadable:
 // such messages are parked.
 type packedJSON[T any] struct{}
 

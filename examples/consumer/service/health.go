@@ -7,9 +7,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// healthHandler answers an orchestrator's probes. Ready is who takes messages:
-// not during a shutdown, and not while the broker is away. Alive is who answers:
-// a restart would bring no broker back.
+// healthHandler answers an orchestrator's probes. Readiness fails during a
+// shutdown and while the broker is unreachable. Liveness always passes, because
+// a restart would not bring the broker back.
 func healthHandler(health func() redeliver.Health) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })

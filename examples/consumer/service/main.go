@@ -36,7 +36,7 @@ func main() {
 	flag.Parse()
 	s.url, s.log = os.Getenv("AMQP_URL"), slog.Default()
 	if err := s.main(*listen); err != nil {
-		slog.Error("the service ended", "error", err)
+		slog.Error("the service stopped", "error", err)
 		os.Exit(1)
 	}
 }
@@ -67,7 +67,7 @@ func (s service) main(listen string) error {
 	}
 	err = s.run(ctx, listener)
 
-	// Last of all: what consumers counted in their shutdown is exported too.
+	// This runs last, so that metrics of the shutdown are exported too.
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	return errors.Join(err, meters.Shutdown(ctx), traces.Shutdown(ctx))
@@ -85,8 +85,8 @@ func (s service) run(ctx context.Context, listener net.Listener) error {
 	return group.Run(ctx)
 }
 
-// open opens a consumer for each topic. What is missing on the broker is an
-// error here, at start-up, that says what infrastructure has to provide.
+// open opens a consumer for each topic. A missing queue or permission is an
+// error at start-up.
 func (s service) open(ctx context.Context) (*redeliver.Group, error) {
 	telemetry, err := redeliverotel.New(s.telemetry)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// logged logs what becomes of every message, those that do not decode included.
+// logged logs the outcome of every message, including those that do not decode.
 func logged(log *slog.Logger) redeliver.Middleware {
 	return func(next redeliver.Handler) redeliver.Handler {
 		return redeliver.HandlerFunc(func(ctx context.Context, msg *redeliver.Message) redeliver.Outcome {

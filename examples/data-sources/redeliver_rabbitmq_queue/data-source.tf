@@ -4,7 +4,7 @@ data "redeliver_rabbitmq_queue" "dead_letters" {
   name = redeliver_rabbitmq_dead_letter_queue.orders.name
 }
 
-# A warning in every plan while there are dead letters.
+# Every plan warns while there are dead letters.
 check "no_dead_letters" {
   assert {
     condition     = try(data.redeliver_rabbitmq_queue.dead_letters.messages.total, 0) == 0

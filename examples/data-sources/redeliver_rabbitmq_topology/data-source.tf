@@ -6,7 +6,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
   retry             = { delays = ["1s", "10s", "1m"] }
 }
 
-# Where the topic is another team's, the manifest comes from a file that it published: file("orders.json").
+# For another team's topic, read the manifest from a file: file("orders.json").
 data "redeliver_rabbitmq_topology" "orders" {
   manifest = redeliver_rabbitmq_topic.orders.manifest
 }

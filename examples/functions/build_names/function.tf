@@ -15,7 +15,7 @@ output "names" {
   value = local.names
 }
 
-# On Amazon SQS, in order: work_queue = "orders.fifo", dead_letter_queue = "orders-dlq.fifo"
+# A FIFO topic on Amazon SQS: work_queue = "orders.fifo", dead_letter_queue = "orders-dlq.fifo"
 output "names_on_sqs" {
   value = provider::redeliver::build_names("orders", "redeliver", { broker = "sqs", fifo = true })
 }

@@ -4,7 +4,7 @@ list "redeliver_rabbitmq_parked_queue" "all" {
   include_resource = true
 }
 
-# What applications of the acemq library made in another vhost.
+# Queues in another vhost that follow the acemq convention.
 list "redeliver_rabbitmq_parked_queue" "acemq" {
   provider = redeliver
 

@@ -4,7 +4,7 @@ list "redeliver_rabbitmq_topic" "all" {
   include_resource = true
 }
 
-# What applications of the shove library made in another vhost.
+# Queues in another vhost that follow the shove convention.
 list "redeliver_rabbitmq_topic" "shove" {
   provider = redeliver
 

@@ -4,7 +4,7 @@ list "redeliver_sqs_dead_letter_queue" "all" {
   include_resource = true
 }
 
-# Those of one service, as the shove library names them.
+# One service's queues, under the shove convention.
 list "redeliver_sqs_dead_letter_queue" "shop" {
   provider = redeliver
 

@@ -4,7 +4,7 @@ list "redeliver_sqs_parked_queue" "all" {
   include_resource = true
 }
 
-# Those of one service, whose names start alike.
+# One service's queues, by name prefix.
 list "redeliver_sqs_parked_queue" "shop" {
   provider = redeliver
 

@@ -3,7 +3,7 @@ import {
   identity = {
     vhost      = "/"
     topic      = "orders"
-    convention = "shove"     # redeliver unless it is said, whatever the provider's default is
-    name       = "graveyard" # where it is not the one that the convention derives
+    convention = "shove"     # defaults to redeliver, not to the provider's convention
+    name       = "graveyard" # only if it differs from the convention's name
   }
 }

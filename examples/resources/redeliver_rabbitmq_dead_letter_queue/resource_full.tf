@@ -1,11 +1,11 @@
-# A name of its own, and an argument beyond the contract.
+# A custom name and an extra argument.
 resource "redeliver_rabbitmq_dead_letter_queue" "invoices" {
   topic           = "invoices"
   name            = "accounting.failed"
   extra_arguments = { "x-queue-leader-locator" = "balanced" }
 }
 
-# A dead-letter queue of a library's convention, whose differences are accepted.
+# A dead-letter queue under another library's convention, with an ignored argument.
 resource "redeliver_rabbitmq_dead_letter_queue" "refunds" {
   topic            = "refunds"
   convention       = "shove"

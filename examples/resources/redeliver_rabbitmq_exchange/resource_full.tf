@@ -1,4 +1,4 @@
-# What no binding of billing.events takes goes to unrouted.
+# Messages that match no binding of billing.events go to unrouted.
 resource "redeliver_rabbitmq_exchange" "unrouted" {
   name     = "unrouted"
   type     = "fanout"

@@ -3,6 +3,6 @@ import {
   identity = {
     vhost      = "/"
     topic      = "orders"
-    convention = "rabbitkit" # redeliver unless it is said, whatever the provider's default is
+    convention = "rabbitkit" # defaults to redeliver, not to the provider's convention
   }
 }

@@ -1,4 +1,4 @@
-# A name of its own, taken over where it is there already and as configured.
+# A custom name. An existing queue is adopted if it matches the configuration.
 resource "redeliver_rabbitmq_parked_queue" "invoices" {
   topic          = "invoices"
   name           = "accounting.unreadable"

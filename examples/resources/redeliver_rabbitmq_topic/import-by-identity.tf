@@ -3,7 +3,7 @@ import {
   identity = {
     vhost          = "/"
     name           = "orders"
-    convention     = "shove" # redeliver unless it is said, whatever the provider's default is
+    convention     = "shove" # defaults to redeliver, not to the provider's convention
     consumer_group = "eu"
   }
 }

@@ -1,5 +1,5 @@
-# Everything that belongs to a topic: unreadable messages are parked, messages
-# older than a day are retried no more.
+# A complete topic. Unreadable messages are parked, and messages older than a
+# day are not retried.
 locals { topic = "orders" }
 
 resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = local.topic }
@@ -26,7 +26,7 @@ output "orders_manifest" {
   value = redeliver_rabbitmq_topic.orders.manifest
 }
 
-# Messages of one key stay in order, also while one of them is retried.
+# Messages of one key stay in order, even while one of them is retried.
 resource "redeliver_rabbitmq_dead_letter_queue" "ledger" { topic = "ledger" }
 
 resource "redeliver_rabbitmq_topic" "ledger" {

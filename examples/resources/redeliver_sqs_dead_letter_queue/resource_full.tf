@@ -1,4 +1,4 @@
-# A name of its own, a key of the account's, and tags.
+# A custom name, a KMS key and tags.
 resource "redeliver_sqs_dead_letter_queue" "invoices" {
   topic              = "invoices"
   name               = "accounting-failed"
@@ -7,7 +7,7 @@ resource "redeliver_sqs_dead_letter_queue" "invoices" {
   tags               = { team = "accounting" }
 }
 
-# One of a queue that Terraform does not manage: only that queue may redrive to it.
+# For a source queue that Terraform does not manage. Only that queue may redrive to it.
 resource "redeliver_sqs_dead_letter_queue" "refunds" {
   topic        = "refunds"
   source_queue = "refunds-legacy"

@@ -1,4 +1,4 @@
-# The messages of a group stay in order, also while one of them is retried. All queues of the topic are FIFO queues.
+# The messages of a group stay in order, even while one of them is retried. All queues of the topic are FIFO queues.
 resource "redeliver_sqs_dead_letter_queue" "ledger" {
   topic = "ledger" # the queue is called ledger-dlq.fifo
   fifo  = true

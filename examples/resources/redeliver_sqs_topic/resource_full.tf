@@ -1,5 +1,5 @@
-# Everything that belongs to a topic: consumers send what failed to the dead-letter queue with the reason, and what nobody
-# can read to the parked queue. Messages older than a day are retried no more.
+# A complete topic. Consumers send failed messages to the dead-letter queue with the reason, and unreadable messages to
+# the parked queue. Messages older than a day are not retried.
 locals { topic = "orders" }
 
 resource "redeliver_sqs_dead_letter_queue" "orders" { topic = local.topic }
@@ -17,7 +17,7 @@ resource "redeliver_sqs_topic" "orders" {
   retention          = "7d"
   tags               = { team = "shop" }
 
-  # Lets one rule of EventBridge send to the queue. Without the condition any rule of any account could.
+  # Lets one EventBridge rule send to the queue. Without the condition any rule of any account could.
   policy = jsonencode({
     Version = "2012-10-17"
     Statement = [{
