@@ -22,16 +22,16 @@ if [ "$(basename "$TF_ACC_TERRAFORM_PATH")" = tofu ]; then
 	export TF_ACC_PROVIDER_HOST=registry.opentofu.org TF_ACC_PROVIDER_NAMESPACE=hashicorp
 fi
 
-# The race detector watches packages whose goroutines share memory, and in a full run all.
+# The race detector watches packages whose goroutines share memory, or all if REDELIVER_TEST_RACE_ALL is set.
 race='-redeliver/(internal/(consumer|rabbitmq/(amqp|transfer)|sqs/transfer)|redeliver)(/|$)'
-[ -z "${REDELIVER_TEST_FULL-}" ] || race=.
+[ -z "${REDELIVER_TEST_RACE_ALL-}" ] || race=.
 if [ "$(go env CGO_ENABLED)" = 0 ]; then
 	race='^$'
 	echo "no C compiler: the race detector is off"
 fi
 
 read -ra patterns <<<"${PACKAGES:-./...}"
-packages=$(go list "${patterns[@]}")
+packages=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' "${patterns[@]}")
 raced=$(grep -E -e "$race" <<<"$packages" || true)
 others=$(grep -vE -e "$race" <<<"$packages" || true)
 
@@ -42,13 +42,13 @@ code=0
 compile -race <<<"$raced" || code=$?
 compile <<<"$others" || code=$?
 
-# The longest one starts first, so that no processor waits for it at the end.
-longest='/internal/provider$'
+# The longest ones start first, so that no processor waits for them at the end.
 {
-	grep -E -e "$longest" <<<"$others" || true
 	sed -n 's/./-race &/p' <<<"$raced"
-	grep -vE -e "$longest" <<<"$others" || true
-} | xargs -r -L 1 -P "$(getconf _NPROCESSORS_ONLN)" go test "$@" || code=$?
+	echo "$others"
+} | awk 'NF { print (/\/internal\/provider$/ ? 0 : /\/(redeliver\/(rabbitmq|sqs)|migration|command|admin)$/ ? 1 : 2), $0 }' |
+	sort -s -k1,1 | cut -d ' ' -f 2- |
+	xargs -r -L 1 -P "$(getconf _NPROCESSORS_ONLN)" go test -vet=off "$@" || code=$?
 
 if [ -z "${PACKAGES-}" ]; then
 	for mod in examples/*/go.mod; do

@@ -38,7 +38,9 @@ func startProcess(cmd *exec.Cmd, tied bool, logFile string, extra io.Writer) (*p
 		cmd.Stdout = io.MultiWriter(output, extra)
 	}
 	cmd.Stderr = cmd.Stdout
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	// Linux shares the CPU between sessions first. In the tests' session a node competes with each of their processes,
+	// and takes minutes to start.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if tied {
 		dieWithParent(cmd.SysProcAttr)
 	}
