@@ -8,32 +8,29 @@ import (
 	"strings"
 )
 
-// Codec decodes the bodies of a topic's messages; see [Typed]. [JSONCodec] is
-// one, and [CodecFunc] makes one of a function. Decode is called by up to
-// Config.Workers goroutines at a time.
+// Codec decodes message bodies; see [Typed]. [JSONCodec] implements it, and [CodecFunc] adapts a function. Up to
+// Config.Workers goroutines call Decode concurrently.
 //
-// What an error means is for the codec to say:
+// The error that Decode returns decides the outcome:
 //
-//   - Most errors mean that nobody can read the body, now or later. The message
-//     is parked with a *[DecodeError], before the handler sees it.
-//   - An error that is an [Outcomer], or has one in its chain, is obeyed: a codec
-//     whose schema registry does not answer returns one whose outcome is [Retry],
-//     because the message is fine.
+//   - By default an error means that the body is unreadable. The message is parked with a *[DecodeError] and does not
+//     reach the handler.
+//   - If the error's chain contains an [Outcomer], its outcome applies. For example, a codec can ask for [Retry] if its
+//     schema registry is down.
 type Codec[T any] interface {
-	// Decode makes a T of the message's body. Headers and properties say how, such as ContentType or a schema's id. The
-	// value may refer to the body, which must not be modified.
+	// Decode decodes the message's body into a T. It may use headers and properties, such as ContentType or a schema
+	// id. The value may refer to the body, which must not be modified.
 	Decode(msg *Message) (T, error)
 }
 
-// CodecFunc is a function that is a [Codec].
+// CodecFunc adapts a function to [Codec].
 type CodecFunc[T any] func(msg *Message) (T, error)
 
 // Decode calls f.
 func (f CodecFunc[T]) Decode(msg *Message) (T, error) { return f(msg) }
 
-// JSONCodec decodes each body as JSON into a new T. Unknown fields are ignored,
-// and text after the value is refused. So is an envelope of Amazon SNS, unless T
-// has its field Message or TopicArn: see [UnwrapSNS].
+// JSONCodec decodes each body as JSON into a new T. It ignores unknown fields and rejects text after the value. It also
+// rejects an Amazon SNS envelope, unless T has the field Message or TopicArn: see [UnwrapSNS].
 type JSONCodec[T any] struct{}
 
 // Decode implements [Codec].
@@ -49,11 +46,9 @@ func (JSONCodec[T]) Decode(msg *Message) (value T, err error) {
 	return value, nil
 }
 
-// Typed is a [Handler] that decodes each body with codec and hands the value to
-// handle together with the message. A message that does not decode never gets
-// there: see [Codec] for what becomes of it. Both arguments are required; Typed
-// panics without them, so that a program that lacks one ends at start-up and not
-// with its first message.
+// Typed returns a [Handler] that decodes each body with codec and calls handle with the value and the message. A
+// message that does not decode never reaches handle: see [Codec]. Typed panics if either argument is nil, so the
+// program fails at startup rather than on its first message.
 func Typed[T any](codec Codec[T], handle func(ctx context.Context, value T, msg *Message) Outcome) Handler {
 	if codec == nil || handle == nil {
 		panic("redeliver: Typed needs a codec and a function that handles the values")

@@ -15,145 +15,129 @@ const (
 	DefaultDrainTimeout   = 20 * time.Second
 )
 
-// DefaultMaxWaiting is how many messages wait in a consumer of RabbitMQ that sets neither MaxHeld nor Prefetch.
+// DefaultMaxWaiting is how many messages may wait in a RabbitMQ consumer that sets neither MaxHeld nor Prefetch.
 const DefaultMaxWaiting = 10_000
 
-// NoRetries is a [Config].MaxRetries that honours no retry at all.
+// NoRetries is the [Config].MaxRetries that disables retries.
 const NoRetries = -1
 
 // maxPrefetch is the most that AMQP can say.
 const maxPrefetch = 65535
 
-// Config says how a consumer runs. The zero value is good: every field has a
-// default, which [Config.WithDefaults] fills in. What is retried, after which
-// delay and how often is not said here but in the topic's manifest.
+// Config configures a consumer. The zero value is valid: [Config.WithDefaults] fills in a default for every field. The
+// retry policy comes from the topic's manifest.
 type Config struct {
-	// Workers is how many messages are handled at the same time.
+	// Workers is how many messages are handled concurrently.
 	//
 	// Defaults to 8.
 	Workers int
 
-	// MaxHeld bounds how many messages wait in this process to be retried or
-	// deferred. Each keeps a prefetch slot and some memory, and no worker. Past
-	// the bound a message that is to wait keeps its worker while it waits. Messages whose copies were not taken by the broker are held beyond
-	// it, up to Prefetch. Under hybrid, the rest of a long delay counts too that is
-	// waited here after the hold queues. Under broker_delayed, any value that is
-	// set here or in Prefetch means Workers.
+	// MaxHeld limits how many retried or deferred messages wait in this process. Each uses a prefetch slot and some
+	// memory, but no worker. Beyond the limit, a waiting message blocks its worker.
 	//
-	// Defaults to Prefetch - Workers if Prefetch is set. If neither is set, up to
-	// 10,000 messages (64 MiB of bodies) wait on RabbitMQ, and Prefetch grows with
-	// them, so that messages which fail do not keep others from being delivered.
-	// Once it has grown, 128 more than Prefetch are delivered beside those that wait.
-	// For a sequenced topic and a dead-letter queue it is 64.
+	// Messages whose copies the broker did not accept may exceed the limit, up to Prefetch. Under hybrid, the limit
+	// also covers the remainder of a long delay that is spent here after the hold queues. Under broker_delayed, any
+	// value set here or in Prefetch is replaced by Workers.
+	//
+	// Defaults to Prefetch - Workers if Prefetch is set. If neither is set, up to 10,000 messages (64 MiB of bodies)
+	// wait on RabbitMQ, and Prefetch grows with them, so that failing messages do not block others. Once it has grown,
+	// Prefetch + 128 messages are delivered in addition to the waiting ones. For a sequenced topic or a dead-letter
+	// queue the default is 64.
 	MaxHeld int
 
-	// Prefetch is how many unsettled messages the broker hands to this process:
-	// those that are handled, those that wait, and those that are next. Every one
-	// of them is delivered again when the connection is lost, and on a quorum
-	// queue that spends one of its retries; so more is faster and less is safer.
-	// It is at least Workers + MaxHeld, so that waiting messages cannot keep the
-	// workers from getting any, and at most 65535. Under the strategy
-	// broker_delayed, where a lost connection also delays every prefetched
-	// message, it is Workers, whatever is said here.
+	// Prefetch is how many unacknowledged messages the broker delivers to this process, including those that are being
+	// handled or are waiting. If the connection is lost, all of them are redelivered, which uses one retry of each on a
+	// quorum queue. A higher value is faster and a lower one is safer.
 	//
-	// On Amazon SQS messages wait for their retries in the queue, and Prefetch only
-	// bounds what this process has received.
+	// It must be at least Workers + MaxHeld, so that waiting messages cannot starve the workers, and at most 65535.
+	// Under the strategy broker_delayed it is always Workers, because a lost connection also delays every prefetched
+	// message.
 	//
-	// After a start, redelivered messages come one at a time, for ten seconds at
-	// most: one that ends the process then takes no others along.
+	// On Amazon SQS, messages wait for their retries in the queue, and Prefetch only limits the messages in this
+	// process.
 	//
-	// Defaults to Workers + MaxHeld, which is 72 at first; on a standard queue of Amazon SQS, where
-	// neither is set, to Workers + 20.
+	// For up to ten seconds after a start, redelivered messages are delivered one at a time. A message that crashes the
+	// process then does not use up the retries of others.
+	//
+	// Defaults to Workers + MaxHeld, which is initially 72. On an Amazon SQS standard queue it defaults to Workers + 20
+	// if MaxHeld is not set.
 	Prefetch int
 
-	// MaxRetries lowers the manifest's max_retries. A value above the manifest's
-	// has no effect. NoRetries (-1) honours no retry.
+	// MaxRetries lowers the manifest's max_retries. A value above the manifest's has no effect. NoRetries (-1) disables
+	// retries.
 	//
 	// Defaults to 0: the manifest's.
 	MaxRetries int
 
-	// HandlerTimeout is how long a handler may take. When it has passed, the
-	// handler's context is cancelled with a *TimeoutError as its cause, and a
-	// Retry that the handler then returns is replaced by TimeoutOutcome. Any other
-	// outcome is carried out as it is: an Ack that came late is work that was
-	// done. A handler that ignores its context keeps its worker, and its message,
-	// until it returns.
+	// HandlerTimeout is how long a handler may take. After that, the handler's context is cancelled with a
+	// *TimeoutError as its cause. If the handler then returns Retry, TimeoutOutcome applies instead; any other outcome,
+	// such as a late Ack, applies unchanged. A handler that ignores its context keeps its worker and its message until
+	// it returns.
 	//
-	// Leave it well below the broker's consumer timeout (30 minutes by default),
-	// after which the broker takes the message away.
+	// Keep it well below the broker's consumer timeout (30 minutes by default), after which the broker requeues the
+	// message.
 	//
 	// Defaults to none.
 	HandlerTimeout time.Duration
 
-	// TimeoutOutcome is what becomes of a message whose handler exceeded
-	// HandlerTimeout: such as Reject(nil), or RetryAfter(time.Minute, nil). Where
-	// it has no error, the *TimeoutError is filled in.
+	// TimeoutOutcome is the outcome of a message whose handler exceeded HandlerTimeout, such as Reject(nil) or
+	// RetryAfter(time.Minute, nil). If it has no error, the *TimeoutError is used.
 	//
 	// Defaults to Retry.
 	TimeoutOutcome Outcome
 
-	// MaxMessageSize is the largest body, in bytes, that is handed to a handler. A
-	// larger one is parked with a *SizeError. The broker has sent it by then: the
-	// limit protects the handler, not the network.
+	// MaxMessageSize is the largest body, in bytes, that is passed to a handler. A larger message is parked with a
+	// *SizeError. The limit applies after delivery, so it protects the handler, not the network.
 	//
 	// Defaults to 10 MiB.
 	MaxMessageSize int
 
-	// DrainTimeout bounds the whole shutdown: telling the broker to send no more,
-	// giving back what was not started, waiting for handlers, closing. When three
-	// quarters of it have passed, the contexts of the handlers that still run are
-	// cancelled with ErrDraining.
+	// DrainTimeout limits the whole shutdown: stopping deliveries, requeueing messages that were not started, waiting
+	// for handlers, and closing. After three quarters of it, the contexts of running handlers are cancelled with
+	// ErrDraining.
 	//
 	// Defaults to 20 seconds.
 	DrainTimeout time.Duration
 
-	// AckEach acknowledges every message by itself and at once. Otherwise
-	// acknowledgements wait for one another, for five milliseconds at most, and one
-	// answer to the broker covers all messages up to the first that is not done:
-	// much faster, and should the connection be lost in those milliseconds, the
-	// broker delivers them again.
+	// AckEach acknowledges every message separately and immediately. Otherwise acknowledgements are batched for up to
+	// five milliseconds, and one acknowledgement covers all messages up to the first unfinished one. Batching is much
+	// faster, but the broker redelivers the batch if the connection is lost in that time.
 	//
 	// Defaults to false.
 	AckEach bool
 
-	// Sequence says which messages of a sequenced topic belong together. The
-	// manifest says whether the topic is sequenced.
+	// Sequence configures the ordering key of a sequenced topic. The manifest says whether the topic is sequenced.
 	//
-	// Required for a sequenced topic on RabbitMQ, and refused for one that is not
-	// sequenced. On Amazon SQS, where the message group is the key, it may say what
-	// happens after a failure.
+	// Required for a sequenced topic on RabbitMQ, and an error for a topic that is not sequenced. On Amazon SQS the
+	// message group is the key, so only OnFailure may be set.
 	Sequence *Sequence
 
-	// OtherTopics has HandleDead also handle messages of other topics that share the
-	// dead-letter queue. Otherwise they stay for the consumers of those topics: each is
-	// received, waits for half a minute or more, and is given back.
+	// OtherTopics makes HandleDead also handle messages of other topics that share the dead-letter queue. Otherwise
+	// they are left for those topics' consumers: each is received, waits for at least 30 seconds, and is requeued.
 	//
 	// Defaults to false.
 	OtherTopics bool
 
-	// Telemetry watches the consumer, for metrics and traces: see package
-	// redeliver/redeliverotel.
+	// Telemetry collects the consumer's metrics and traces: see package redeliver/redeliverotel.
 	//
 	// Defaults to none.
 	Telemetry Telemetry
 
-	// MaxReconnectAttempts is how often in a row connecting may fail, after a
-	// connection was lost, before the consumer gives up and Run returns the error.
-	// Attempts are made with growing pauses of up to 30 seconds.
+	// MaxReconnectAttempts is how many consecutive reconnects may fail before the consumer stops and Run returns the
+	// error. Attempts back off to at most 30 seconds apart.
 	//
-	// Defaults to 0: never give up.
+	// Defaults to 0: no limit.
 	MaxReconnectAttempts int
 
-	// Logger receives what an operator wants to read: connections lost and won,
-	// messages that failed and why. Bodies and credentials are never logged.
+	// Logger receives operational events, such as lost and restored connections and failed messages. Bodies and
+	// credentials are never logged.
 	//
 	// Defaults to slog.Default().
 	Logger *slog.Logger
 
-	// OnEvent, where it is set, is told of everything that is counted in Stats, as
-	// it happens. It is called from many goroutines and must return quickly: the
-	// message's settlement waits for it. A panic in it is logged; it must not end
-	// its goroutine, as testing's FailNow does.
+	// OnEvent, if set, is called for every event that Stats counts. It is called concurrently and must return quickly,
+	// because the message is not settled until it does. A panic in it is logged. It must not exit its goroutine, as
+	// testing's FailNow does.
 	//
 	// Defaults to none.
 	OnEvent func(Event)
@@ -188,9 +172,8 @@ func (c Config) WithDefaults() Config {
 	return c
 }
 
-// Validate refuses a configuration that contradicts itself. It looks at the
-// configuration with its defaults, so that it may be called before or after
-// [Config.WithDefaults].
+// Validate returns an error if the configuration is inconsistent. It takes the defaults into account, so it may be
+// called before or after [Config.WithDefaults].
 func (c Config) Validate() error {
 	c = c.WithDefaults()
 	refuse := func(bad bool, format string, args ...any) error {
@@ -203,22 +186,23 @@ func (c Config) Validate() error {
 		refuse(c.Workers < 0 || c.Workers > maxPrefetch, "Workers is %d; use 1 to %d, or 0 for the default of %d", c.Workers, maxPrefetch, DefaultWorkers),
 		refuse(c.MaxHeld < 0 || c.MaxHeld > maxPrefetch, "MaxHeld is %d; use 1 to %d, or 0 for the default of %d", c.MaxHeld, maxPrefetch, DefaultMaxHeld),
 		refuse((c.Prefetch < 0 || c.Prefetch > maxPrefetch) && c.Workers <= maxPrefetch && c.MaxHeld <= maxPrefetch, "Prefetch is %d; use 1 to %d, or 0 for Workers + MaxHeld", c.Prefetch, maxPrefetch),
-		refuse(c.Prefetch > 0 && c.Prefetch < c.Workers, "Prefetch is %d, below Workers (%d, of which the default is %d): some would never get a message; raise it, or lower Workers",
+		refuse(c.Prefetch > 0 && c.Prefetch < c.Workers, "Prefetch is %d, below Workers (%d; the default is %d): "+
+			"some workers would never get a message; raise it, or lower Workers",
 			c.Prefetch, c.Workers, DefaultWorkers),
 		refuse(c.Workers >= 0 && c.MaxHeld > 0 && c.Prefetch >= c.Workers && c.Prefetch < c.Workers+c.MaxHeld,
-			"Prefetch is %d, below Workers (%d) + MaxHeld (%d): waiting messages would keep the workers from getting any; raise it, or leave it out",
+			"Prefetch is %d, below Workers (%d) + MaxHeld (%d): waiting messages would starve the workers; raise it, or leave it unset",
 			c.Prefetch, c.Workers, c.MaxHeld),
 		refuse(c.MaxRetries < NoRetries, "MaxRetries is %d; use NoRetries (%d) for none, 0 for the manifest's", c.MaxRetries, NoRetries),
 		refuse(c.HandlerTimeout < 0, "HandlerTimeout is %s; use a positive duration, or 0 for none", c.HandlerTimeout),
-		refuse(c.TimeoutOutcome.Kind() == OutcomeAck, "TimeoutOutcome is Ack: a message whose handler was not done would be forgotten; use Retry, Reject, Defer or Park"),
+		refuse(c.TimeoutOutcome.Kind() == OutcomeAck, "TimeoutOutcome is Ack: a message whose handler timed out would "+
+			"be lost; use Retry, Reject, Defer or Park"),
 		refuse(c.MaxMessageSize < 0, "MaxMessageSize is %d; use a positive number of bytes, or 0 for the default of %d", c.MaxMessageSize, DefaultMaxMessageSize),
 		refuse(c.DrainTimeout < 0, "DrainTimeout is %s; use a positive duration, or 0 for the default of %s", c.DrainTimeout, DefaultDrainTimeout),
 		refuse(c.MaxReconnectAttempts < 0, "MaxReconnectAttempts is %d; use a positive number, or 0 to never give up", c.MaxReconnectAttempts),
 	)
 }
 
-// EffectiveMaxRetries is the number of retries honoured for a manifest whose
-// max_retries is given: MaxRetries may lower it and never raises it.
+// EffectiveMaxRetries returns the retry limit for a manifest with the given max_retries. MaxRetries can only lower it.
 func (c Config) EffectiveMaxRetries(manifest int) int {
 	switch c.MaxRetries {
 	case NoRetries:

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// ErrPermanent is matched, with errors.Is, by every error that [Permanent] made.
+// ErrPermanent matches, with errors.Is, every error that [Permanent] returns.
 var ErrPermanent = errors.New("permanent error")
 
 // ErrNoOutcome is the reason of a retry whose handler returned the zero [Outcome].
@@ -18,30 +18,25 @@ var ErrNoOutcome = errors.New("the handler returned no outcome: return redeliver
 // are cancelled when a shutdown is running out of time.
 var ErrDraining = errors.New("the consumer is shutting down")
 
-// ErrSequencedDefer is the reason of a retry whose handler deferred a message of
-// a sequenced topic: what follows on it would wait for ever, so a deferral
-// counts like a [Retry].
+// ErrSequencedDefer is the reason for a retry if the handler deferred a message of a sequenced topic. Later messages
+// could otherwise wait forever, so the deferral counts as a [Retry].
 var ErrSequencedDefer = errors.New("a message of a sequenced topic cannot be deferred, because its successors wait for it: it is retried")
 
-// ErrSequenceFailed is why a message of a sequenced topic was dead-lettered that
-// no handler saw: a message of its key failed for good before it, under
-// [FailAll].
+// ErrSequenceFailed is the reason why a message was dead-lettered unhandled under [FailAll]: an earlier message with
+// the same key failed permanently.
 var ErrSequenceFailed = errors.New("a message of the same key failed for good before this one")
 
-// ErrDeferCounts is why a message was given up whose handler deferred it when its
-// retries were spent, on a broker that counts every delivery (Amazon SQS).
+// ErrDeferCounts is the reason why a deferred message failed: it had no retries left, and the broker (Amazon SQS)
+// counts every delivery.
 var ErrDeferCounts = errors.New("the message was deferred, and on this broker every delivery counts")
 
-// ErrLeaseLost is the cause (see context.Cause) with which a handler's context is
-// cancelled when the broker may have given the message to another consumer: on
-// Amazon SQS, when its visibility could not be extended in time, or cannot be
-// extended any more 12 hours after it was received. What the handler returns is
-// dropped, and the message is delivered again.
+// ErrLeaseLost is the cause (see context.Cause) with which a handler's context is cancelled if another consumer may
+// have received the message. On Amazon SQS this happens if the visibility timeout was not extended in time, or 12 hours
+// after the receive. The handler's outcome is dropped, and the message is redelivered.
 var ErrLeaseLost = errors.New("the lease of the message was lost: another consumer may have it")
 
-// Permanent marks err as one that no retry will cure: [FromError] makes it a
-// [Reject], and a [Retry] with it is carried out as one. The text stays the
-// same, and errors.Is and errors.As see err. Permanent(nil) is nil.
+// Permanent marks err as not retryable: [FromError] converts it to [Reject], and a [Retry] with it is treated as
+// Reject. The text is unchanged, and errors.Is and errors.As see err. Permanent(nil) is nil.
 func Permanent(err error) error {
 	if err == nil {
 		return nil
@@ -56,12 +51,11 @@ func (e *permanentError) Unwrap() error        { return e.err }
 func (e *permanentError) Is(target error) bool { return target == ErrPermanent }
 func (e *permanentError) Outcome() Outcome     { return Reject(e) }
 
-// DecodeError says that a message's body could not be decoded. Its message is
-// parked before the handler sees it.
+// DecodeError reports that a message's body could not be decoded. The message is parked and does not reach the handler.
 type DecodeError struct {
 	// Into names the type that was decoded into.
 	Into string
-	// Err is what the decoder said.
+	// Err is the decoder's error.
 	Err error
 }
 
@@ -70,10 +64,10 @@ func (e *DecodeError) Error() string {
 	return fmt.Sprintf("the body does not decode as %s: %v", e.Into, e.Err)
 }
 
-// Unwrap returns what the decoder said.
+// Unwrap returns the decoder's error.
 func (e *DecodeError) Unwrap() error { return e.Err }
 
-// Outcome is [Park]: nobody can read the message.
+// Outcome returns [Park], because the message is unreadable.
 func (e *DecodeError) Outcome() Outcome { return Park(e) }
 
 // SizeError says that a message's body is larger than [Config].MaxMessageSize.
@@ -88,12 +82,12 @@ func (e *SizeError) Error() string {
 	return fmt.Sprintf("the body has %d bytes and max_message_size is %d; raise Config.MaxMessageSize to read such messages", e.Size, e.Max)
 }
 
-// DelayError is why a message was dead-lettered whose handler asked for a delay
-// that cannot be waited: it is neither shortened nor left unsettled.
+// DelayError reports that a handler requested a delay that is too long. The message is dead-lettered; the delay is
+// never shortened.
 type DelayError struct {
 	// Asked is the delay that [RetryAfter] or [DeferFor] asked for.
 	Asked time.Duration
-	// Possible is how much longer the delivery could have been held; where messages wait in hold queues, 366 days.
+	// Possible is how much longer the message could have stayed unacknowledged, or 366 days with hold queues.
 	Possible time.Duration
 	// Err is the outcome's error, or nil.
 	Err error
@@ -111,9 +105,8 @@ func (e *DelayError) Error() string {
 // Unwrap returns the outcome's error.
 func (e *DelayError) Unwrap() error { return e.Err }
 
-// TimeoutError is the cause (see context.Cause) with which a handler's context
-// is cancelled when [Config].HandlerTimeout has passed, and the reason that its
-// message is retried with. errors.Is(err, context.DeadlineExceeded) holds.
+// TimeoutError is the cause (see context.Cause) with which a handler's context is cancelled after
+// [Config].HandlerTimeout. It is also the reason for the retry. It matches context.DeadlineExceeded with errors.Is.
 type TimeoutError struct {
 	// Timeout is the configured HandlerTimeout.
 	Timeout time.Duration
@@ -127,7 +120,7 @@ func (e *TimeoutError) Error() string {
 // Is reports a match with context.DeadlineExceeded.
 func (e *TimeoutError) Is(target error) bool { return target == context.DeadlineExceeded }
 
-// PanicError is the reason that a message is retried with whose handler panicked.
+// PanicError is the reason for a retry if the handler panicked.
 type PanicError struct {
 	// Value is what the handler panicked with. It is nil when the handler ended its goroutine (runtime.Goexit).
 	Value any
@@ -143,21 +136,21 @@ func (e *PanicError) Error() string {
 	return fmt.Sprintf("the handler panicked: %v", e.Value)
 }
 
-// Unwrap returns the value of the panic where that is an error.
+// Unwrap returns the panic's value if it is an error.
 func (e *PanicError) Unwrap() error {
 	err, _ := e.Value.(error)
 	return err
 }
 
-// What a [BindError] can be about; match it with errors.Is.
+// The kinds of [BindError]; match them with errors.Is.
 var (
-	// ErrUnreachable: no broker answered, or TLS could not be agreed on.
+	// ErrUnreachable: no broker answered, or the TLS handshake failed.
 	ErrUnreachable = errors.New("the broker is not reachable")
-	// ErrRefused: the broker answered and refuses for another reason: a limit of connections or channels is reached, say.
-	ErrRefused = errors.New("the broker refuses")
+	// ErrRefused: the broker refused for another reason, such as a connection or channel limit.
+	ErrRefused = errors.New("the broker refused the request")
 	// ErrCredentials: the broker does not accept the user or its password.
 	ErrCredentials = errors.New("the broker does not accept the credentials")
-	// ErrVHost: the virtual host is not there, the user may not enter it, or the URL names another than the manifest.
+	// ErrVHost: the virtual host does not exist, the user has no access to it, or the URL and the manifest disagree.
 	ErrVHost = errors.New("the virtual host is not accessible")
 	// ErrQueueNotFound: a queue of the manifest does not exist.
 	ErrQueueNotFound = errors.New("the queue does not exist")
@@ -167,24 +160,24 @@ var (
 	ErrPermission = errors.New("the user lacks a permission")
 )
 
-// BindError says why a consumer could not be bound to its queue, and what
-// infrastructure has to provide. It never holds a password.
+// BindError reports why a consumer could not attach to its queue, and what the infrastructure must provide. It never
+// contains a password.
 type BindError struct {
 	// Kind is ErrUnreachable, ErrRefused, ErrCredentials, ErrVHost, ErrQueueNotFound, ErrExchangeNotFound or ErrPermission.
 	Kind error
 	// Topic and Queue are the manifest's topic and the queue that was asked for.
 	Topic, Queue string
-	// Exchange is the exchange that was asked for, where the error is about one.
+	// Exchange is the exchange that the error is about, if any.
 	Exchange string
 	// VHost and User are what was asked for.
 	VHost, User string
-	// ARN is the queue's on Amazon SQS, and Action the IAM action that is missing, where one is.
+	// ARN is the queue's ARN on Amazon SQS. Action is the missing IAM action, if any.
 	ARN, Action string
 	// Address is the broker's address, or several, separated by commas.
 	Address string
 	// Advice says what to do.
 	Advice string
-	// Err is what the broker, or the network, said.
+	// Err is the broker's or the network's error.
 	Err error
 }
 
@@ -210,7 +203,7 @@ func (e *BindError) Error() string {
 	return s
 }
 
-// Unwrap returns Kind and, where there is one, Err.
+// Unwrap returns Kind, and Err if it is set.
 func (e *BindError) Unwrap() []error {
 	if e.Err == nil {
 		return []error{e.Kind}
@@ -218,9 +211,8 @@ func (e *BindError) Unwrap() []error {
 	return []error{e.Kind, e.Err}
 }
 
-// DrainError says that a consumer closed at its deadline and left messages
-// behind, mostly because their handlers had not returned. The broker delivers
-// them again, and whatever the handlers still return is dropped.
+// DrainError reports that a consumer closed at its deadline with unfinished messages, usually because their handlers
+// had not returned. The broker redelivers them, and late outcomes are dropped.
 type DrainError struct {
 	// Topic is the topic whose messages were left.
 	Topic string
@@ -230,7 +222,7 @@ type DrainError struct {
 	Stranded []Stranded
 }
 
-// Stranded is one message that a consumer left behind.
+// Stranded is a message that was unfinished when the consumer closed.
 type Stranded struct {
 	// MessageID is the message's id, "" without one.
 	MessageID string
@@ -238,8 +230,8 @@ type Stranded struct {
 	DeliveryTag uint64
 	// RetryCount is how often the message had been retried.
 	RetryCount int
-	// State says what it was waiting for: "handler"; "confirm" while its copy was being published; "connection" where it
-	// could not be given back, because the connection took nothing any more.
+	// State is what the message was waiting for: "handler", "confirm" if its copy was being published, or "connection"
+	// if a blocked connection prevented requeueing it.
 	State string
 	// Since is when it began to wait for that.
 	Since time.Time
@@ -251,7 +243,7 @@ const strandedListed = 10
 // Error implements error.
 func (e *DrainError) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "topic %q: %d message(s) left after the drain timeout of %s, which the broker delivers again: ", e.Topic, len(e.Stranded), e.Timeout)
+	fmt.Fprintf(&b, "topic %q: %d message(s) left after the drain timeout of %s, which the broker redelivers: ", e.Topic, len(e.Stranded), e.Timeout)
 	for i, s := range e.Stranded {
 		if i == strandedListed {
 			fmt.Fprintf(&b, ", and %d more", len(e.Stranded)-i)

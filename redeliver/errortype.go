@@ -5,10 +5,9 @@ import (
 	"fmt"
 )
 
-// ErrorType is the kind of an error, for headers and metrics: the Go type at the
-// end of its chain, such as "*net.OpError", or the first type of this package that
-// says more than what it wraps, such as "*redeliver.TimeoutError". It is one of few
-// values, and no text of the error. It is empty for nil.
+// ErrorType classifies an error for headers and metrics. It returns the Go type at the end of the error's chain, such
+// as "*net.OpError", or the first more specific type of this package, such as "*redeliver.TimeoutError". The result has
+// low cardinality and never contains the error's text. It is empty for nil.
 func ErrorType(err error) string {
 	if err == nil {
 		return ""

@@ -10,24 +10,24 @@ type Event struct {
 	Time time.Time
 	// Topic is the consumer's topic.
 	Topic string
-	// Message is the message it happened to, nil where it is about a connection. It must not be modified.
+	// Message is the affected message, or nil for a connection event. It must not be modified.
 	Message *Message
-	// Delay is how long the message waits from now on; zero where it does not wait.
+	// Delay is how long the message waits from now, or zero if it does not wait.
 	Delay time.Duration
-	// Target is the queue that a copy was for, "" where the event is about no copy.
+	// Target is the queue that a copy was published to, or "" if the event involves no copy.
 	Target string
-	// Err is why, or nil.
+	// Err is the reason, or nil.
 	Err error
 }
 
-// EventKind tells events apart.
+// EventKind identifies the kind of an [Event].
 type EventKind string
 
 // The kinds of events.
 const (
 	// EventConnected: the consumer is subscribed, for the first time or again.
 	EventConnected EventKind = "connected"
-	// EventDisconnected: the subscription ended without being asked to. Err says why.
+	// EventDisconnected: the subscription ended unexpectedly. Err is the reason.
 	EventDisconnected EventKind = "disconnected"
 	// EventAcked: the message was acknowledged.
 	EventAcked EventKind = "acked"
@@ -40,16 +40,15 @@ const (
 	EventDeadLettered EventKind = "dead_lettered"
 	// EventParked: the message went to the parked queue.
 	EventParked EventKind = "parked"
-	// EventDiscarded: the message failed for good and the topic has no dead-letter queue.
+	// EventDiscarded: the message failed permanently and the topic has no dead-letter queue.
 	EventDiscarded EventKind = "discarded"
-	// EventHandedBack: the message was given back to the broker before its wait was over or before it was started.
+	// EventHandedBack: the message was requeued before its delay ended or before it was started.
 	EventHandedBack EventKind = "handed_back"
-	// EventDropped: the session of the message's delivery had ended, or its lease was lost, so that its outcome could not be
-	// carried out.
+	// EventDropped: the outcome could not be applied, because the delivery's session had ended or its lease was lost.
 	EventDropped EventKind = "dropped"
-	// EventSetAsideFailed: a copy was not taken by Target. The message waits for Delay and is published again; where Delay
-	// is zero it was rejected instead.
+	// EventSetAsideFailed: Target did not accept a copy. The message waits for Delay and is published again. If Delay
+	// is zero, it was rejected instead.
 	EventSetAsideFailed EventKind = "set_aside_failed"
-	// EventHoldQueueMissing: Target is a hold queue that is not there. The message waits for Delay in this process.
+	// EventHoldQueueMissing: the hold queue Target does not exist. The message waits for Delay in this process.
 	EventHoldQueueMissing EventKind = "hold_queue_missing"
 )

@@ -28,7 +28,7 @@ func ExampleJSON() {
 		case err == nil:
 			return redeliver.Ack()
 		case errors.Is(err, errUnknownAccount):
-			return redeliver.Reject(err) // no retry will cure it
+			return redeliver.Reject(err) // a retry would not help
 		case wait > 0:
 			return redeliver.RetryAfter(wait, err) // the service said how long
 		default:
@@ -42,7 +42,7 @@ func ExampleJSON() {
 	// park
 }
 
-// Errors that come from deep inside say themselves what is to be done.
+// An error can choose the outcome, even if it is wrapped.
 func ExampleFromError() {
 	fmt.Println(redeliver.FromError(nil))
 	fmt.Println(redeliver.FromError(errors.New("connection reset")))

@@ -17,7 +17,7 @@ func (rowCodec) Decode(msg *redeliver.Message) ([]string, error) {
 	return csv.NewReader(strings.NewReader(string(msg.Body))).Read()
 }
 
-// A codec of an application's own has one method.
+// A custom codec has one method.
 func ExampleTyped() {
 	handler := redeliver.Typed(rowCodec{}, func(_ context.Context, row []string, _ *redeliver.Message) redeliver.Outcome {
 		fmt.Printf("%q\n", row)
@@ -31,13 +31,13 @@ func ExampleTyped() {
 	// park
 }
 
-// unavailable is an error that knows what is to become of the message.
+// unavailable is an error that chooses its own outcome.
 type unavailable struct{ err error }
 
 func (u unavailable) Error() string              { return u.err.Error() }
 func (u unavailable) Outcome() redeliver.Outcome { return redeliver.Retry(u) }
 
-// An error that says more than "undecodable" is obeyed: the message is fine, and
+// A codec's error can ask for a retry: the message is fine, and
 // the schema registry does not answer.
 func ExampleCodecFunc() {
 	codec := redeliver.CodecFunc[string](func(*redeliver.Message) (string, error) {
@@ -62,7 +62,7 @@ func ExampleChain() {
 			if outcome := next.Handle(ctx, msg); outcome.Kind() != redeliver.OutcomeReject {
 				return outcome
 			}
-			return redeliver.Defer() // while the catalogue is being imported, nothing is given up
+			return redeliver.Defer() // do not fail messages during the catalogue import
 		})
 	}
 	handler := redeliver.Chain(redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {

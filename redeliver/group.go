@@ -8,19 +8,17 @@ import (
 	"sync"
 )
 
-// Runner is what runs until it is told to stop: the consumer of a topic, or a
-// [Group] of them.
+// Runner is a consumer or a [Group] of consumers. It runs until it is stopped.
 type Runner interface {
-	// Run hands out messages until ctx is done or Close is called, and shuts down. It is called once.
+	// Run handles messages until ctx is done or Close is called, and then shuts down. Call it only once.
 	Run(ctx context.Context) error
-	// Close shuts down, waits for that, and returns what Run returns. It may be called at any time and more than once.
+	// Close shuts down, waits, and returns the result of Run. It may be called at any time and more than once.
 	Close() error
-	// Health says how it is.
+	// Health returns the current health.
 	Health() Health
 }
 
-// Group runs several consumers as one: they share one shutdown, and where one
-// gives up the others do not stay behind without it. It is a [Runner] itself.
+// Group runs several consumers with one shutdown. If one fails, the others stop too. It implements [Runner].
 type Group struct {
 	runners []Runner
 }
@@ -28,20 +26,18 @@ type Group struct {
 var _ Runner = (*Group)(nil)
 
 // errEmptyGroup is what a group says that would otherwise run nothing for ever.
-var errEmptyGroup = errors.New("running a group: there is no consumer in it; open them and pass them to redeliver.NewGroup")
+var errEmptyGroup = errors.New("running a group: it has no consumer; open consumers and pass them to redeliver.NewGroup")
 
-// NewGroup makes a group of consumers that were opened and do not run yet.
+// NewGroup returns a group of consumers that are open and not yet running.
 func NewGroup(runners ...Runner) *Group {
 	return &Group{runners: append([]Runner(nil), runners...)}
 }
 
-// Run runs all consumers until ctx is done, [Group.Close] is called, or one of
-// them ends with an error; then it shuts down all of them, at the same time, each
-// within its own Config.DrainTimeout. A consumer that was closed by itself ends
-// without the others.
+// Run runs all consumers until ctx is done, [Group.Close] is called, or one of them fails. It then shuts them down
+// concurrently, each within its own Config.DrainTimeout. Closing a single consumer does not stop the others.
 //
-// It returns when all have ended: nil, or their errors, joined, each with its
-// topic. errors.As finds a *[DrainError] or a *[BindError] among them.
+// It returns after all have stopped, with nil or their joined errors, each prefixed with its topic. errors.As finds a
+// *[DrainError] or a *[BindError] among them.
 func (g *Group) Run(ctx context.Context) error {
 	if len(g.runners) == 0 {
 		return errEmptyGroup
@@ -57,15 +53,13 @@ func (g *Group) Run(ctx context.Context) error {
 	})
 }
 
-// Close shuts all consumers down, at the same time, waits for that, and returns
-// their errors like Run. It may be called at any time and more than once: also to
-// give up consumers that were opened and are not to run, because another one
-// could not be opened.
+// Close shuts all consumers down concurrently, waits, and returns their errors like Run. It may be called at any time
+// and more than once, including before Run, for example if another consumer could not be opened.
 func (g *Group) Close() error {
 	return g.each(Runner.Close)
 }
 
-// Health is that of all consumers together: see [JoinHealth].
+// Health returns the combined health of all consumers: see [JoinHealth].
 func (g *Group) Health() Health {
 	parts := make([]Health, len(g.runners))
 	for i, r := range g.runners {

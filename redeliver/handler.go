@@ -4,21 +4,20 @@ import "context"
 
 // Handler handles the messages of a topic.
 //
-// Handle is called by up to Config.Workers goroutines at a time, never twice at
-// the same time for one delivery. It should return soon after ctx is done: that
-// happens when Config.HandlerTimeout has passed (the cause is a *[TimeoutError])
-// and when a shutdown is running out of time (the cause is [ErrDraining]), not
-// when a shutdown begins. A handler that ignores ctx keeps its worker.
+// Up to Config.Workers goroutines call Handle concurrently, never two for the same delivery. It should return soon
+// after ctx is done. That happens after Config.HandlerTimeout (the cause is a *[TimeoutError]) and when a shutdown is
+// running out of time (the cause is [ErrDraining]), but not when a shutdown begins. A handler that ignores ctx keeps
+// its worker.
 //
 // A panic is recovered and counts as [Retry].
 //
-// [Typed] and [JSON] make a handler of a function that takes decoded values, and
-// [Chain] puts [Middleware] around one.
+// [Typed] and [JSON] build a handler from a function that takes decoded values. [Chain] wraps a handler in
+// [Middleware].
 type Handler interface {
 	Handle(ctx context.Context, msg *Message) Outcome
 }
 
-// HandlerFunc is a function that is a [Handler].
+// HandlerFunc adapts a function to [Handler].
 type HandlerFunc func(ctx context.Context, msg *Message) Outcome
 
 // Handle calls f.

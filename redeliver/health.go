@@ -7,38 +7,36 @@ import (
 	"time"
 )
 
-// HealthStatus says how a consumer is.
+// HealthStatus summarises a consumer's health.
 type HealthStatus string
 
 // The statuses, from good to bad.
 const (
 	// HealthOK: subscribed, nothing unusual.
 	HealthOK HealthStatus = "ok"
-	// HealthDegraded: it works, and somebody should look: Reasons say at what.
+	// HealthDegraded: the consumer works but needs attention; see Reasons.
 	HealthDegraded HealthStatus = "degraded"
-	// HealthDown: it takes no messages: not started, reconnecting, shutting down or closed.
+	// HealthDown: the consumer receives no messages. It is not started, reconnecting, shutting down or closed.
 	HealthDown HealthStatus = "down"
 )
 
-// Health is how a consumer is at a moment. It is cheap to ask for, and encodes
-// as JSON for whoever asks over HTTP.
+// Health is a snapshot of a consumer's health. It is cheap to get, and encodes as JSON for an HTTP endpoint.
 type Health struct {
-	// Status says how it is.
+	// Status is the overall status.
 	Status HealthStatus `json:"status"`
 	// Topic is the consumer's topic; a group of several topics has none.
 	Topic string `json:"topic,omitempty"`
-	// Reasons say why it is not ok, in words for an operator. Empty where it is ok.
+	// Reasons explain to an operator why the status is not ok. It is empty if the status is ok.
 	Reasons []string `json:"reasons,omitempty"`
-	// Since is when the subscription that is alive began, or the last one ended. Zero before the first.
+	// Since is when the current subscription began, or the last one ended. It is zero before the first.
 	Since time.Time `json:"since,omitzero"`
 	// Parts are the consumers that a group or a sharded topic is made of; empty for a single one.
 	Parts []Health `json:"parts,omitempty"`
 }
 
-// Err is nil unless the consumer is down: what a readiness probe answers with.
-// A degraded consumer is ready; restarting it would cure nothing. For a liveness
-// probe it is too much: a consumer that is down because its broker is reconnects
-// by itself.
+// Err returns nil unless the consumer is down. Use it for a readiness probe: a degraded consumer is ready, and a
+// restart would not help it. Do not use it for a liveness probe, because a consumer reconnects by itself after a broker
+// outage.
 func (h Health) Err() error {
 	if h.Status != HealthDown {
 		return nil
@@ -53,8 +51,7 @@ func (h Health) Err() error {
 	return errors.New(text)
 }
 
-// Level is the status as a number, for a metric: 0 for ok, 1 for degraded, 2
-// for down and for what is no status.
+// Level returns the status as a number for a metric: 0 for ok, 1 for degraded, and 2 for down or an unknown status.
 func (s HealthStatus) Level() int {
 	switch s {
 	case HealthOK:
@@ -66,9 +63,8 @@ func (s HealthStatus) Level() int {
 	}
 }
 
-// JoinHealth is the health of a whole from that of its parts: its status is
-// the worst of theirs, its reasons are theirs with their topics, and it is as
-// it is since the last change to one of them. A whole without parts is ok.
+// JoinHealth combines the health of several parts. The result has their worst status, their reasons prefixed with their
+// topics, and their latest Since. With no parts, the status is ok.
 func JoinHealth(topic string, parts ...Health) Health {
 	whole := Health{Status: HealthOK, Topic: topic, Parts: parts}
 	for _, part := range parts {

@@ -77,8 +77,8 @@ func (m Manifest) WorkQueue() string { return m.doc.WorkQueue.Name }
 // Bytes is the manifest's JSON as it was read, in UTF-8, without a byte order mark or Terraform's quoting.
 func (m Manifest) Bytes() []byte { return append([]byte(nil), m.text...) }
 
-// Contract is what the manifest says, for the other packages of this module: its
-// type is internal, and may change in any release. It is not to be modified.
+// Contract returns the parsed manifest for the other packages of this module. Its type is internal and may change in
+// any release. Do not modify it.
 func (m Manifest) Contract() topology.Manifest { return m.doc }
 
 // ErrNoManifest is returned if a zero [Manifest] was used.

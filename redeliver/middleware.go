@@ -1,9 +1,8 @@
 package redeliver
 
-// Middleware wraps a [Handler] in another one, which usually calls it: to log,
-// to skip what was handled before, to turn one outcome into another. It sees
-// messages whose body is not decoded yet, and so the outcomes of those that do
-// not decode; values that it puts into the context reach the handler.
+// Middleware wraps a [Handler], for example to log, to skip duplicates or to change outcomes. It sees messages before
+// their bodies are decoded, so it also sees the outcomes of those that do not decode. Values that it adds to the
+// context reach the handler.
 //
 //	func slow(limit time.Duration) redeliver.Middleware {
 //		return func(next redeliver.Handler) redeliver.Handler {
@@ -19,8 +18,8 @@ package redeliver
 //	}
 type Middleware func(next Handler) Handler
 
-// Chain wraps a handler. The first middleware is the outermost: it sees a
-// message first and its outcome last. Those that are nil are left out.
+// Chain wraps a handler in middleware. The first middleware is the outermost: it sees a message first and its outcome
+// last. Nil entries are skipped.
 func Chain(h Handler, mw ...Middleware) Handler {
 	for i := len(mw) - 1; i >= 0; i-- {
 		if mw[i] != nil {

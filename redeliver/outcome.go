@@ -6,24 +6,22 @@ import (
 	"time"
 )
 
-// Outcome is what a handler says is to become of a message. Make one with
-// [Ack], [Retry], [RetryAfter], [Reject], [Defer], [DeferFor], [Park] or
-// [FromError].
+// Outcome is a handler's decision about a message. Create one with [Ack], [Retry], [RetryAfter], [Reject], [Defer],
+// [DeferFor], [Park] or [FromError].
 //
-// The zero value is no outcome. It is not an acknowledgement: a message whose
-// handler returned it is retried, with [ErrNoOutcome] as the reason.
+// The zero value is not an acknowledgement: the message is retried, with [ErrNoOutcome] as the reason.
 type Outcome struct {
 	kind  OutcomeKind
 	err   error
 	delay time.Duration
 }
 
-// OutcomeKind tells outcomes apart.
+// OutcomeKind identifies the kind of an [Outcome].
 type OutcomeKind uint8
 
 // The kinds of outcome.
 const (
-	// OutcomeNone is the kind of the zero Outcome. It is carried out as OutcomeRetry.
+	// OutcomeNone is the kind of the zero Outcome. It is treated as OutcomeRetry.
 	OutcomeNone OutcomeKind = iota
 	OutcomeAck
 	OutcomeRetry
@@ -53,60 +51,52 @@ func (k OutcomeKind) String() string {
 	}
 }
 
-// Ack says that the message was dealt with and can be forgotten.
+// Ack reports that the message was handled and can be removed.
 func Ack() Outcome { return Outcome{kind: OutcomeAck} }
 
-// Retry says that handling failed with err and may succeed later. The message
-// comes back after the policy's delay for its retry count, and the retry
-// counts. It goes to the dead-letter queue instead when the budget
-// (max_retries) is spent, when the message is as old as give_up_after, or when
-// err was marked with [Permanent].
+// Retry reports that handling failed with err and may succeed later. The message is redelivered after the policy's
+// delay for its retry count, which uses one retry. It is dead-lettered instead if it has used max_retries, if it is as
+// old as give_up_after, or if err is marked with [Permanent].
 func Retry(err error) Outcome { return Outcome{kind: OutcomeRetry, err: err} }
 
-// RetryAfter is [Retry] with a delay of its own, such as an HTTP Retry-After.
-// The message does not come back before delay has passed, except where it has to
-// be given back: the consumer shuts down or loses its connection while it waits in
-// place, or its copy is not taken by the broker until the consumer timeout is near. A delay of zero or less asks for
-// nothing: the policy's delay applies.
+// RetryAfter is [Retry] with its own delay, such as an HTTP Retry-After. A delay of zero or less uses the policy's
+// delay.
 //
-// The delay is never shortened. Where messages wait in hold queues, it is the
-// first one that is not shorter, and a delay longer than all of them takes
-// several hops; one of more than 366 days is refused as below. In place a message can be held for three quarters of the
-// broker's consumer timeout (22.5 of 30 minutes by default, counted from its
-// delivery), and one that asks for longer is dead-lettered with a [DelayError]
-// that says so.
+// The message is not redelivered before the delay has passed, unless it must be requeued. That happens if the consumer
+// shuts down or loses its connection during a wait in place, or if the broker does not accept its copy before the
+// consumer timeout is near.
+//
+// The delay is never shortened. With hold queues it is rounded up to the next hold queue's delay, and a delay longer
+// than all of them takes several hops, up to 366 days. In place the limit is three quarters of the broker's consumer
+// timeout (22.5 of 30 minutes by default), counted from the delivery. A message that exceeds either limit is
+// dead-lettered with a [DelayError].
 func RetryAfter(delay time.Duration, err error) Outcome {
 	return Outcome{kind: OutcomeRetry, err: err, delay: max(0, delay)}
 }
 
-// Reject says that the message failed for good. It goes to the dead-letter
-// queue without another attempt, whatever is left of the budget.
+// Reject reports that the message failed permanently. It is dead-lettered without another attempt, even if it has
+// retries left.
 func Reject(err error) Outcome { return Outcome{kind: OutcomeReject, err: err} }
 
-// Defer says that the message cannot be handled yet, though nothing failed: a
-// prerequisite has not arrived. It comes back after the policy's first delay
-// and the retry count stays as it is. In a sequenced topic, whose successors
-// wait for the message, it is carried out as [Retry].
+// Defer reports that the message cannot be handled yet although nothing failed, for example because a prerequisite has
+// not arrived. It is redelivered after the policy's first delay, and the retry count is unchanged. In a sequenced topic
+// it is treated as [Retry], because later messages wait for it.
 //
-// In place, all deferrals of one delivery wait within the broker's consumer
-// timeout. When three quarters of it have passed (22.5 of 30 minutes by
-// default), the message is handed back to the broker, which is counted in
-// [Stats].HandedBack and logged. On a quorum queue before RabbitMQ 4.3 that
-// spends one retry; on a classic queue the count starts again from 0.
+// In place, all deferrals of one delivery must fit within the broker's consumer timeout. After three quarters of it
+// (22.5 of 30 minutes by default), the message is requeued, logged and counted in [Stats].HandedBack. On a quorum queue
+// before RabbitMQ 4.3 that uses one retry; on a classic queue the count restarts from 0.
 func Defer() Outcome { return Outcome{kind: OutcomeDefer} }
 
-// DeferFor is [Defer] with a delay of its own, under the same rules as
-// [RetryAfter]. In place all deferrals of a message share one delivery, and the
-// one that no longer fits dead-letters it: to wait for something that may take
-// longer than that, use [Defer], or a strategy with hold queues.
+// DeferFor is [Defer] with its own delay, under the same rules as [RetryAfter]. In place, all deferrals of a message
+// share one delivery, and the first that does not fit dead-letters it. For longer waits, use [Defer] or a strategy with
+// hold queues.
 func DeferFor(delay time.Duration) Outcome {
 	return Outcome{kind: OutcomeDefer, delay: max(0, delay)}
 }
 
-// Park says that nobody can read the message: its body does not decode, or it
-// has a version that this handler was never taught. It goes to the parked queue
-// where the topic has one and the manifest says park = "publish"; else it is
-// dead-lettered like [Reject].
+// Park reports that the message is unreadable, for example because its body does not decode or its version is unknown.
+// It goes to the parked queue if the topic has one and the manifest says park = "publish". Otherwise it is
+// dead-lettered, as with [Reject].
 func Park(err error) Outcome { return Outcome{kind: OutcomePark, err: err} }
 
 // Kind says which outcome it is.
@@ -115,8 +105,7 @@ func (o Outcome) Kind() OutcomeKind { return o.kind }
 // Err is the error that the outcome was made with, or nil.
 func (o Outcome) Err() error { return o.err }
 
-// Delay is the delay that was asked for with [RetryAfter] or [DeferFor]. It is
-// zero where the policy decides.
+// Delay returns the delay requested with [RetryAfter] or [DeferFor], or zero if the policy decides.
 func (o Outcome) Delay() time.Duration { return o.delay }
 
 // String describes the outcome for a log.
@@ -131,7 +120,7 @@ func (o Outcome) String() string {
 	return s
 }
 
-// FromError is the outcome that an ordinary error stands for:
+// FromError converts an ordinary error to an outcome:
 //
 //   - nil: [Ack].
 //   - An error marked with [Permanent]: [Reject].
@@ -139,7 +128,7 @@ func (o Outcome) String() string {
 //     returns, with err as its error.
 //   - Any other: [Retry].
 //
-// The mark or method may be anywhere in err's chain; the outermost counts.
+// The mark or method may be anywhere in err's chain; the outermost one applies.
 func FromError(err error) Outcome {
 	if err == nil {
 		return Ack()
@@ -158,9 +147,8 @@ func FromError(err error) Outcome {
 	return Retry(err)
 }
 
-// Outcomer is implemented by errors that know what is to become of the message,
-// such as a rate-limit error that knows how long to wait. [FromError] asks it.
-// [DecodeError] is one.
+// Outcomer is implemented by errors that choose their own outcome, such as a rate-limit error that knows how long to
+// wait. [FromError] uses it, and [DecodeError] implements it.
 type Outcomer interface {
 	error
 	Outcome() Outcome

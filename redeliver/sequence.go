@@ -2,46 +2,42 @@ package redeliver
 
 import "strconv"
 
-// Sequence says how the messages of a sequenced topic are kept in order: those
-// with the same key are handled one after the other, in the order in which they
-// came, while messages with other keys go on.
+// Sequence configures ordering in a sequenced topic. Messages with the same key are handled one at a time, in arrival
+// order. Messages with different keys are handled concurrently.
 type Sequence struct {
-	// Key is the key of a message, such as [KeyFromHeader]("customer") or [KeyFromRoutingKey]. It must depend on the
-	// message alone. Messages with the key "" are in order among themselves too.
+	// Key returns a message's key, such as [KeyFromHeader]("customer") or [KeyFromRoutingKey]. It must depend only on
+	// the message. The empty string is a key like any other.
 	//
-	// Required for a sequenced topic on RabbitMQ. On Amazon SQS it is the message group, and nothing else.
+	// Required for a sequenced topic on RabbitMQ. On Amazon SQS the key is always the message group; leave Key nil.
 	Key func(*Message) string
 
-	// OnFailure says what happens to the messages of a key after one that failed for good.
+	// OnFailure decides what happens to later messages of a key after one fails permanently.
 	//
 	// Defaults to SkipFailed.
 	OnFailure SequenceFailure
 }
 
-// SequenceFailure says what happens after a message that failed for good.
+// SequenceFailure decides what happens after a message fails permanently.
 type SequenceFailure string
 
-// The ways to go on.
+// The values of [SequenceFailure].
 const (
 	// SkipFailed: the message is dead-lettered and the next one of its key is handled.
 	SkipFailed SequenceFailure = "skip"
-	// FailAll: the message is dead-lettered and so are all messages of its key that follow, until the key is reset. What
-	// failed is remembered by this process only, and forgotten when its subscription ends: after a failover the messages of
-	// the key are handled again.
+	// FailAll: the message and all later messages of its key are dead-lettered, until the key is reset. Only this
+	// process remembers the failure, and only until its subscription ends, so the key is handled again after a
+	// failover.
 	FailAll SequenceFailure = "fail_all"
 )
 
-// KeyFromHeader is the key that is the text of a header; a message without it
-// has the key "". Numbers and booleans are written in decimal and as true and
-// false, bytes are read as text, and a value of another type, such as a list, has
-// the key "".
+// KeyFromHeader uses a header's text as the key. Numbers are formatted in decimal, booleans as true or false, and bytes
+// as text. A missing header or another type, such as a list, gives the key "".
 func KeyFromHeader(name string) func(*Message) string {
 	return func(m *Message) string { return headerText(m.Headers[name]) }
 }
 
-// KeyFromRoutingKey is the key that is the message's routing key. A message that
-// is replayed to a work queue has the queue's name for one; where dead letters
-// are replayed, a header is the better key.
+// KeyFromRoutingKey uses the message's routing key as the key. A message that is replayed to a work queue has the
+// queue's name as its routing key, so prefer a header if you replay dead letters.
 func KeyFromRoutingKey(m *Message) string { return m.RoutingKey }
 
 // headerText is the text of a header's value, and the same for one number in

@@ -9,19 +9,15 @@ import (
 	"syscall"
 )
 
-// ShutdownSignals returns a context that ends with the first SIGINT or SIGTERM,
-// which begins the shutdown of what runs with it; context.Cause names the signal.
-// A second one is from somebody who does not want to wait for the drain timeout:
-// it ends the process at once, with the exit status that a shell gives to a
-// process that was killed by it (130 or 143) and without running deferred
-// functions. What was being handled is delivered again by the broker.
+// ShutdownSignals returns a context that ends on the first SIGINT or SIGTERM, which starts a graceful shutdown;
+// context.Cause names the signal. A second signal exits the process immediately with status 130 or 143, without running
+// deferred functions. The broker redelivers unfinished messages.
 //
 //	ctx, stop := redeliver.ShutdownSignals(context.Background())
 //	defer stop()
 //	return consumer.Run(ctx)
 //
-// stop ends the context and gives the signals back their usual effect. It may be
-// called more than once.
+// stop ends the context and restores the signals' default behaviour. It may be called more than once.
 func ShutdownSignals(parent context.Context) (ctx context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(parent)
 	signals := make(chan os.Signal, 2) // room for both: Notify drops what nobody is ready for

@@ -1,22 +1,21 @@
 package redeliver
 
-// Stats are a consumer's counters since it was opened, and two gauges. The
-// numbers are read one after the other while messages move on.
+// Stats are a consumer's counters since it was opened, and its gauges. The values are not read atomically.
 type Stats struct {
 	// Delivered counts the messages that the broker sent, redeliveries included.
 	Delivered uint64
 	// Handled counts the calls of the handler.
 	Handled uint64
 
-	// Acked counts the messages that were acknowledged because the handler said so. An acknowledgement that did not reach
-	// the broker any more, because the connection was lost in the milliseconds that it waits for others, is in Dropped as well.
+	// Acked counts the messages that a handler acknowledged. An acknowledgement that was lost with the connection while
+	// it was being batched also counts in Dropped.
 	Acked uint64
-	// Retried counts the Retry outcomes that were honoured.
+	// Retried counts the Retry outcomes that led to a retry.
 	Retried uint64
 	// Deferred counts the Defer outcomes.
 	Deferred uint64
-	// DeadLettered counts the messages sent to the dead-letter queue, whatever the reason. It includes parked ones where
-	// the manifest says park = "reject".
+	// DeadLettered counts the messages sent to the dead-letter queue for any reason. It includes parked ones if the
+	// manifest says park = "reject".
 	DeadLettered uint64
 	// Parked counts the messages sent to the parked queue.
 	Parked uint64
@@ -24,12 +23,12 @@ type Stats struct {
 	// dead-letter queue. Each is logged as a warning.
 	Discarded uint64
 
-	// Exhausted counts the dead-lettered or discarded messages whose retries were spent.
+	// Exhausted counts the dead-lettered or discarded messages that ran out of retries.
 	Exhausted uint64
 	// TooOld counts those that were as old as give_up_after or, on Amazon SQS, whose wait would have outlasted the queue's
 	// retention.
 	TooOld uint64
-	// DelayTooLong counts those whose handler asked for a delay that cannot be waited.
+	// DelayTooLong counts those whose handler requested a delay that was too long.
 	DelayTooLong uint64
 
 	// Undecodable counts the bodies that did not decode, and Oversized those over MaxMessageSize.
@@ -37,50 +36,50 @@ type Stats struct {
 	// Panicked counts the handler calls that panicked, and TimedOut those that exceeded HandlerTimeout.
 	Panicked, TimedOut uint64
 
-	// Republished counts the copies that a hold queue took, for retries, deferrals and hops.
+	// Republished counts the copies published to a hold queue, for retries, deferrals and hops.
 	Republished uint64
-	// Hopped counts the messages that came out of a hold queue before the delay they had asked for was over, and went on
-	// waiting; no handler saw them.
+	// Hopped counts the messages that left a hold queue before their requested delay had passed, and kept waiting
+	// without being handled.
 	Hopped uint64
-	// HoldQueueMissing counts the waits that happened in this process because the hold queue was not there.
+	// HoldQueueMissing counts the waits that happened in this process because the hold queue was missing.
 	HoldQueueMissing uint64
-	// SetAsideFailed counts the copies that were not taken, by the parked or the dead-letter queue or, for another reason
-	// than that it is missing, by a hold queue. The message is published again later or, under republish and hybrid, one
-	// that was to be set aside is rejected once. SetAsideFailures are the same by queue, nil without any.
+	// SetAsideFailed counts the copies that a parked, dead-letter or hold queue did not accept, except for missing hold
+	// queues. The message is published again later; under republish and hybrid, one that was to be dead-lettered or
+	// parked is rejected once. SetAsideFailures has the same counts by queue, or is nil if there are none.
 	SetAsideFailed   uint64
 	SetAsideFailures map[string]uint64
-	// HeldFull counts the messages that were to wait when as many waited as may (see Config.MaxHeld): others are taken in only
-	// as those end.
+	// HeldFull counts the messages that had to wait while the limit of waiting messages was reached (see
+	// Config.MaxHeld). New messages are then handled only as waiting ones finish.
 	HeldFull uint64
-	// HandedBack counts the messages that were given back to the broker before their wait was over, because the consumer
-	// timeout or a shutdown was near, or before they were started.
+	// HandedBack counts the messages that were requeued before they were started, or before their delay ended because
+	// of the consumer timeout or a shutdown.
 	HandedBack uint64
-	// Dropped counts the outcomes that could not be carried out, because the session of their delivery had ended or the
-	// message's lease was lost. The broker delivers those messages again.
+	// Dropped counts the outcomes that could not be applied, because the delivery's session had ended or its lease was
+	// lost. The broker redelivers those messages.
 	Dropped uint64
-	// SessionsLost counts the subscriptions that ended without being asked to, and Reconnects those that followed.
+	// SessionsLost counts the subscriptions that ended unexpectedly, and Reconnects those that were restored.
 	SessionsLost, Reconnects uint64
 
 	// LeasesLost counts the messages that may have gone to another consumer while this one had them (Amazon SQS). Their
 	// outcomes are in Dropped.
 	LeasesLost uint64
-	// Throttled counts the requests that the service refused because there were too many, and RequestsFailed those that
-	// failed otherwise; both are made again (Amazon SQS).
+	// Throttled counts the requests that were throttled, and RequestsFailed those that failed for another reason. Both
+	// are retried (Amazon SQS).
 	Throttled, RequestsFailed uint64
 
-	// InFlight is how many messages count as in flight at this moment because of this consumer: those that it has, and
-	// those that it gave back to wait for their next attempt. A standard queue of Amazon SQS can have 120,000 of them, and
-	// delivers no more beyond that: add up those of all processes. 0 on RabbitMQ.
+	// InFlight is how many messages are in flight because of this consumer: those that it has, and those that it
+	// released to wait for a retry. An Amazon SQS standard queue stops delivering at 120,000, summed over all
+	// processes. It is 0 on RabbitMQ.
 	InFlight int
-	// Held is how many messages wait at this moment to be retried, deferred or published again.
+	// Held is how many messages are currently waiting to be retried, deferred or published again.
 	Held int
-	// Waiting is how many messages of a sequenced topic wait at this moment behind another of their key.
+	// Waiting is how many messages of a sequenced topic are currently waiting behind another with the same key.
 	Waiting int
-	// Running is how many workers are busy at this moment: with a handler, or past MaxHeld with a message that waits.
+	// Running is how many workers are currently busy with a handler or, beyond MaxHeld, with a waiting message.
 	Running int
 }
 
-// Add is the sum of two consumers' counters.
+// Add returns the sum of two consumers' counters.
 func (s Stats) Add(o Stats) Stats {
 	s.Delivered += o.Delivered
 	s.Handled += o.Handled

@@ -27,17 +27,16 @@ type Watched struct {
 // Probe follows one consumer's messages. Its methods are called from many
 // goroutines.
 type Probe interface {
-	// Begin is called before a message is handed to the handler, which gets the context that Begin returns. It is called
-	// again for every attempt.
+	// Begin is called before every attempt to handle a message. The handler gets the context that it returns.
 	Begin(ctx context.Context, msg *Message) context.Context
 
-	// End is called when the handler has returned or panicked, with the context that Begin returned and the outcome that is
-	// carried out: a panic and a timeout have become a Retry by then. It is not called for a handler that ended its
-	// goroutine, and after Close for one that a shutdown left behind.
+	// End is called after the handler has returned or panicked, with the context from Begin and the outcome that is
+	// applied; a panic or a timeout is a Retry by then. It is not called for a handler that exited its goroutine. It is
+	// called after Close for a handler that outlived the shutdown.
 	End(ctx context.Context, msg *Message, o Outcome, took time.Duration)
 
-	// Copy is called before a copy of a message is published to a queue, with the context that Begin returned, and mostly
-	// after End. It may add to the headers that are set on the copy, such as a trace context, and must not keep the map.
+	// Copy is called before a copy of a message is published to a queue, with the context from Begin, and usually after
+	// End. It may add headers to the copy, such as a trace context, and must not keep the map.
 	Copy(ctx context.Context, queue string, headers map[string]any)
 
 	// Close is called once, when the consumer has ended and its Stats are final.

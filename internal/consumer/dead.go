@@ -84,7 +84,8 @@ func named(headers map[string]any, name string) any {
 }
 
 // errOtherTopic is why a dead letter is not handled that is another topic's.
-var errOtherTopic = errors.New("it failed in a queue of another topic, which shares this dead-letter queue: handle dead letters of that topic too, set OtherTopics, or give each topic a queue of its own")
+var errOtherTopic = errors.New("the message failed in another topic that shares this dead-letter queue; " +
+	"handle that topic's dead letters too, set OtherTopics, or give each topic its own queue")
 
 // DeadHandler is a handler that hands messages of a dead-letter queue to handle,
 // with what is known about how they got there. Those of other topics stay, unless
@@ -114,10 +115,10 @@ func Replayed(doc topology.Manifest, from redeliver.ReplayFrom) (topology.Manife
 	case redeliver.ReplayParked:
 		target = doc.Parked
 	default:
-		return topology.ManifestQueue{}, fmt.Errorf("from %q is no queue; use %q or %q", from, redeliver.ReplayDead, redeliver.ReplayParked)
+		return topology.ManifestQueue{}, fmt.Errorf("from %q is not valid; use %q or %q", from, redeliver.ReplayDead, redeliver.ReplayParked)
 	}
 	if target == nil {
-		return topology.ManifestQueue{}, fmt.Errorf("topic %q has no %s; its manifest says so", doc.Topic, from)
+		return topology.ManifestQueue{}, fmt.Errorf("topic %q has no %s in its manifest", doc.Topic, from)
 	}
 	return target.ManifestQueue, nil
 }

@@ -105,7 +105,7 @@ func (c *Consumer) drain(stopHolds chan<- struct{}, holdsStopped <-chan struct{}
 	c.cancelHandlers(redeliver.ErrDraining)
 	if len(stranded) > 0 {
 		err := &redeliver.DrainError{Topic: c.manifest.Topic, Timeout: timeout, Stranded: stranded}
-		c.log.Error("shut down with messages left behind", "stranded", len(stranded), "error", err)
+		c.log.Error("shut down with unfinished messages", "stranded", len(stranded), "error", err)
 		return err
 	}
 	c.log.Info("shut down", "took", time.Since(begun), "handed_back", c.counters.handedBack.Load()-handedBack)

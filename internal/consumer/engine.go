@@ -183,15 +183,16 @@ func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
 func checkSequence(topic string, p Policy, s *redeliver.Sequence) error {
 	switch {
 	case p.Sequenced && p.NativeOrderKey && s != nil && s.Key != nil:
-		return fmt.Errorf("topic %q: its messages are in order by their RoutingKey (the message group on Amazon SQS); leave Config.Sequence.Key out", topic)
+		return fmt.Errorf("topic %q: its messages are ordered by RoutingKey (the message group on Amazon SQS); "+
+			"remove Config.Sequence.Key", topic)
 	case p.Sequenced && !p.NativeOrderKey && (s == nil || s.Key == nil):
-		return fmt.Errorf("topic %q is sequenced: say in Config.Sequence which messages belong together, "+
+		return fmt.Errorf("topic %q is sequenced: set Config.Sequence to choose the ordering key, "+
 			"such as &redeliver.Sequence{Key: redeliver.KeyFromRoutingKey}", topic)
 	case p.Sequenced && s != nil && s.OnFailure != "" && s.OnFailure != redeliver.SkipFailed && s.OnFailure != redeliver.FailAll:
 		return fmt.Errorf("topic %q: Config.Sequence.OnFailure is %q; use redeliver.SkipFailed or redeliver.FailAll", topic, s.OnFailure)
 	case !p.Sequenced && s != nil && !p.NeverGivesUp:
-		return fmt.Errorf("topic %q is not sequenced, so its messages are in no order that Config.Sequence could keep; "+
-			"set sequenced on the topic resource, or leave Config.Sequence out", topic)
+		return fmt.Errorf("topic %q is not sequenced, so Config.Sequence cannot keep its messages in order; "+
+			"set sequenced on the topic resource, or remove Config.Sequence", topic)
 	default:
 		return nil
 	}
@@ -251,7 +252,7 @@ func (c *Consumer) subscribe(ctx context.Context) (Session, error) {
 
 var (
 	errNotBound = errors.New("the consumer was not opened")
-	errRunTwice = errors.New("Run was called before: open another consumer")
+	errRunTwice = errors.New("Run was already called: open another consumer")
 	errClosed   = errors.New("the consumer is closed: open another one")
 )
 

@@ -244,12 +244,12 @@ func TestMaxHeld(t *testing.T) {
 	}{
 		"retried": {
 			redeliver.RetryAfter(time.Minute, errBoom),
-			"as many messages wait as may (max_held 5): workers wait with theirs, and take in no more", "max_held=5 deferred=0",
+			"the limit of waiting messages is reached (max_held 5): further retries block workers; raise MaxHeld, or check why messages fail", "max_held=5 deferred=0",
 		},
 		"deferred": {
 			redeliver.DeferFor(time.Minute),
-			"as many messages wait as may (max_held 5), 5 of them deferred: what they wait for may be behind them in the queue; " +
-				"raise MaxHeld, or Reject what waits too long", "max_held=5 deferred=5",
+			"the limit of waiting messages is reached (max_held 5), 5 of them deferred: they may depend on messages behind them in the queue; " +
+				"raise MaxHeld, or Reject messages that wait too long", "max_held=5 deferred=5",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -283,7 +283,7 @@ func TestMaxHeld(t *testing.T) {
 					t.Errorf("health %+v, want the reason %q", h, tt.reason)
 				}
 				told := func() int {
-					return strings.Count(log.String(), `level=WARN msg="as many messages wait as may`)
+					return strings.Count(log.String(), `level=WARN msg="the limit of waiting messages is reached`)
 				}
 				if told() != 1 || !strings.Contains(log.String(), tt.logged) {
 					t.Errorf("the log says it %d times, want once with %q:\n%s", told(), tt.logged, log.String())

@@ -42,10 +42,10 @@ type setAsideTrouble struct {
 }
 
 const (
-	phaseOpened   = "it is subscribed and Run was not called yet"
-	phaseDraining = "it is shutting down"
-	phaseClosed   = "it is closed"
-	phaseNew      = "it is not subscribed yet"
+	phaseOpened   = "the consumer is subscribed, but Run was not called yet"
+	phaseDraining = "the consumer is shutting down"
+	phaseClosed   = "the consumer is closed"
+	phaseNew      = "the consumer is not subscribed yet"
 )
 
 func newVitals() *vitals {
@@ -171,44 +171,47 @@ func (c *Consumer) Health() redeliver.Health {
 		down("%s", v.phase)
 	}
 	if !v.connected && v.phase != phaseClosed && v.phase != phaseNew {
-		down("it is not subscribed to queue %q and connects again (failed attempts: %d): %v", c.queue.Name, v.attempts, v.lost)
+		down("the consumer is not subscribed to queue %q and is reconnecting (failed attempts: %d): %v", c.queue.Name, v.attempts, v.lost)
 	}
 	for queue, again := range v.missing {
 		if now.Sub(again) > troubleLasts { // nobody has needed it for long
 			delete(v.missing, queue)
 			continue
 		}
-		degraded("hold queue %q is missing: its waits happen in the consumer; apply the Terraform configuration that has the topic's ladder", queue)
+		degraded("hold queue %q is missing, so its retries wait in the consumer; "+
+			"apply the Terraform configuration that has the topic's ladder", queue)
 	}
 	for target, t := range v.setAside {
 		if now.Sub(t.last) < troubleLasts {
-			degraded("messages could not be set aside in queue %q (%d so far): %v", target, t.count, t.err)
+			degraded("messages could not be published to queue %q (%d so far): %v", target, t.count, t.err)
 		}
 	}
 	if v.stale != "" {
 		degraded("the manifest is out of date: queue %q %s; deploy the consumer with the current manifest", c.queue.Name, v.stale)
 	}
 	if c.ready.isPaused() {
-		degraded("it is paused: no message is handled until Resume is called")
+		degraded("the consumer is paused: no message is handled until Resume is called")
 	}
 	if since, last := c.outage.state(); last != nil {
-		degraded("every message has failed since %s, so one at a time is tried: look at what the handler needs (%v)", since.Format(time.RFC3339), last)
+		degraded("every message has failed since %s, so the consumer tries one at a time; check the handler's dependencies (%v)", since.Format(time.RFC3339), last)
 	}
 	full, inHand := c.holds.full()
 	switch {
 	case c.full():
 		waiting, _ := c.holds.size()
-		degraded("%d messages wait for a retry, which is as many as may (%d deferred): others are delivered only as these end; "+
-			"look at why they fail, shorten their delays, or use the strategy hybrid", waiting, inHand)
+		degraded("%d messages wait for a retry, which is the limit (%d deferred): "+
+			"new messages are delivered only as these finish; check why they fail, shorten their delays, or use the strategy hybrid", waiting, inHand)
 	case full && inHand > 0:
-		degraded("as many messages wait as may (max_held %d), %d of them deferred: what they wait for may be behind them in the queue; "+
-			"raise MaxHeld, or Reject what waits too long", c.cfg.MaxHeld, inHand)
+		degraded("the limit of waiting messages is reached (max_held %d), %d of them deferred: "+
+			"they may depend on messages behind them in the queue; raise MaxHeld, or Reject messages that wait too long", c.cfg.MaxHeld, inHand)
 	case full:
-		degraded("as many messages wait as may (max_held %d): workers wait with theirs, and take in no more", c.cfg.MaxHeld)
+		degraded("the limit of waiting messages is reached (max_held %d): further retries block workers; "+
+			"raise MaxHeld, or check why messages fail", c.cfg.MaxHeld)
 	}
 	if c.lanes != nil {
 		if n := c.lanes.waiting(); n > c.cfg.Prefetch/2 {
-			degraded("%d of %d prefetched messages wait behind others of their keys, and keep messages of other keys from being delivered; raise Prefetch, or look at why the first ones fail",
+			degraded("%d of %d prefetched messages wait behind others with the same key, "+
+				"which blocks delivery for other keys; raise Prefetch, or check why the first ones fail",
 				n, c.cfg.Prefetch)
 		}
 		if n := c.lanes.failedKeys(); n > 0 {
@@ -224,7 +227,7 @@ func (c *Consumer) Health() redeliver.Health {
 	}
 	if c.publisher != nil {
 		if reason, blocked := c.publisher.Blocked(); blocked {
-			degraded("the broker takes no copies (%s): messages that are to be published wait", reason)
+			degraded("the broker blocks publishing (%s): messages that must be republished wait", reason)
 		}
 	}
 	return h
@@ -242,7 +245,7 @@ func (c *Consumer) tellFull() {
 	c.health.mu.Unlock()
 	if tell {
 		_, deferred := c.holds.full()
-		c.log.Warn("as many messages wait as may: others are taken in only as these end; what deferred messages wait for may be behind them in the queue; "+
-			"look at why they fail, or shorten their delays", "max_held", c.holds.limit, "deferred", deferred)
+		c.log.Warn("the limit of waiting messages is reached: new messages are delivered only as these finish, "+
+			"and deferred messages may depend on messages behind them in the queue; check why they fail, or shorten their delays", "max_held", c.holds.limit, "deferred", deferred)
 	}
 }

@@ -487,7 +487,7 @@ func TestSequenceBacklogDegrades(t *testing.T) {
 		}
 		s.broker.publish(message("a/6"))
 		pass(time.Second)
-		if h := c.Health(); h.Status != redeliver.HealthDegraded || len(h.Reasons) != 1 || !strings.Contains(h.Reasons[0], "6 of 10 prefetched messages wait behind others of their keys") {
+		if h := c.Health(); h.Status != redeliver.HealthDegraded || len(h.Reasons) != 1 || !strings.Contains(h.Reasons[0], "6 of 10 prefetched messages wait behind others with the same key") {
 			t.Errorf("while 6 messages wait behind another, of 10 prefetched: health %+v", h)
 		}
 		pass(time.Hour)

@@ -83,7 +83,7 @@ func (c *Consumer) judge(t *task, o redeliver.Outcome) (pause time.Duration) {
 	}
 	u.failed, u.pause, u.since = nil, probeFirst, c.clock.Now()
 	c.ready.probe(true)
-	c.log.Error("every message fails: one at a time is tried from now on, so that the others keep their retries", "failed", outageAfter, "error", u.last)
+	c.log.Error("every message fails: trying one at a time to preserve the retries of the others", "failed", outageAfter, "error", u.last)
 	return 0
 }
 
@@ -97,7 +97,7 @@ func (c *Consumer) recover() {
 	if u.pause > 0 {
 		u.pause = 0
 		c.ready.probe(false)
-		c.log.Info("a message succeeded: all are handled again", "outage", c.clock.Now().Sub(u.since))
+		c.log.Info("a message succeeded: resuming normal handling", "outage", c.clock.Now().Sub(u.since))
 	}
 }
 

@@ -81,7 +81,7 @@ func (c *Consumer) admit(t *task) {
 	if c.lanes != nil {
 		key, err := c.lanes.keyOf(&t.Message)
 		if err != nil {
-			c.log.Error("the key of a sequenced message could not be found: it is dead-lettered", messageAttrs(t, "error", err)...)
+			c.log.Error("cannot determine the key of a sequenced message: it is dead-lettered", messageAttrs(t, "error", err)...)
 			c.carryOut(t, c.policy.final(CauseRejected, fmt.Errorf("%w: %w", errNoKey, err)), true)
 			return
 		}
@@ -161,7 +161,7 @@ func (c *Consumer) watch(ctx context.Context, s *session) bool {
 }
 
 // errNotStarted is why a message was handed back that no worker had started.
-var errNotStarted = errors.New("it waited for a worker until the broker's consumer timeout was near")
+var errNotStarted = errors.New("the message waited for a worker until the broker's consumer timeout was near")
 
 // giveBackLate gives back the deliveries of a session that no worker has started
 // within the time that they may be held.
@@ -177,7 +177,8 @@ func (c *Consumer) giveBackLate(s *session) {
 	if len(late) == 0 {
 		return
 	}
-	c.log.Warn("messages handed back that waited for a worker until the broker's consumer timeout was near; handle them faster, or lower Prefetch",
+	c.log.Warn("requeued messages that waited for a worker until the broker's consumer timeout was near; "+
+		"handle them faster, or lower Prefetch",
 		"messages", len(late), "workers", c.cfg.Workers, "prefetch", c.cfg.Prefetch)
 	for _, t := range late {
 		c.giveBack(t, errNotStarted)
@@ -196,8 +197,8 @@ func (c *Consumer) renew(s *session) {
 	c.activity.add(1)
 	c.lanes.remember()
 	s.end()
-	c.log.Warn("the broker's consumer timeout is near for a message of a sequenced topic: all messages go back, in order, and come again; "+
-		"lower Prefetch, shorten the delays, or raise the consumer timeout", "session", s.number)
+	c.log.Warn("the broker's consumer timeout is near for a message of a sequenced topic: "+
+		"all messages are requeued in order; lower Prefetch, shorten the delays, or raise the consumer timeout", "session", s.number)
 	close(s.renewing)
 }
 
@@ -231,7 +232,7 @@ func (c *Consumer) lose(s *session) {
 			level = slog.LevelError
 		}
 	}
-	c.log.Log(context.Background(), level, "subscription lost; the broker delivers its messages again",
+	c.log.Log(context.Background(), level, "subscription lost; the broker redelivers its messages",
 		"session", s.number, "reason", reason, "error", s.lost, "held", len(held), "not_started", notStarted)
 	c.emit(redeliver.Event{Kind: redeliver.EventDisconnected, Err: s.lost})
 }

@@ -78,7 +78,7 @@ func (c *Consumer) emit(e redeliver.Event) {
 	e.Time, e.Topic = c.clock.Now(), c.manifest.Topic
 	defer func() {
 		if value := recover(); value != nil {
-			c.log.Error("OnEvent panicked; the consumer goes on", "event", string(e.Kind), "panic", value, "stack", string(debug.Stack()))
+			c.log.Error("OnEvent panicked; the consumer continues", "event", string(e.Kind), "panic", value, "stack", string(debug.Stack()))
 		}
 	}()
 	c.cfg.OnEvent(e)
@@ -105,7 +105,7 @@ func (c *Consumer) noteWait(t *task, a Action) {
 	case FateHopped:
 		c.counters.hopped.Add(1)
 		if debug {
-			c.log.Debug("message waits on: the delay it asked for is not over", messageAttrs(t, "delay", a.Delay)...)
+			c.log.Debug("message keeps waiting: its requested delay has not passed", messageAttrs(t, "delay", a.Delay)...)
 		}
 	case FateDeferred:
 		c.counters.deferred.Add(1)
@@ -132,9 +132,10 @@ func (c *Consumer) noteSettled(t *task, a Action) {
 		c.counters.handedBack.Add(1)
 		attrs := messageAttrs(t, "held", c.clock.Now().Sub(t.Received), "verb", a.Verb.String())
 		if a.Target != nil {
-			c.log.Warn("message handed back: its copy could not be published before the broker's consumer timeout; look at the errors before this one", append(attrs, "target", a.Target.Name)...)
+			c.log.Warn("message requeued: its copy could not be published before the broker's consumer timeout; see the preceding errors", append(attrs, "target", a.Target.Name)...)
 		} else {
-			c.log.Warn("message handed back before its wait was over: the broker's consumer timeout is near; shorten the delay, or raise the consumer timeout", attrs...)
+			c.log.Warn("message requeued before its delay ended: the broker's consumer timeout is near; "+
+				"shorten the delay, or raise the consumer timeout", attrs...)
 		}
 		c.emitFor(t, redeliver.Event{Kind: redeliver.EventHandedBack, Err: a.Reason})
 		return
@@ -200,9 +201,10 @@ func (c *Consumer) noteUnpublished(t *task, a, next Action, err error) {
 	c.counters.setAsideFailed.Add(1)
 	c.health.failSetAside(a.Target.Name, c.clock.Now(), err)
 	if next.Verb == VerbDeadLetter {
-		c.log.Error("a message could not be set aside: it is rejected, and where its dead-letter queue is missing the broker keeps or drops it as the queue's arguments say", attrs...)
+		c.log.Error("a message could not be dead-lettered or parked by publishing, so it is rejected; "+
+			"if its dead-letter queue is missing, the queue's arguments decide whether the broker keeps or drops it", attrs...)
 	} else {
-		c.log.Error("a message could not be set aside: it waits and is published again", attrs...)
+		c.log.Error("a message's copy could not be published: the consumer will try again", attrs...)
 	}
 	c.emitFor(t, redeliver.Event{Kind: redeliver.EventSetAsideFailed, Delay: next.Hold, Target: a.Target.Name, Err: err})
 }
@@ -216,7 +218,7 @@ func (c *Consumer) noteUnsent(s *session) {
 	}
 	if n := batching.Unsent(); n > 0 {
 		c.counters.dropped.Add(uint64(n)) //nolint:gosec // a number of messages
-		c.log.Info("acknowledgements did not reach the broker before the session ended; it delivers their messages again", "session", s.number, "messages", n)
+		c.log.Info("acknowledgements did not reach the broker before the session ended; their messages will be redelivered", "session", s.number, "messages", n)
 	}
 }
 
@@ -226,7 +228,7 @@ func (c *Consumer) drop(t *task, why error) {
 	c.counters.dropped.Add(1)
 	if errors.Is(why, redeliver.ErrLeaseLost) {
 		why = redeliver.ErrLeaseLost
-		c.log.Warn("outcome dropped: the message's lease was lost, and it is delivered again", messageAttrs(t)...)
+		c.log.Warn("outcome dropped: the message's lease was lost, and it will be redelivered", messageAttrs(t)...)
 	} else {
 		why = errSessionEnded
 		if c.log.Enabled(context.Background(), slog.LevelDebug) {

@@ -201,7 +201,7 @@ const (
 	LostQueueDeleted LostReason = "queue deleted"
 	// LostDetached: the subscription had no effect any more, and the broker had not said so: the queue was deleted and made
 	// again in one moment.
-	LostDetached LostReason = "queue deleted and made again"
+	LostDetached LostReason = "queue deleted and recreated"
 	// LostAccess: the broker does not let the consumer receive any more.
 	LostAccess LostReason = "access denied"
 	// LostCancelled: the broker cancelled the consumer and it is not known why.
@@ -222,4 +222,4 @@ func (e *LostError) Error() string {
 func (e *LostError) Unwrap() error { return e.Err }
 
 // errSessionEnded is why an outcome is dropped.
-var errSessionEnded = errors.New("the session of this delivery has ended; the broker delivers the message again")
+var errSessionEnded = errors.New("the session of this delivery has ended; the broker redelivers the message")

@@ -66,8 +66,8 @@ func TestSQSNotConfigured(t *testing.T) {
 	for want, config := range map[string]string{
 		"No region is configured":                "provider \"redeliver\" {}\n",
 		"access_key is given without secret_key": "provider \"redeliver\" {\n  sqs = { access_key = \"x\" }\n}\n",
-		"is not an AWS account's id":             "provider \"redeliver\" {\n  sqs = { account_id = \"1\" }\n}\n",
-		"is no endpoint of AWS":                  strings.Replace(b.provider, "account_id", "#", 1),
+		"is not an AWS account id":               "provider \"redeliver\" {\n  sqs = { account_id = \"1\" }\n}\n",
+		"is not an AWS endpoint":                 strings.Replace(b.provider, "account_id", "#", 1),
 	} {
 		c := b.commandLine(config + strings.ReplaceAll(sqsOrders(""), "TOPIC", b.topic))
 		c.setenv("AWS_REGION=", "AWS_DEFAULT_REGION=", "AWS_CONFIG_FILE=/dev/null", "AWS_SHARED_CREDENTIALS_FILE=/dev/null", "AWS_PROFILE=")

@@ -85,7 +85,7 @@ resource "redeliver_sqs_topic" "on%s" {
 	for _, d := range cases {
 		expect(t, out, "redeliver_sqs_topic.on"+d.topic+" will be updated in-place", fmt.Sprintf("%q", d.attribute))
 	}
-	expect(t, out, fmt.Sprintf("0 to add, %d to change, 0 to destroy", len(cases)), "differs from the configuration", "SQS deletes a message 10m after it was sent instead of 4d, silently")
+	expect(t, out, fmt.Sprintf("0 to add, %d to change, 0 to destroy", len(cases)), "differs from the configuration", "SQS silently deletes a message 10m after it was sent instead of 4d")
 	expect(t, c.apply(), fmt.Sprintf("0 added, %d changed, 0 destroyed", len(cases)))
 	for _, d := range cases {
 		if differences := sqstopology.DiffAttributes(want[d.topic], b.live(queue(d))); len(differences) > 0 {

@@ -61,8 +61,8 @@ func TestSQSImport(t *testing.T) {
 		expect(t, other.plan(), "No changes")
 	}
 	for id, want := range map[string]string{
-		b.name("-dlq"): "is by its name the redeliver_sqs_dead_letter_queue of topic",
-		"arn:aws:sqs:eu-west-1:000000000000:" + b.topic:               "names a queue that is elsewhere",
+		b.name("-dlq"): "is named like the redeliver_sqs_dead_letter_queue of topic",
+		"arn:aws:sqs:eu-west-1:000000000000:" + b.topic:               "names a queue in another region or account",
 		"https://sqs.eu-west-1.amazonaws.com/000000000000/" + b.topic: "elsewhere",
 		b.topic + "?nope=1":                          `parameter "nope" is not known`,
 		b.topic + "?convention=acemq":                "acemq",
@@ -72,7 +72,7 @@ func TestSQSImport(t *testing.T) {
 	} {
 		expect(t, b.commandLine(config).mustNot("import", "-no-color", "-input=false", "redeliver_sqs_topic.orders", id), want)
 	}
-	expect(t, b.commandLine(config).mustNot("import", "-no-color", "-input=false", "redeliver_sqs_dead_letter_queue.orders", b.topic), "say whose it is", "?topic=TOPIC")
+	expect(t, b.commandLine(config).mustNot("import", "-no-color", "-input=false", "redeliver_sqs_dead_letter_queue.orders", b.topic), "name its topic with", "?topic=TOPIC")
 	c.apply("-destroy")
 }
 

@@ -85,7 +85,7 @@ func TestSQSReplaced(t *testing.T) {
 	log := c.dir + "/log"
 	c.setenv("TF_LOG_PROVIDER=INFO", "TF_LOG_PATH="+log)
 	expect(t, c.apply("-replace=redeliver_sqs_topic.orders"), "1 added, 0 changed, 1 destroyed")
-	expect(t, readFile(t, log), "waiting until SQS lets the name of a deleted queue be used again")
+	expect(t, readFile(t, log), "until SQS allows reusing the name of a deleted queue")
 	expect(t, c.plan(), "No changes")
 	c.apply("-destroy")
 }

@@ -29,6 +29,6 @@ resource "redeliver_sqs_dead_letter_queue" "again" {
   retention      = "1d"
 }
 `))
-	expect(t, c.applyFails(), "made or adopted by this very apply for another resource", "two resources have one name")
+	expect(t, c.applyFails(), "this apply already created or adopted it for another resource", "Two resources with one name")
 	c.apply("-destroy")
 }

@@ -11,14 +11,14 @@ import (
 func TestSQSRefusals(t *testing.T) {
 	b := setupSQS(t)
 	for _, test := range []struct{ old, with, want string }{
-		{`["5s", "30s", "2m"]`, `["5s", "12h"]`, "cannot be waited on SQS"},
-		{`["5s", "30s", "2m"]`, `["9h"]`, "SQS would delete it silently"},
+		{`["5s", "30s", "2m"]`, `["5s", "12h"]`, "is too long for SQS"},
+		{`["5s", "30s", "2m"]`, `["9h"]`, "SQS would silently delete it"},
 		{`["5s", "30s", "2m"]`, `["500ms"]`, "whole seconds"},
-		{`{ delays`, `{ max_retries = 1000, delays`, "after at most 1000"},
+		{`{ delays`, `{ max_retries = 1000, delays`, "at most 1000 receives"},
 		{"retry ", "handler_timeout = \"1m\"\n  retry ", "is shorter than handler_timeout"},
 		{"retry ", "visibility_timeout = \"0s\"\n  retry ", "visibility_timeout is 0s"},
-		{"retry ", "convention = \"acemq\"\n  retry ", "names on SQS have no dots"},
-		{"retry ", "fifo = true\n  retry ", "is FIFO, and SQS has the dead ends of a FIFO queue be FIFO too"},
+		{"retry ", "convention = \"acemq\"\n  retry ", "SQS names cannot contain dots"},
+		{"retry ", "fifo = true\n  retry ", "is FIFO, so it needs FIFO dead-letter and parked queues"},
 		{`  dead_letter_queue = redeliver_sqs_dead_letter_queue.orders.name`, "", "no dead-letter queue"},
 		// The dead-letter queue's own plan says how long it keeps messages.
 		{`resource "redeliver_sqs_dead_letter_queue" "orders" {`, "resource \"redeliver_sqs_dead_letter_queue\" \"orders\" {\n  retention = \"1d\"\n", "keeps messages for 1d and topic"},
@@ -73,7 +73,7 @@ resource "redeliver_sqs_topic" "orders" {
   retry             = { delays = ["5s"] }
 }
 `))
-	expect(t, c.plan(), "Dead-letter queue", b.name("-dlq"), "does not exist", "Take the name from the resource of the queue")
+	expect(t, c.plan(), "Dead-letter queue", b.name("-dlq"), "does not exist", "Take the name from the queue's resource")
 	expect(t, c.applyFails(), "Could not apply the topic", b.name("-dlq"), "does not exist", "was not applied")
 	if b.live(b.topic) != nil {
 		t.Error("the topic was made")
@@ -100,7 +100,7 @@ resource "redeliver_sqs_topic" "orders" {
 `)
 	}
 	c := b.commandLine(config("TOPIC", "max_message_size = 2048"))
-	expect(t, c.planFails(), "takes messages of up to 2048 bytes", "max_message_size")
+	expect(t, c.planFails(), "accepts messages of up to 2048 bytes", "max_message_size")
 	c.configure(config("TOPIC", ""))
 	c.apply()
 	b.send(b.name("-failed"))
@@ -131,7 +131,7 @@ resource "redeliver_sqs_topic" "orders" {
 	c := b.commandLine(config(""))
 	c.apply()
 	c.configure(config(`name = "TOPIC-graveyard"`))
-	expect(t, c.plan(), "is still redriven to", "create_before_destroy = true")
+	expect(t, c.plan(), "is still a redrive target", "create_before_destroy = true")
 	expect(t, c.applyFails(), "is the dead-letter queue of", b.service.QueueARN(b.topic), "create_before_destroy = true")
 	if b.live(b.name("-dlq")) == nil {
 		t.Fatal("the queue is gone")

@@ -139,18 +139,18 @@ func TestSQSDestroyedUnderForeignSource(t *testing.T) {
 	config := b.config(sqsDeadLetters(`allowed_sources = "all"`) + sqsTopic("orders", "TOPIC", sqsRedriven) + sqsTopic("mail", "TOPIC-mail", `dead_letter_queue = "TOPIC-dlq"`))
 	c := b.commandLine(config)
 	c.apply()
-	expectNot(t, c.plan("-destroy", "-out=saved"), "still pointed at")
+	expectNot(t, c.plan("-destroy", "-out=saved"), "is still a redrive target")
 	b.redriveTo(b.name("-foreign"), b.name("-dlq"))
 	for _, refresh := range []string{"-refresh=true", "-refresh=false"} {
-		expect(t, c.planFails("-destroy", refresh), "still pointed at", b.name("-foreign"), "-target", "delete_non_empty = true")
+		expect(t, c.planFails("-destroy", refresh), "is still a redrive target", b.name("-foreign"), "-target", "delete_non_empty = true")
 	}
 	c.configure(b.provider)
-	expect(t, c.planFails(), "still pointed at", b.name("-foreign"))
+	expect(t, c.planFails(), "is still a redrive target", b.name("-foreign"))
 	c.configure(config)
 	expect(t, c.applyFails("saved"), "is the dead-letter queue of", "This apply has already deleted", b.topic)
 
 	// No topic is at stake now, and another provider may destroy the source first.
-	expect(t, c.plan("-destroy", "-out=saved"), "still pointed at", b.name("-foreign"))
+	expect(t, c.plan("-destroy", "-out=saved"), "is still a redrive target", b.name("-foreign"))
 	b.drop(b.name("-foreign"))
 	c.apply("saved")
 }

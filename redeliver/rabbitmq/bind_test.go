@@ -153,7 +153,7 @@ func TestBindErrors(t *testing.T) {
 				c.URL, c.TLS = withHost("amqps", plain.Host), &tls.Config{MinVersion: tls.VersionTLS12}
 			}),
 			redeliver.ErrUnreachable,
-			[]string{"does not speak TLS"},
+			[]string{"does not use TLS"},
 		},
 		"TLS with an amqp URL": {change(func(c *rabbitmq.Config) { c.TLS = &tls.Config{MinVersion: tls.VersionTLS12} }), nil, []string{"amqps://"}},
 		"silent server":        {change(func(c *rabbitmq.Config) { c.URL = withHost("amqp", silent) }), redeliver.ErrUnreachable, []string{silent}},

@@ -16,27 +16,24 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Config says which broker, which topic, and who handles its messages.
+// Config specifies the broker, the topic and the handler.
 type Config struct {
-	// URL is the broker's, with the user and the password:
-	// "amqp://user:password@host:5672", or "amqps://" for TLS. Special characters
-	// in it are percent-encoded (url.UserPassword does that). The vhost comes from
-	// the manifest; where the URL names one too, it must be the same. The query
-	// parameters of amqp091-go apply, such as heartbeat and cacertfile.
+	// URL is the broker's URL, including the user and the password: "amqp://user:password@host:5672", or "amqps://" for
+	// TLS. Percent-encode special characters (url.UserPassword does that). The vhost comes from the manifest; if the
+	// URL names one, it must match. The query parameters of amqp091-go apply, such as heartbeat and cacertfile.
 	//
 	// Required.
 	URL string
 
-	// Credentials, where it is set, is asked for the user and the password of every
-	// connection, instead of the URL. So a rotated password is used for the next
-	// one. An OAuth 2 access token is a password that expires: Credentials is asked
-	// again before, and the connection stays.
+	// Credentials, if set, supplies the user and the password for every connection instead of the URL, so a new
+	// connection uses a rotated password. For an OAuth 2 access token, it is called again before the token expires, and
+	// the connection stays open.
 	//
-	// Defaults to what the URL says.
+	// Defaults to the credentials in URL.
 	Credentials func(ctx context.Context) (Credentials, error)
 
-	// Addresses are further nodes of the same broker, "host" or "host:port". They
-	// are tried in order where the one before does not answer.
+	// Addresses are other nodes of the same cluster, as "host" or "host:port". They are tried in order if the previous
+	// node does not answer.
 	//
 	// Defaults to none: the node in URL.
 	Addresses []string
@@ -46,7 +43,7 @@ type Config struct {
 	// Defaults to the system's certificate authorities and the URL's parameters.
 	TLS *tls.Config
 
-	// Manifest is the topic's: see redeliver.LoadManifest.
+	// Manifest is the topic's manifest: see redeliver.LoadManifest.
 	//
 	// Required.
 	Manifest redeliver.Manifest
@@ -56,7 +53,7 @@ type Config struct {
 	// Required.
 	Handler redeliver.Handler
 
-	// Consumer says how: workers, prefetch, timeouts, logging.
+	// Consumer configures workers, prefetch, timeouts and logging.
 	//
 	// Defaults to the defaults of redeliver.Config.
 	Consumer redeliver.Config
@@ -66,11 +63,10 @@ type Config struct {
 	// Defaults to the defaults of redeliver.PublisherConfig.
 	Publisher redeliver.PublisherConfig
 
-	// AcceptLoss lets [HandleDead] consume a dead-letter queue that may drop
-	// messages which it gives back: see there.
+	// AcceptLoss lets [HandleDead] consume a dead-letter queue whose delivery limit may drop requeued messages.
 	AcceptLoss bool
 
-	// ConnectionName is how the connection is called in RabbitMQ's management UI.
+	// ConnectionName is the connection's name in RabbitMQ's management UI.
 	//
 	// Defaults to "redeliver:" and the topic.
 	ConnectionName string
@@ -94,19 +90,14 @@ type Consumer struct {
 
 var _ redeliver.Runner = (*Consumer)(nil)
 
-// Open connects, checks what the manifest needs, and subscribes to the work
-// queue; to each shard, where a sequenced topic has shards. It tries once: what
-// is missing is an error now, not a consumer that keeps trying. The error is a
-// *redeliver.BindError that says what infrastructure has to provide, or says
-// what is wrong with the configuration.
+// Open connects, checks what the manifest needs, and subscribes to the work queue, or to each shard of a sharded topic.
+// It tries once and does not wait for missing objects. It returns a *redeliver.BindError that says what the
+// infrastructure must provide, or a configuration error.
 //
-// From then on the broker may send up to Prefetch messages, which wait in this
-// process until [Consumer.Run] hands them to the handler; so call Run soon, or
-// [Consumer.Close].
+// After Open, the broker delivers up to Prefetch messages, which wait in this process until [Consumer.Run] is called.
+// Call Run or [Consumer.Close] soon.
 //
-// Config.Workers and the like are for each shard.
-//
-// The context bounds opening only.
+// Config.Workers and the other limits apply to each shard. The context applies only to opening.
 func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 	doc := cfg.Manifest.Contract()
 	if doc.Topic == "" {
@@ -119,32 +110,29 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 	return c, nil
 }
 
-// HandleDead opens a consumer of the topic's dead-letter queue. The handler
-// learns why and where each message failed. A message is acknowledged, and so
-// gone, when the handler returns nil; else it is handed out again in this
-// process after pauses that grow from a second to five minutes, and given back
-// to the broker when its consumer timeout is near, or at shutdown. Nothing is
-// ever given up, so that more than Config.MaxHeld messages which keep failing take
-// the workers too, and hold up the rest. So do those of other topics that share
-// the queue and that nobody handles: see Config.OtherTopics.
+// HandleDead opens a consumer of the topic's dead-letter queue. The handler receives why and where each message failed.
+// If it returns nil, the message is acknowledged and removed. Otherwise this process retries the message with backoff
+// from one second to five minutes, and requeues it near the consumer timeout or at shutdown.
 //
-// A quorum queue with a low delivery limit drops messages that are given back
-// too often; 20 times is the default since RabbitMQ 4.0. Topics of this provider
-// have a high limit, except under conventions that declare no arguments for that
-// queue. HandleDead refuses such a queue on RabbitMQ 4: one shutdown drops the
-// messages that came with a count above the limit. Set a
-// limit by a policy and then Config.AcceptLoss, since AMQP does not show policies.
+// There is no retry limit. More than Config.MaxHeld failing messages therefore block the workers and delay the rest. So
+// do unhandled messages of other topics that share the queue: see Config.OtherTopics.
 //
-// Of cfg, Handler is not used, and neither are Consumer.MaxRetries,
-// MaxMessageSize and Sequence. The user needs read permission on the dead-letter
-// queue (build_permissions has it in the role operator). What HandleDead returns is run and closed as what [Open] returns.
+// A quorum queue with a low delivery limit drops messages that are requeued too often; the default limit is 20 since
+// RabbitMQ 4.0. This provider sets a high limit, except under conventions that declare no arguments for that queue. On
+// RabbitMQ 4, HandleDead refuses a queue with a low limit, because one shutdown would drop the messages that arrived
+// with a count above it. Raise the limit with a policy and then set Config.AcceptLoss, since AMQP does not show
+// policies.
+//
+// It does not use cfg.Handler, or MaxRetries, MaxMessageSize and Sequence of cfg.Consumer. The user needs read
+// permission on the dead-letter queue (the role operator of build_permissions includes it). Run and close the consumer
+// like one from [Open].
 func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) (*Consumer, error) {
 	doc := cfg.Manifest.Contract()
 	switch {
 	case doc.Topic == "":
 		return nil, fmt.Errorf("opening a consumer of dead letters: %w", redeliver.ErrNoManifest)
 	case doc.DeadLetter == nil:
-		return nil, fmt.Errorf("opening a consumer of dead letters: topic %q has no dead-letter queue; its manifest says so", doc.Topic)
+		return nil, fmt.Errorf("opening a consumer of dead letters: topic %q has no dead-letter queue in its manifest", doc.Topic)
 	case handler == nil:
 		return nil, fmt.Errorf("opening a consumer of dead letters: there is no handler")
 	}
@@ -203,9 +191,9 @@ func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*tr
 		Quorum: queue.Type == rmqtopology.Quorum, SingleActive: m.Sequence != nil, AckEach: cfg.Consumer.AckEach,
 		OnBlocked: func(reason string, blocked bool) {
 			if blocked {
-				log.Warn("the broker takes no copies: messages that are to be published wait, and acknowledgements go on", "reason", reason)
+				log.Warn("the broker blocks publishing: copies wait, and acknowledgements continue", "reason", reason)
 			} else {
-				log.Info("the broker takes copies again")
+				log.Info("the broker accepts publishing again")
 			}
 		},
 	})
@@ -224,36 +212,31 @@ func (cfg Config) checkDead(m topology.Manifest, queue topology.ManifestQueue) f
 	}
 }
 
-// Run hands messages to the handler until ctx is done or [Consumer.Close] is
-// called. Then it shuts down within Config.DrainTimeout: it tells the broker to
-// send no more, gives back what was not started or waits for a retry, and waits
-// for the handlers that run.
+// Run handles messages until ctx is done or [Consumer.Close] is called. It then shuts down within Config.DrainTimeout:
+// it stops deliveries, requeues messages that are not started or are waiting for a retry, and waits for running
+// handlers.
 //
-// It returns nil after a clean shutdown, a *redeliver.DrainError that names the
-// messages whose handlers did not return in time, or the reason why it gave up
-// reconnecting (see redeliver.Config.MaxReconnectAttempts). It is called once.
+// It returns nil after a clean shutdown, a *redeliver.DrainError that lists the messages whose handlers did not return
+// in time, or the reason why it stopped reconnecting (see redeliver.Config.MaxReconnectAttempts). Call it only once.
 func (c *Consumer) Run(ctx context.Context) error { return c.shards.Run(ctx) }
 
-// Close shuts down like the end of Run's context does, waits for that, and
-// returns what Run returns. It may be called at any time and more than once,
-// but not from a handler: it waits for that handler until the drain timeout.
+// Close shuts down as if Run's context had ended, waits, and returns the result of Run. It may be called at any time
+// and more than once. Do not call it from a handler: it would wait for that handler until the drain timeout.
 func (c *Consumer) Close() error { return c.shards.Close() }
 
-// Stats reads the consumer's counters; those of all shards together.
+// Stats returns the consumer's counters, summed over all shards.
 func (c *Consumer) Stats() redeliver.Stats { return c.shards.Stats() }
 
-// Health says how the consumer is, for readiness probes and for people: see
-// redeliver.Health.
+// Health returns the consumer's health, for readiness probes and operators: see redeliver.Health.
 func (c *Consumer) Health() redeliver.Health { return c.shards.Health() }
 
-// Pause hands no more messages to the handler until [Consumer.Resume]. Handlers that run go on. Up to Prefetch messages have
-// been received and wait in this process; for a pause of more than some minutes, close the consumer instead.
+// Pause stops passing messages to the handler until [Consumer.Resume]. Running handlers continue, and up to Prefetch
+// messages wait in this process. For a pause of more than a few minutes, close the consumer instead.
 func (c *Consumer) Pause() { c.shards.Pause() }
 
 // Resume ends a pause.
 func (c *Consumer) Resume() { c.shards.Resume() }
 
-// ResetSequence lets the messages of a key of a sequenced topic be handled again
-// after one of them failed for good under redeliver.FailAll. It returns false
-// when none had, in this process.
+// ResetSequence resumes handling a key after one of its messages failed permanently under redeliver.FailAll. It returns
+// false if the key has not failed in this process.
 func (c *Consumer) ResetSequence(key string) bool { return c.shards.ResetSequence(key) }

@@ -121,7 +121,7 @@ func TestBrokerKilled(t *testing.T) {
 		for _, tr := range trials {
 			tr.spare += deadLetterWindow
 			tr.live.await(redeliver.EventDisconnected, crash+1)
-			tr.awaitHealth(redeliver.HealthDown, "connects again")
+			tr.awaitHealth(redeliver.HealthDown, "is reconnecting")
 		}
 		if err := b.Restart(t.Context()); err != nil {
 			t.Fatal(err)

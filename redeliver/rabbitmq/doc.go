@@ -17,39 +17,31 @@
 // moves messages from there back to the work queue. [OpenPublisher] publishes new
 // messages to the topic.
 //
-// # What the broker's user needs
+// # Permissions
 //
-// Read permission on the work queue, and nothing else, under most manifests:
-// configure "^$", write "^$", read "^orders$". The consumer declares nothing
-// and, under the strategies in_place and broker_delayed, publishes nothing.
-// What publishes needs write permission on an exchange as well, which [Open]
-// checks: the strategies republish and hybrid, park = "publish", and a
-// convention whose work queue has no dead-letter exchange. Copies go through a
-// second connection, for each shard of a sharded topic. The provider function
-// build_permissions says what a manifest needs.
+// Most manifests need only read permission on the work queue: configure "^$", write "^$", read "^orders$". The consumer
+// declares nothing, and publishes nothing under the strategies in_place and broker_delayed.
 //
-// On that connection each queue that copies go to has a channel, with up to 200
-// copies unconfirmed. With a larger Config.Prefetch a busy queue takes up to five
-// until it is idle again, and its copies can overtake each other. Leave room for
-// them in a limit of channels for the user or the node: the broker closes the
-// connection that exceeds it, and what was unconfirmed may be there twice. A
-// consumer whose copies have met that limit keeps to one channel for each queue.
+// A consumer that publishes copies also needs write permission on an exchange, which [Open] checks. This applies to the
+// strategies republish and hybrid, to park = "publish", and to a convention whose work queue has no dead-letter
+// exchange. The provider function build_permissions returns what a manifest needs.
+//
+// Copies use a second connection, or one for each shard of a sharded topic. Each target queue has a channel on it, with
+// up to 200 unconfirmed copies. With a larger Config.Prefetch, a busy queue uses up to five channels until it is idle,
+// and its copies can be reordered. Allow for them in the channel limit of the user or the node: the broker closes a
+// connection that exceeds it, and unconfirmed copies may be duplicated. After reaching that limit, a consumer uses one
+// channel per queue.
 //
 // # When the connection is lost
 //
-// The consumer connects and subscribes again by itself, with pauses that grow
-// to 30 seconds. What it had not settled the broker delivers again, and so it
-// does with acknowledgements of the last five milliseconds (see Config.AckEach):
-// on a quorum queue each of those messages has spent one retry, started or not,
-// which is why Config.Prefetch is small by default. A deleted queue and a message that
-// was held longer than the consumer timeout are told apart from a lost
-// connection in the log.
+// The consumer reconnects and resubscribes by itself, with backoff of up to 30 seconds. The broker redelivers
+// unacknowledged messages, and those acknowledged in the last five milliseconds (see Config.AckEach). On a quorum queue
+// that uses one retry of each, even if it was not started, which is why Config.Prefetch is small by default. The log
+// distinguishes a lost connection from a deleted queue and from a consumer timeout.
 //
-// RabbitMQ before 4.3 sends nothing any more to the consumers of a quorum queue
-// that is deleted and made again in one moment, and does not tell them. A
-// consumer that has nothing in hand looks at its queue every 10 seconds, and
-// subscribes again where two looks find messages there that are sent to nobody.
-// That shows only when there are more of them than Config.Prefetch, which the
-// broker takes as sent; and of a sequenced topic only one consumer is sent any,
-// so that the others cannot tell. Restart consumers after such an accident.
+// If a quorum queue is deleted and immediately recreated, RabbitMQ before 4.3 stops delivering to its consumers without
+// notifying them. An idle consumer therefore checks its queue every 10 seconds, and resubscribes if two checks find
+// undelivered messages. This works only if there are more than Config.Prefetch messages, because the broker counts that
+// many as delivered. It does not work for the inactive consumers of a sequenced topic. Restart consumers after such an
+// incident.
 package rabbitmq

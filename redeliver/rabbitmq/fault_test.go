@@ -76,7 +76,7 @@ func TestConsumerTimeout(t *testing.T) {
 		if s.SessionsLost != 0 || s.HandedBack != 2 || s.DelayTooLong != 1 {
 			t.Errorf("%+v", s)
 		}
-		if !strings.Contains(l.log.String(), "handed back before its wait was over") {
+		if !strings.Contains(l.log.String(), "requeued before its delay ended") {
 			t.Error("the log does not say so")
 		}
 	})
@@ -212,7 +212,7 @@ func TestPacketsDropped(t *testing.T) {
 			tr.goOn(100)
 			p.hang()
 			tr.live.await(redeliver.EventDisconnected, n+1)
-			tr.awaitHealth(redeliver.HealthDown, "connects again")
+			tr.awaitHealth(redeliver.HealthDown, "is reconnecting")
 			p.recover()
 			tr.awaitUp()
 		}

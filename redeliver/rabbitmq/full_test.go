@@ -38,7 +38,7 @@ func TestBrokerFull(t *testing.T) {
 	for _, tr := range trials {
 		tr.consume()
 		tr.live.await(redeliver.EventAcked, 150)
-		tr.awaitHealth(redeliver.HealthDegraded, "takes no copies", "memory")
+		tr.awaitHealth(redeliver.HealthDegraded, "blocks publishing", "memory")
 		if s := tr.live.Stats(); s.Republished != 0 {
 			t.Errorf("copies were taken: %+v", s)
 		}

@@ -29,7 +29,7 @@ func TestParkedQueueMissing(t *testing.T) {
 	l := w.consume(redeliver.Config{}, parkAll)
 	w.publish("a", "b")
 	failed := l.await(redeliver.EventSetAsideFailed, 6)
-	if text := failed[0].Err.Error(); !strings.Contains(text, `"orders-parked"`) || !strings.Contains(text, "no queue took it") {
+	if text := failed[0].Err.Error(); !strings.Contains(text, `"orders-parked"`) || !strings.Contains(text, "no queue received it") {
 		t.Errorf("the failure reads %q", text)
 	}
 	if s := l.Stats(); s.Parked+s.DeadLettered+s.Acked+s.HandedBack != 0 {
@@ -43,7 +43,7 @@ func TestParkedQueueMissing(t *testing.T) {
 	if s := l.Stats(); s.Parked != 2 || s.SetAsideFailed < 6 || s.SessionsLost != 0 {
 		t.Errorf("%+v", s)
 	}
-	if !strings.Contains(l.log.String(), "level=ERROR msg=\"a message could not be set aside") {
+	if !strings.Contains(l.log.String(), "level=ERROR msg=\"a message's copy could not be published") {
 		t.Error("the log does not say so")
 	}
 }

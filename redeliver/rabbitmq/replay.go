@@ -16,24 +16,19 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Replay moves messages of the topic's dead-letter or parked queue back to the
-// work queue, or wherever the options say. A message is removed when the broker
-// has confirmed its copy and a queue has taken it; so nothing is lost, whatever
-// is interrupted when, and what was interrupted is just run again. At most those
-// that were on their way may be there twice; the report says so.
+// Replay moves messages from the topic's dead-letter or parked queue to the work queue, or to the target in the
+// options. A message is removed only after the broker has confirmed its copy and routed it to a queue. Replay is safe
+// to interrupt; run it again to resume. Only messages in transit can be duplicated, and the report counts them.
 //
-// What is not replayed stays in the queue. It looks at no more messages than
-// there were when it began, so that one which fails again meanwhile is not
-// replayed twice. A queue that may drop what is given back is refused: see
+// Messages that are not replayed stay in the queue. Replay scans at most as many messages as the queue had at the
+// start, so a message that fails again is not replayed twice. It refuses a queue that may drop requeued messages: see
 // [redeliver.ReplayOptions.AcceptLoss].
 //
-// The error says why the replay ended before it had looked at all: ctx was done,
-// a connection was lost, or the target takes nothing. Messages that fail by
-// themselves are no error, and the report has them.
+// It returns an error if it stopped early: ctx was done, a connection was lost, or the target accepts nothing. Failures
+// of single messages are in the report and are not an error.
 //
-// Of cfg, URL, Addresses, TLS, Manifest, ConnectionName and Consumer.Logger are
-// used. The user needs read permission on the queue, and write permission on the
-// exchange that is published to, "amq.default" unless the options say otherwise.
+// It uses URL, Addresses, TLS, Manifest, ConnectionName and Consumer.Logger of cfg. The user needs read permission on
+// the queue and write permission on the target exchange, which is "amq.default" unless the options name another.
 func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliver.ReplayReport, error) {
 	report := redeliver.ReplayReport{Left: -1, DryRun: o.DryRun}
 	doc := cfg.Manifest.Contract()
@@ -58,7 +53,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	}
 	moved, err := rabbitmqtransfer.Move(ctx, t)
 	if errors.Is(err, rmqtopology.ErrMayLose) {
-		err = fmt.Errorf("%w; set AcceptLoss where a policy does so, which AMQP does not show, or to accept the loss", err)
+		err = fmt.Errorf("%w; set AcceptLoss if a policy already does so (AMQP does not show policies), or to accept the loss", err)
 	}
 	fill(&report, moved)
 	for _, f := range report.Failures {

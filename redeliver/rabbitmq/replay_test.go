@@ -166,7 +166,7 @@ func TestReplayTo(t *testing.T) {
 		"no such queue":            {w.operator(), redeliver.ReplayOptions{RoutingKey: "nowhere"}, amqp.ErrUnroutable, "apply the Terraform configuration"},
 		"no parked queue":          {w.operator(), redeliver.ReplayOptions{From: redeliver.ReplayParked}, nil, "has no parked_queue"},
 		"no manifest":              {rabbitmq.Config{}, redeliver.ReplayOptions{}, redeliver.ErrNoManifest, ""},
-		"from somewhere":           {w.operator(), redeliver.ReplayOptions{From: "x"}, nil, "is no queue"},
+		"from somewhere":           {w.operator(), redeliver.ReplayOptions{From: "x"}, nil, "is not valid"},
 		"wrong password":           {rabbitmq.Config{URL: w.broker.AMQPURLAs(w.vhost, w.user, "wrong"), Manifest: w.manifest}, redeliver.ReplayOptions{}, redeliver.ErrCredentials, ""},
 		"exchange that is not there": {
 			rabbitmq.Config{URL: w.broker.AMQPURL(w.vhost), Manifest: w.manifest}, redeliver.ReplayOptions{Exchange: "missing"}, amqp.ErrNoExchange, "404",

@@ -35,7 +35,7 @@ func TestHoldQueueDeleted(t *testing.T) {
 		tr.w.deleteQueue("orders-hold-300ms")
 		tr.feed()
 		missing := tr.live.await(redeliver.EventHoldQueueMissing, 5)
-		if missing[0].Target != "orders-hold-300ms" || !strings.Contains(fmt.Sprint(missing[0].Err), "no queue took it") {
+		if missing[0].Target != "orders-hold-300ms" || !strings.Contains(fmt.Sprint(missing[0].Err), "no queue received it") {
 			t.Errorf("event %+v", missing[0])
 		}
 		tr.awaitHealth(redeliver.HealthDegraded, `hold queue "orders-hold-300ms" is missing`)
@@ -73,7 +73,7 @@ func TestDeadLetterQueueDeleted(t *testing.T) {
 	w.deleteQueue(w.spec.DeadLetterQueue)
 	tr.feed()
 	failed := tr.live.await(redeliver.EventSetAsideFailed, 10)
-	tr.awaitHealth(redeliver.HealthDegraded, `could not be set aside in queue "orders-dlq"`)
+	tr.awaitHealth(redeliver.HealthDegraded, `could not be published to queue "orders-dlq"`)
 	tr.stop()
 	w.declare()
 	tr.end()
@@ -91,7 +91,7 @@ func TestDeadLetterQueueDeleted(t *testing.T) {
 	if s.SetAsideFailures["orders-dlq"] != s.SetAsideFailed || s.SetAsideFailed < uint64(len(failed)) || s.SessionsLost != 0 || s.HandedBack != 0 {
 		t.Errorf("%+v", s)
 	}
-	if !strings.Contains(tr.live.log.String(), "could not be set aside: it is rejected") {
+	if !strings.Contains(tr.live.log.String(), "could not be dead-lettered or parked by publishing, so it is rejected") {
 		t.Error("the log does not say so")
 	}
 }

@@ -27,31 +27,31 @@ type counter struct {
 // counters are all of them. doc.go has the same list, for people.
 var counters = []counter{
 	{"messaging.client.consumed.messages", unitMessage, "Messages that the broker sent, redeliveries included.", func(s *redeliver.Stats) uint64 { return s.Delivered }},
-	{"redeliver.handled", unitMessage, "Calls of handlers, retries in this process included.", func(s *redeliver.Stats) uint64 { return s.Handled }},
+	{"redeliver.handled", unitMessage, "Handler calls, including retries in this process.", func(s *redeliver.Stats) uint64 { return s.Handled }},
 	{"redeliver.acked", unitMessage, "Messages that were acknowledged.", func(s *redeliver.Stats) uint64 { return s.Acked }},
-	{"redeliver.retried", unitMessage, "Retries that were honoured.", func(s *redeliver.Stats) uint64 { return s.Retried }},
+	{"redeliver.retried", unitMessage, "Retries that were scheduled.", func(s *redeliver.Stats) uint64 { return s.Retried }},
 	{"redeliver.deferred", unitMessage, "Deferrals.", func(s *redeliver.Stats) uint64 { return s.Deferred }},
-	{"redeliver.dead_lettered", unitMessage, "Messages sent to the dead-letter queue, whatever the reason.", func(s *redeliver.Stats) uint64 { return s.DeadLettered }},
+	{"redeliver.dead_lettered", unitMessage, "Messages sent to the dead-letter queue, for any reason.", func(s *redeliver.Stats) uint64 { return s.DeadLettered }},
 	{"redeliver.parked", unitMessage, "Messages sent to the parked queue.", func(s *redeliver.Stats) uint64 { return s.Parked }},
-	{"redeliver.discarded", unitMessage, "Messages dropped for good, because there is no dead-letter queue.", func(s *redeliver.Stats) uint64 { return s.Discarded }},
-	{"redeliver.exhausted", unitMessage, "Messages given up because their retries were spent.", func(s *redeliver.Stats) uint64 { return s.Exhausted }},
-	{"redeliver.too_old", unitMessage, "Messages given up because they were as old as give_up_after.", func(s *redeliver.Stats) uint64 { return s.TooOld }},
-	{"redeliver.delay_too_long", unitMessage, "Messages given up because they asked for a delay that cannot be waited.", func(s *redeliver.Stats) uint64 { return s.DelayTooLong }},
+	{"redeliver.discarded", unitMessage, "Messages discarded because there is no dead-letter queue.", func(s *redeliver.Stats) uint64 { return s.Discarded }},
+	{"redeliver.exhausted", unitMessage, "Messages that ran out of retries.", func(s *redeliver.Stats) uint64 { return s.Exhausted }},
+	{"redeliver.too_old", unitMessage, "Messages that became too old to retry.", func(s *redeliver.Stats) uint64 { return s.TooOld }},
+	{"redeliver.delay_too_long", unitMessage, "Messages that failed because the requested delay was too long.", func(s *redeliver.Stats) uint64 { return s.DelayTooLong }},
 	{"redeliver.undecodable", unitMessage, "Bodies that did not decode.", func(s *redeliver.Stats) uint64 { return s.Undecodable }},
 	{"redeliver.oversized", unitMessage, "Bodies over MaxMessageSize.", func(s *redeliver.Stats) uint64 { return s.Oversized }},
 	{"redeliver.panicked", unitMessage, "Handler calls that panicked.", func(s *redeliver.Stats) uint64 { return s.Panicked }},
 	{"redeliver.timed_out", unitMessage, "Handler calls that exceeded HandlerTimeout.", func(s *redeliver.Stats) uint64 { return s.TimedOut }},
-	{"redeliver.republished", unitMessage, "Copies that a hold queue took.", func(s *redeliver.Stats) uint64 { return s.Republished }},
-	{"redeliver.hopped", unitMessage, "Messages that went from one hold queue into the next.", func(s *redeliver.Stats) uint64 { return s.Hopped }},
-	{"redeliver.retry.hold_queue_missing", unitMessage, "Waits in the consumer because the hold queue was not there.", func(s *redeliver.Stats) uint64 { return s.HoldQueueMissing }},
-	{"redeliver.held_full", unitMessage, "Messages that were to wait when as many waited as may: others are taken in only as those end.", func(s *redeliver.Stats) uint64 { return s.HeldFull }},
-	{"redeliver.handed_back", unitMessage, "Messages given back to the broker before their time.", func(s *redeliver.Stats) uint64 { return s.HandedBack }},
+	{"redeliver.republished", unitMessage, "Copies published to a hold queue.", func(s *redeliver.Stats) uint64 { return s.Republished }},
+	{"redeliver.hopped", unitMessage, "Messages moved from one hold queue to the next.", func(s *redeliver.Stats) uint64 { return s.Hopped }},
+	{"redeliver.retry.hold_queue_missing", unitMessage, "Waits in the consumer because the hold queue was missing.", func(s *redeliver.Stats) uint64 { return s.HoldQueueMissing }},
+	{"redeliver.held_full", unitMessage, "Messages that had to wait while the limit of waiting messages was reached.", func(s *redeliver.Stats) uint64 { return s.HeldFull }},
+	{"redeliver.handed_back", unitMessage, "Messages requeued early.", func(s *redeliver.Stats) uint64 { return s.HandedBack }},
 	{"redeliver.dropped", unitMessage, "Outcomes that were lost with their connection.", func(s *redeliver.Stats) uint64 { return s.Dropped }},
-	{"redeliver.sessions_lost", unitSession, "Subscriptions that ended without being asked to.", func(s *redeliver.Stats) uint64 { return s.SessionsLost }},
-	{"redeliver.reconnects", unitSession, "Subscriptions that followed on a lost one.", func(s *redeliver.Stats) uint64 { return s.Reconnects }},
-	{"redeliver.leases_lost", unitMessage, "Messages that may have gone to another consumer while this one had them (Amazon SQS).", func(s *redeliver.Stats) uint64 { return s.LeasesLost }},
-	{"redeliver.throttled", unitRequest, "Requests that the service refused because there were too many (Amazon SQS).", func(s *redeliver.Stats) uint64 { return s.Throttled }},
-	{"redeliver.requests_failed", unitRequest, "Requests that failed otherwise, and were made again (Amazon SQS).", func(s *redeliver.Stats) uint64 { return s.RequestsFailed }},
+	{"redeliver.sessions_lost", unitSession, "Subscriptions that ended unexpectedly.", func(s *redeliver.Stats) uint64 { return s.SessionsLost }},
+	{"redeliver.reconnects", unitSession, "Subscriptions restored after a loss.", func(s *redeliver.Stats) uint64 { return s.Reconnects }},
+	{"redeliver.leases_lost", unitMessage, "Messages that may have been redelivered while this consumer had them (Amazon SQS).", func(s *redeliver.Stats) uint64 { return s.LeasesLost }},
+	{"redeliver.throttled", unitRequest, "Requests that were throttled (Amazon SQS).", func(s *redeliver.Stats) uint64 { return s.Throttled }},
+	{"redeliver.requests_failed", unitRequest, "Requests that failed for another reason and were retried (Amazon SQS).", func(s *redeliver.Stats) uint64 { return s.RequestsFailed }},
 }
 
 // durationBounds are the buckets, in seconds, that the semantic conventions
@@ -91,27 +91,27 @@ func newMetrics(meter metric.Meter) (*metrics, error) {
 		m.counters, observed = append(m.counters, made), append(observed, made)
 	}
 	if m.setAsideFailed, err = meter.Int64ObservableCounter("redeliver.set_aside_failed", metric.WithUnit(unitMessage),
-		metric.WithDescription("Copies that the target did not take.")); err != nil {
+		metric.WithDescription("Copies that the target queue did not accept.")); err != nil {
 		return nil, err
 	}
 	if m.held, err = meter.Int64ObservableUpDownCounter("redeliver.held", metric.WithUnit(unitMessage),
-		metric.WithDescription("Messages that wait in the consumer at this moment.")); err != nil {
+		metric.WithDescription("Messages currently waiting in the consumer.")); err != nil {
 		return nil, err
 	}
 	if m.waiting, err = meter.Int64ObservableUpDownCounter("redeliver.waiting", metric.WithUnit(unitMessage),
-		metric.WithDescription("Messages of a sequenced topic that wait behind another of their key at this moment.")); err != nil {
+		metric.WithDescription("Messages of a sequenced topic currently waiting behind another with the same key.")); err != nil {
 		return nil, err
 	}
 	if m.running, err = meter.Int64ObservableUpDownCounter("redeliver.running", metric.WithUnit(unitMessage),
-		metric.WithDescription("Handlers that run at this moment.")); err != nil {
+		metric.WithDescription("Handlers currently running.")); err != nil {
 		return nil, err
 	}
 	if m.inFlight, err = meter.Int64ObservableUpDownCounter("redeliver.in_flight", metric.WithUnit(unitMessage),
-		metric.WithDescription("Messages that the service counts as in flight at this moment because of the consumer (Amazon SQS).")); err != nil {
+		metric.WithDescription("Messages currently in flight because of this consumer (Amazon SQS).")); err != nil {
 		return nil, err
 	}
 	if m.health, err = meter.Int64ObservableGauge("redeliver.health", metric.WithUnit("1"),
-		metric.WithDescription("How the consumer is: 0 ok, 1 degraded, 2 down.")); err != nil {
+		metric.WithDescription("Consumer health: 0 ok, 1 degraded, 2 down.")); err != nil {
 		return nil, err
 	}
 	_, err = meter.RegisterCallback(m.observe, append(observed, m.setAsideFailed, m.held, m.waiting, m.running, m.inFlight, m.health)...)

@@ -32,10 +32,10 @@ type Config struct {
 	// Defaults to none: there are no metrics.
 	MeterProvider metric.MeterProvider
 
-	// TracerProvider makes the spans.
+	// TracerProvider creates the spans.
 	//
-	// Defaults to none: there are no spans, and contexts are neither read from messages nor written to copies, which keep
-	// what they have.
+	// Defaults to none: there are no spans, trace contexts are not read from messages, and copies keep their original
+	// context.
 	TracerProvider trace.TracerProvider
 
 	// Propagator reads a trace context from a message's headers and writes it to those of a copy.
@@ -59,7 +59,7 @@ type Telemetry struct {
 
 var _ redeliver.Telemetry = (*Telemetry)(nil)
 
-// New makes the instruments. It fails where the MeterProvider refuses one.
+// New creates the instruments. It fails if the MeterProvider rejects one.
 func New(cfg Config) (*Telemetry, error) {
 	if cfg.Propagator == nil {
 		cfg.Propagator = propagation.NewCompositeTextMapPropagator(propagation.TraceContext{}, propagation.Baggage{})

@@ -13,10 +13,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Broker is a broker in memory that has a topic's queues. Its methods are for
-// the goroutine of the test; handlers may call Publish, PublishTo and Now. What
-// looks at the broker, or moves its clock, waits first until everything is at
-// rest (see [Broker.Wait]).
+// Broker is an in-memory broker with a topic's queues. Call its methods from the test's goroutine; handlers may call
+// Publish, PublishTo and Now. Methods that read the broker or move its clock first wait until it is idle (see
+// [Broker.Wait]).
 type Broker struct {
 	*shared
 	doc topology.Manifest
@@ -35,7 +34,7 @@ type shared struct {
 	consumers []*Consumer
 }
 
-// Option changes how a broker is made; see [New].
+// Option configures a broker; see [New].
 type Option func(*options)
 
 type options struct {
@@ -43,21 +42,19 @@ type options struct {
 	start   time.Time
 }
 
-// Version is the version of RabbitMQ that is emulated, such as "3.10" or "4.0":
-// they differ in what they count, and in the headers of dead letters. Amazon SQS
-// has none.
+// Version sets the RabbitMQ version to emulate, such as "3.10" or "4.0". Versions differ in which deliveries they count
+// and in the headers of dead letters. It does not apply to Amazon SQS.
 //
 // Defaults to "4.3".
 func Version(version string) Option { return func(o *options) { o.version = version } }
 
-// Start is the time at which the broker's clock stands first.
+// Start sets the initial time of the broker's clock.
 //
 // Defaults to the time of the call, in whole seconds.
 func Start(at time.Time) Option { return func(o *options) { o.start = at } }
 
-// New makes a broker with the queues that a manifest describes. It is gone when
-// the test ends. The manifest is the application's own, as it would be read in
-// production, or one from [Manifest].
+// New creates a broker with the queues in a manifest. The broker lasts until the test ends. Use the application's
+// production manifest, or one from [Manifest].
 func New(t testing.TB, manifest redeliver.Manifest, opts ...Option) *Broker {
 	t.Helper()
 	o := options{version: memory.DefaultVersion, start: time.Now().Truncate(time.Second)}
@@ -71,9 +68,8 @@ func New(t testing.TB, manifest redeliver.Manifest, opts ...Option) *Broker {
 	return (&shared{t: t, memory: broker, logger: newLogger(t, broker.Now), patience: defaultPatience}).with(manifest)
 }
 
-// With adds another topic's queues to the broker. The Broker that it returns is
-// the same one, with the same clock: only that Consume, HandleDead, Publish,
-// Dead, Parked and Held are about the other topic.
+// With adds another topic's queues to the broker. The returned Broker shares the queues and the clock, but its Consume,
+// HandleDead, Publish, Dead, Parked and Held apply to the other topic.
 func (b *Broker) With(manifest redeliver.Manifest) *Broker {
 	b.t.Helper()
 	return b.with(manifest)
@@ -94,15 +90,12 @@ func (s *shared) with(manifest redeliver.Manifest) *Broker {
 	return &Broker{shared: s, doc: doc}
 }
 
-// Publish publishes messages to the topic's work queue; where a sequenced topic
-// has shards, to the one that their routing key belongs to. Of a message, its
-// body, headers and properties count, and Exchange and RoutingKey, which the
-// handler sees; without them it is as if published through the default exchange.
-// As in AMQP, times have whole seconds, and an int among the headers has 32 bits.
+// Publish publishes messages to the topic's work queue, or to the shard for their routing key. It uses each message's
+// body, headers, properties, Exchange and RoutingKey. Without Exchange and RoutingKey, the message appears to come from
+// the default exchange. As in AMQP, times have whole seconds, and an int header has 32 bits.
 //
-// On Amazon SQS the headers are the message's attributes, and RoutingKey is its
-// message group. Other properties do not exist there; only the ID is kept where a
-// message has one, which the service would give it.
+// On Amazon SQS the headers are the message attributes, and RoutingKey is the message group. Other properties are
+// dropped, except ID, which stands in for the id that SQS would assign.
 func (b *Broker) Publish(msgs ...redeliver.Message) {
 	b.t.Helper()
 	queues := b.doc.WorkQueues()
@@ -127,32 +120,28 @@ func (b *Broker) PublishTo(queue string, msgs ...redeliver.Message) {
 	}
 }
 
-// Messages are the messages of a queue in the order in which they came there,
-// with those that a consumer has and did not settle yet. Their headers are as a
-// consumer of the queue would see them: a dead letter has x-death, and a message
-// that a quorum queue counted has x-delivery-count.
+// Messages returns a queue's messages in arrival order, including unacknowledged ones. Their headers are as a consumer
+// would see them: a dead letter has x-death, and a message that a quorum queue counted has x-delivery-count.
 func (b *Broker) Messages(queue string) []redeliver.Message {
 	b.t.Helper()
 	b.Wait()
 	return b.must(b.memory.Messages(queue))
 }
 
-// Dead are the messages in the topic's dead-letter queue, with what their headers
-// say about how they got there.
+// Dead returns the messages in the topic's dead-letter queue, with the failure details from their headers.
 func (b *Broker) Dead() []redeliver.DeadMessage {
 	b.t.Helper()
 	if b.doc.DeadLetter == nil {
-		b.t.Fatalf("topic %q has no dead-letter queue: what fails for good is discarded", b.doc.Topic)
+		b.t.Fatalf("topic %q has no dead-letter queue: permanently failed messages are discarded", b.doc.Topic)
 	}
 	return b.setAside(b.doc.DeadLetter.Name)
 }
 
-// Parked are the messages in the topic's parked queue, with what their headers
-// say about how they got there.
+// Parked returns the messages in the topic's parked queue, with the failure details from their headers.
 func (b *Broker) Parked() []redeliver.DeadMessage {
 	b.t.Helper()
 	if b.doc.Parked == nil {
-		b.t.Fatalf("topic %q has no parked queue: what nobody can read is dead-lettered", b.doc.Topic)
+		b.t.Fatalf("topic %q has no parked queue: unreadable messages are dead-lettered", b.doc.Topic)
 	}
 	return b.setAside(b.doc.Parked.Name)
 }
@@ -167,10 +156,9 @@ func (b *Broker) setAside(queue string) []redeliver.DeadMessage {
 	return list
 }
 
-// Held are the topic's messages that wait: to be retried, for what they were
-// deferred for, or for a consumer that is busy with others; in a consumer, in a
-// hold queue, or in the work queue of a broker that delays, as invisible messages
-// of Amazon SQS do. Their RetryCount is not filled in.
+// Held returns the topic's messages that are waiting for a retry, a deferral or a busy consumer. They may be in a
+// consumer, in a hold queue, or delayed in the work queue, like invisible Amazon SQS messages. Their RetryCount is not
+// set.
 func (b *Broker) Held() []redeliver.Message {
 	b.t.Helper()
 	b.Wait()
@@ -193,17 +181,15 @@ func (s *shared) held(doc topology.Manifest) []redeliver.Message {
 	return list
 }
 
-// Disconnect takes all consumers' connections away, as the restart of a broker
-// does. Their messages are in their queues again, and counted there as the
-// emulated version does. The outcomes of handlers that run are dropped. Consumers
-// connect again after a pause of a tenth of a second, then of growing ones:
-// [Broker.Advance] makes it pass. On Amazon SQS, which has no connections, it is
-// the end of the process that matters: messages come back when their visibility
-// timeout is over, and have been received once more.
+// Disconnect drops all consumer connections, like a broker restart. Their messages are requeued and counted as the
+// emulated version would count them. The outcomes of running handlers are dropped. Consumers reconnect after 100 ms,
+// with backoff; use [Broker.Advance] to pass that time.
+//
+// Amazon SQS has no connections, so there it emulates a process crash: messages return after their visibility timeout,
+// with one more receive.
 func (b *Broker) Disconnect() { b.memory.Disconnect() }
 
-// Remove deletes a queue with its messages, as an operator could: a hold queue
-// that is missing, a dead-letter queue that is not there when it is needed.
+// Remove deletes a queue and its messages, to test a missing hold queue or dead-letter queue.
 func (b *Broker) Remove(queue string) {
 	b.t.Helper()
 	b.Wait()
@@ -212,7 +198,7 @@ func (b *Broker) Remove(queue string) {
 	}
 }
 
-// Restore makes a queue again, empty, that was removed.
+// Restore recreates a removed queue, empty.
 func (b *Broker) Restore(queue string) {
 	b.t.Helper()
 	b.Wait()

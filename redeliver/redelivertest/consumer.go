@@ -22,12 +22,10 @@ type Consumer struct {
 	closed bool // by the test, which knows the result
 }
 
-// Consume consumes the topic's work queue, or the shards of a sequenced topic,
-// until the test ends. The engine is the one of production, and so are cfg's
-// defaults: Workers is 8, so that messages are handled at the same time and in
-// no order; set it to 1 where a test is about order. Two settings are measured
-// by the machine's clock and not by the broker's: HandlerTimeout and
-// DrainTimeout. Where cfg has no Logger, the test's output is one.
+// Consume consumes the topic's work queue, or its shards, until the test ends. It uses the production engine and
+// defaults. Workers defaults to 8, so messages are handled concurrently and in any order; set it to 1 to test order.
+// HandlerTimeout and DrainTimeout use the real clock, not the broker's. If cfg has no Logger, logs go to the test's
+// output.
 func (b *Broker) Consume(cfg redeliver.Config, handler redeliver.Handler) *Consumer {
 	b.t.Helper()
 	return b.consume(consumer.Options{Config: cfg, Handler: handler}, b.doc.WorkQueues()...)
@@ -68,36 +66,35 @@ func (b *Broker) consume(o consumer.Options, queues ...topology.ManifestQueue) *
 	return c
 }
 
-// Stats are the consumer's counters; those of all shards together.
+// Stats returns the consumer's counters, summed over all shards.
 func (c *Consumer) Stats() redeliver.Stats {
 	c.b.t.Helper()
 	c.b.Wait()
 	return c.run.Stats()
 }
 
-// Health says how the consumer is.
+// Health returns the consumer's health.
 func (c *Consumer) Health() redeliver.Health {
 	c.b.t.Helper()
 	c.b.Wait()
 	return c.run.Health()
 }
 
-// Pause hands no more messages to the handler until Resume.
+// Pause stops passing messages to the handler until Resume.
 func (c *Consumer) Pause() { c.run.Pause() }
 
 // Resume ends a pause.
 func (c *Consumer) Resume() { c.run.Resume() }
 
-// ResetSequence lets the messages of a key be handled again; see
-// redeliver.FailAll. It returns false when none of them had failed.
+// ResetSequence resumes handling a key; see redeliver.FailAll. It returns false if the key has not failed.
 func (c *Consumer) ResetSequence(key string) bool {
 	c.b.t.Helper()
 	c.b.Wait()
 	return c.run.ResetSequence(key)
 }
 
-// Close shuts the consumer down as the end of a program does, and returns what
-// its Run returned: a *redeliver.DrainError when a handler did not return.
+// Close shuts the consumer down as at program exit, and returns the result of its Run: a *redeliver.DrainError if a
+// handler did not return.
 func (c *Consumer) Close() error {
 	c.mu.Lock()
 	c.closed = true

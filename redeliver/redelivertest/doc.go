@@ -1,7 +1,6 @@
-// Package redelivertest tests an application's handlers with a broker in memory.
-// What becomes of a message is decided by the very engine that runs in
-// production; only the broker is another one, and its clock moves when the test
-// says so. A message that is retried for hours is tested in microseconds.
+// Package redelivertest tests an application's handlers with an in-memory broker. The production engine decides what
+// happens to each message; only the broker is replaced, and the test controls its clock. Hours of retries take
+// microseconds.
 //
 //	func TestShipping(t *testing.T) {
 //		manifest, err := redeliver.LoadManifest("testdata/orders.manifest.json") // as in production
@@ -23,43 +22,34 @@
 //		}
 //	}
 //
-// [Manifest] makes a manifest for tests without Terraform. The tests of this
-// package in guide_test.go show one feature each.
+// [Manifest] builds a manifest for tests without Terraform. The tests in guide_test.go show one feature each.
 //
 // [Broker.Publisher] returns a redeliver.Publisher for code that publishes.
 //
-// # Rest
+// # Waiting for handlers
 //
-// Everything happens at once: handlers run in goroutines of their own, as many
-// at a time as Config.Workers says. What looks at the broker or moves its clock
-// waits until that is over, so that a test needs no sleep and no retry loop. A
-// test that looks at something of its own, such as a fake database, calls
-// [Broker.Wait] before. Advance and Finish wait too, after each thing that falls
-// due.
+// Handlers run in their own goroutines, up to Config.Workers at a time. Methods that read the broker or move its clock
+// wait until it is idle, so a test needs no sleep or retry loop. Call [Broker.Wait] before checking other state, such
+// as a fake database. Advance and Finish also wait after each timer that fires.
 //
-// A handler that waits for the test to let it go on keeps all of these waiting:
-// let it go on first.
+// A handler that is blocked by the test blocks all of these methods. Unblock it first.
 //
 // # What is emulated
 //
-// RabbitMQ's quorum and classic queues with what a topic's manifest can say of
-// them, in three versions ([Version]): counting of deliveries and the delivery
-// limit, dead-lettering with its headers, hold queues, delayed retries,
-// priorities, single active consumers, the order in which messages come back, and
-// what a lost connection costs. The suite that proves it runs on this broker and
-// on real ones, and compares each message that a handler gets and each that is
-// set aside, header by header.
+// For RabbitMQ, the broker emulates quorum and classic queues in three versions ([Version]): delivery counts and the
+// delivery limit, dead-lettering and its headers, hold queues, delayed retries, priorities, single active consumers,
+// requeue order, and lost connections. A conformance suite runs on this broker and on real ones, and compares every
+// handled, dead-lettered and parked message, header by header.
 //
-// And Amazon SQS's standard and FIFO queues: visibility timeouts, receive counts,
-// in which every receive counts, the redrive policy, retention, message groups,
-// and receives of up to ten messages. The manifest says which broker it is. The
-// same suite compares that with an emulator of the service.
+// For Amazon SQS, it emulates standard and FIFO queues: visibility timeouts, receive counts, the redrive policy,
+// retention, message groups, and receives of up to ten messages. The same suite compares it with an SQS emulator. The
+// manifest selects the broker.
 //
-// Not emulated are permissions, alarms, the consumer timeout, length limits, the
-// expiration property of messages, and exchanges other than the topology's own: Publish
-// puts a message straight into the work queue. Delays have no jitter. Messages of
-// a topic with shards are spread by another hash than the broker's. Of Amazon SQS
-// are not emulated the order of standard queues, which is none (here it is that
-// of publishing), deduplication, throttling, the limit of messages in flight, and
-// leases that are lost while a handler runs.
+// It does not emulate:
+//
+//   - permissions, alarms, the consumer timeout, length limits, or the expiration property of messages;
+//   - exchanges outside the topology: Publish puts a message directly into the work queue;
+//   - jitter, or the broker's hash for shards (it uses a different one);
+//   - on Amazon SQS: reordering in standard queues (it keeps publishing order), deduplication, throttling, the limit of
+//     messages in flight, or leases that are lost while a handler runs.
 package redelivertest

@@ -14,13 +14,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Topic says what a topic is like, for tests that have no manifest of a real
-// one. The zero value of every field is the default of Terraform's topic
-// resource, but that the topic has delays and a dead-letter queue.
+// Topic describes a topic for tests that have no real manifest. Each zero value is the default of Terraform's topic
+// resource, except that the topic has delays and a dead-letter queue.
 type Topic struct {
 	// Broker is "rabbitmq" or "sqs". Defaults to "rabbitmq".
 	Broker string
-	// Name is the topic's. Defaults to "orders".
+	// Name is the topic's name. Defaults to "orders".
 	Name string
 	// Convention names the queues: "redeliver", "shove", "acemq", "rabbitkit", "queuey" or "custom". Defaults to
 	// "redeliver", or to "custom" under the strategy "dead_letter_loop".
@@ -30,7 +29,7 @@ type Topic struct {
 	// Strategy is how retries wait: "in_place", "broker_delayed", "republish", "hybrid" or "dead_letter_loop". Defaults to
 	// "in_place".
 	Strategy string
-	// MaxRetries is how many retries are honoured; redeliver.NoRetries is none. Defaults to 10.
+	// MaxRetries is the maximum number of retries; redeliver.NoRetries is none. Defaults to 10.
 	MaxRetries int
 	// Delays are the delays of retries; the last one repeats. Under "republish" and "hybrid" each has a hold queue.
 	// Defaults to 5s, 30s and 2m, to 5s under "dead_letter_loop", or to none under "broker_delayed".
@@ -40,12 +39,11 @@ type Topic struct {
 	DelayMin, DelayMax time.Duration
 	// HoldFrom is the shortest delay that "hybrid" waits in a hold queue. Defaults to 30s there.
 	HoldFrom time.Duration
-	// GiveUpAfter is the age at which a message is retried no more. Defaults to never.
+	// GiveUpAfter is the age at which a message is no longer retried. Defaults to no limit.
 	GiveUpAfter time.Duration
-	// NoDeadLetterQueue: what fails for good is discarded.
+	// NoDeadLetterQueue discards messages that fail permanently.
 	NoDeadLetterQueue bool
-	// ParkedQueue: there is one, and what nobody can read is published to it. The conventions "redeliver" and "acemq" have
-	// parked queues.
+	// ParkedQueue adds a parked queue for unreadable messages. The conventions "redeliver" and "acemq" support it.
 	ParkedQueue bool
 	// MaxPriority is the classic work queue's highest priority. Defaults to the convention's.
 	MaxPriority int
@@ -58,26 +56,25 @@ type Topic struct {
 	// "redrive" or "send" on Amazon SQS. Defaults to the first.
 	DeadLetterVia string
 
-	// The others are about Amazon SQS, where of those above QueueType, MaxPriority and Shards mean nothing, and other
-	// strategies than "in_place" are refused.
+	// The remaining fields apply to Amazon SQS, which ignores QueueType, MaxPriority and Shards and accepts only the
+	// strategy "in_place".
 
-	// VisibilityTimeout is how long a message stays invisible whose consumer is gone. Defaults to 30s.
+	// VisibilityTimeout is how long a message stays invisible after its consumer has stopped. Defaults to 30s.
 	VisibilityTimeout time.Duration
 	// Retention is how long the work queue keeps a message. Defaults to four days.
 	Retention time.Duration
 }
 
-// Manifest makes a topic's manifest. A topic that Terraform would refuse fails
-// the test.
+// Manifest builds a topic's manifest. It fails the test if Terraform would reject the topic.
 func Manifest(t testing.TB, topic Topic) redeliver.Manifest {
 	t.Helper()
 	doc, err := topic.manifest()
 	if err != nil {
-		t.Fatalf("making the manifest of a topic: %v", err)
+		t.Fatalf("building the manifest of a topic: %v", err)
 	}
 	m, err := redeliver.ParseManifest(doc.Encode())
 	if err != nil {
-		t.Fatalf("making the manifest of a topic: %v", err)
+		t.Fatalf("building the manifest of a topic: %v", err)
 	}
 	return m
 }

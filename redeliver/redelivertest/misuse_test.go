@@ -60,7 +60,7 @@ func TestMisuse(t *testing.T) {
 	}{
 		"a topic that Terraform refuses": {func(t testing.TB) { Manifest(t, Topic{Strategy: "never"}) }, `retry strategy "never"`},
 		"no manifest":                    {func(t testing.TB) { New(t, redeliver.Manifest{}) }, "manifest"},
-		"no version":                     {func(t testing.TB) { broker(t, Topic{}, Version("bunny")) }, `"bunny" is no version`},
+		"no version":                     {func(t testing.TB) { broker(t, Topic{}, Version("bunny")) }, `cannot emulate RabbitMQ version "bunny"`},
 		"too old for the strategy":       {func(t testing.TB) { broker(t, Topic{Strategy: "broker_delayed"}, Version("4.0")) }, "needs RabbitMQ 4.3"},
 		"an unknown queue":               {func(t testing.TB) { broker(t, Topic{}).Messages("oders") }, `there is no queue "oders"; there are orders, orders-dlq`},
 		"a removed queue": {func(t testing.TB) {
@@ -68,10 +68,10 @@ func TestMisuse(t *testing.T) {
 			b.Remove("orders-dlq")
 			b.Dead()
 		}, `queue "orders-dlq" was removed`},
-		"no dead-letter queue": {func(t testing.TB) { broker(t, Topic{NoDeadLetterQueue: true}).Dead() }, "what fails for good is discarded"},
-		"no parked queue":      {func(t testing.TB) { broker(t, Topic{}).Parked() }, "what nobody can read is dead-lettered"},
+		"no dead-letter queue": {func(t testing.TB) { broker(t, Topic{NoDeadLetterQueue: true}).Dead() }, "permanently failed messages are discarded"},
+		"no parked queue":      {func(t testing.TB) { broker(t, Topic{}).Parked() }, "unreadable messages are dead-lettered"},
 		"no handler":           {func(t testing.TB) { broker(t, Topic{}).Consume(redeliver.Config{}, nil) }, "there is no handler"},
-		"no sequence":          {func(t testing.TB) { broker(t, Topic{Sequenced: true}).Consume(redeliver.Config{}, ack) }, "say in Config.Sequence"},
+		"no sequence":          {func(t testing.TB) { broker(t, Topic{Sequenced: true}).Consume(redeliver.Config{}, ack) }, "set Config.Sequence"},
 		"a header that AMQP cannot carry": {func(t testing.TB) {
 			broker(t, Topic{}).Publish(redeliver.Message{ID: "1", Headers: map[string]any{"n": struct{}{}}})
 		}, `publishing message "1" to queue "orders": header "n": AMQP cannot carry a struct {}`},
@@ -86,13 +86,13 @@ func TestMisuse(t *testing.T) {
 			}))
 			b.Publish(redeliver.Message{ID: "1"})
 			b.Wait()
-		}, `queue "orders": 1 handlers run`},
+		}, `queue "orders": 1 handlers are running`},
 		"messages for ever": {func(t testing.TB) {
 			b := broker(t, Topic{})
 			b.Consume(redeliver.Config{}, redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Defer() }))
 			b.Publish(redeliver.Message{ID: "1"})
 			b.Finish()
-		}, "is one deferred for ever?"},
+		}, "one may be deferred forever"},
 		"back in time": {func(t testing.TB) { broker(t, Topic{}).Advance(-time.Second) }, "the clock cannot be moved back (by -1s)"},
 	} {
 		t.Run(name, func(t *testing.T) {

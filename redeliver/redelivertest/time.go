@@ -14,14 +14,12 @@ const (
 	mostSteps = 10_000
 )
 
-// Now is the broker's time. It stands still but for [Broker.Advance] and
-// [Broker.Finish].
+// Now returns the broker's time. Only [Broker.Advance] and [Broker.Finish] move it.
 func (b *Broker) Now() time.Time { return b.memory.Now() }
 
-// Wait waits until everything is at rest: no message is on its way to a
-// consumer that has room for it, no handler runs, and nothing is unconfirmed.
-// What is left waits for time to pass, or for a consumer. The test fails when
-// that takes more than ten seconds, which is a handler that does not return.
+// Wait waits until the broker is idle: no message can be delivered, no handler is running, and nothing is unconfirmed.
+// The remaining messages need time to pass, or a consumer. The test fails after ten seconds, which means that a handler
+// is blocked.
 func (b *Broker) Wait() {
 	b.t.Helper()
 	b.wait()
@@ -30,7 +28,7 @@ func (b *Broker) Wait() {
 func (s *shared) wait() {
 	s.t.Helper()
 	if !s.memory.Wait(s.patience) {
-		s.t.Fatalf("after %s the broker is not at rest: does a handler not return?%s", s.patience, s.running())
+		s.t.Fatalf("the broker is not idle after %s: a handler may be blocked%s", s.patience, s.running())
 	}
 }
 
@@ -40,16 +38,14 @@ func (s *shared) running() string {
 	var text strings.Builder
 	for _, c := range s.consumers {
 		if n := c.run.Stats().Running; n > 0 {
-			fmt.Fprintf(&text, "\nqueue %q: %d handlers run", c.queue, n)
+			fmt.Fprintf(&text, "\nqueue %q: %d handlers are running", c.queue, n)
 		}
 	}
 	return text.String()
 }
 
-// Advance moves the clock by d: from one thing that falls due to the next, and
-// waits after each until everything is at rest. So a message that is retried
-// after five seconds, fails, and is retried after thirty more has been handled
-// twice more after Advance(35 * time.Second).
+// Advance moves the clock by d, one timer at a time, and waits after each until the broker is idle. For example,
+// Advance(35 * time.Second) runs both retries of a failing message with delays of 5 and 30 seconds.
 func (b *Broker) Advance(d time.Duration) {
 	b.t.Helper()
 	if d < 0 {
@@ -62,10 +58,9 @@ func (b *Broker) Advance(d time.Duration) {
 	}
 }
 
-// Finish moves the clock until no message of any topic waits any more, and
-// returns by how much. Then every message is acknowledged, gone, or in a
-// dead-letter or parked queue and with no consumer. The test fails where that has
-// no end.
+// Finish moves the clock until no message of any topic is waiting, and returns the elapsed time. Every message is then
+// acknowledged, discarded, or unconsumed in a dead-letter or parked queue. The test fails if that state is never
+// reached.
 func (b *Broker) Finish() time.Duration {
 	b.t.Helper()
 	begun := b.Now()
@@ -77,11 +72,11 @@ func (b *Broker) Finish() time.Duration {
 		}
 		at, any := b.memory.Next()
 		if !any {
-			b.t.Fatalf("%d messages wait for something that no time brings", waiting)
+			b.t.Fatalf("%d messages are waiting, and advancing the clock cannot release them", waiting)
 		}
 		b.memory.Step(at)
 	}
-	b.t.Fatalf("messages still wait after %s: is one deferred for ever?", b.Now().Sub(begun))
+	b.t.Fatalf("messages still wait after %s: one may be deferred forever", b.Now().Sub(begun))
 	return 0
 }
 

@@ -22,10 +22,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Config says which topic, who handles its messages, and how the service is
-// reached.
+// Config specifies the topic, the handler and the connection to Amazon SQS.
 type Config struct {
-	// Manifest is the topic's: see redeliver.LoadManifest.
+	// Manifest is the topic's manifest: see redeliver.LoadManifest.
 	//
 	// Required.
 	Manifest redeliver.Manifest
@@ -35,7 +34,7 @@ type Config struct {
 	// Required.
 	Handler redeliver.Handler
 
-	// Consumer says how: workers, prefetch, timeouts, logging.
+	// Consumer configures workers, prefetch, timeouts and logging.
 	//
 	// Defaults to the defaults of redeliver.Config.
 	Consumer redeliver.Config
@@ -45,21 +44,18 @@ type Config struct {
 	// Defaults to the defaults of redeliver.PublisherConfig.
 	Publisher redeliver.PublisherConfig
 
-	// AWS is the configuration of the AWS SDK: credentials, HTTP client and the
-	// like. Its retries are not used: requests are made again by this package, which
-	// counts them.
+	// AWS is the AWS SDK configuration, such as credentials and the HTTP client. Its retryer is not used: this package
+	// retries and counts failed requests itself.
 	//
-	// Defaults to what the SDK finds in the environment, in ~/.aws and on the
-	// machine.
+	// Defaults to the SDK's default chain: the environment, ~/.aws and the machine's role.
 	AWS *aws.Config
 
-	// Client is used instead of one made of AWS, Region and Endpoint, none of which
-	// may be set then.
+	// Client is an existing SQS client to use. If it is set, AWS, Region and Endpoint must not be.
 	//
 	// Defaults to none.
 	Client *sqs.Client
 
-	// Region is the queues' region. One that is not the manifest's is refused.
+	// Region is the queues' region. It must match the manifest.
 	//
 	// Defaults to the manifest's.
 	Region string
@@ -79,17 +75,15 @@ type Consumer struct {
 
 var _ redeliver.Runner = (*Consumer)(nil)
 
-// Open checks what the manifest needs and receives for the first time. It tries
-// once: what is missing is an error now, not a consumer that keeps trying. The
-// error is a *redeliver.BindError that says what infrastructure has to provide,
-// or says what is wrong with the configuration.
+// Open checks what the manifest needs and makes the first receive. It tries once and does not wait for missing queues
+// or permissions. It returns a *redeliver.BindError that says what the infrastructure must provide, or a configuration
+// error.
 //
-// From then on up to Prefetch messages are received, which wait in this process
-// until [Consumer.Run] hands them to the handler; so call Run soon, or
-// [Consumer.Close]. Each of them has spent a receive. If the consumer is closed
-// without having run, SQS dead-letters those that had no retry left.
+// After Open, up to Prefetch messages are received and wait in this process until [Consumer.Run] is called. Call Run or
+// [Consumer.Close] soon. Each of those messages has used one receive, so if the consumer is closed without running, SQS
+// dead-letters those with no retry left.
 //
-// The context bounds opening only.
+// The context applies only to opening.
 func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 	doc, err := cfg.contract()
 	if err != nil {
@@ -102,27 +96,23 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 	return c, nil
 }
 
-// HandleDead opens a consumer of the topic's dead-letter queue. The handler
-// learns why each message failed, as far as that is known: SQS moves messages
-// without saying. A message is deleted, and so gone, when the handler returns
-// nil; else it is received again after a pause that grows with the number of its
-// receives, from a second to five minutes. Nothing is ever given up. Messages of
-// other topics that share the queue stay there: see Config.OtherTopics.
+// HandleDead opens a consumer of the topic's dead-letter queue. The handler receives why each message failed, if that
+// is known; a redrive by SQS records no error. If the handler returns nil, the message is deleted. Otherwise it is
+// received again, with backoff from one second to five minutes and no retry limit. Messages of other topics that share
+// the queue stay there: see Config.OtherTopics.
 //
-// Each dead letter is dealt with by itself, also those of one group of a FIFO
-// queue: they are handled side by side unless Consumer.Workers is 1, and one that
-// is received again comes after those that were handled meanwhile.
+// Dead letters are not handled in order, even within a FIFO message group. They are handled concurrently unless
+// Consumer.Workers is 1, and a retried one comes after those handled in the meantime.
 //
-// Of cfg, Handler is not used, and neither are Consumer.MaxRetries,
-// MaxMessageSize and Sequence. The caller needs on the dead-letter queue what a
-// consumer needs on the work queue (build_iam_policy has it in the role operator).
-// What HandleDead returns is run and closed as what [Open] returns.
+// It does not use cfg.Handler, or MaxRetries, MaxMessageSize and Sequence of cfg.Consumer. The caller needs a
+// consumer's permissions on the dead-letter queue (the role operator of build_iam_policy includes them). Run and close
+// the consumer like one from [Open].
 func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) (*Consumer, error) {
 	doc, err := cfg.contract()
 	switch {
 	case err != nil:
 	case doc.DeadLetter == nil:
-		err = fmt.Errorf("topic %q has no dead-letter queue; its manifest says so", doc.Topic)
+		err = fmt.Errorf("topic %q has no dead-letter queue in its manifest", doc.Topic)
 	case handler == nil:
 		err = errors.New("there is no handler")
 	}
@@ -181,11 +171,12 @@ func (cfg Config) client(ctx context.Context, doc topology.Manifest) (*sqs.Clien
 	}
 	switch {
 	case cfg.Client != nil && (cfg.AWS != nil || cfg.Region != "" || cfg.Endpoint != ""):
-		return nil, errors.New("Client is set, and so is AWS, Region or Endpoint, of which a client is made: leave out one or the other") //nolint:staticcheck // a field's name
+		return nil, errors.New("Client is set together with AWS, Region or Endpoint: set either Client or the others") //nolint:staticcheck // a field's name
 	case cfg.Client != nil:
 		return cfg.Client, nil
 	case cfg.Region != "" && region != "" && cfg.Region != region:
-		return nil, fmt.Errorf("the Region is %q, and the manifest's queue %s is in %q: leave out the Region, or take the manifest of the other region", cfg.Region, doc.WorkQueue.ARN, region)
+		return nil, fmt.Errorf("Region is %q, but the manifest's queue %s is in %q: leave Region unset, "+
+			"or use the manifest of the other region", cfg.Region, doc.WorkQueue.ARN, region)
 	}
 	var settings aws.Config
 	if cfg.AWS != nil {
@@ -214,35 +205,30 @@ func pooled() *awshttp.BuildableClient {
 	})
 }
 
-// Run hands messages to the handler until ctx is done or [Consumer.Close] is
-// called. Then it shuts down within Config.DrainTimeout: it receives no more,
-// gives back what was not started, and waits for the handlers that run.
+// Run handles messages until ctx is done or [Consumer.Close] is called. It then shuts down within Config.DrainTimeout:
+// it stops receiving, releases messages that are not started, and waits for running handlers.
 //
-// It returns nil after a clean shutdown, a *redeliver.DrainError that names the
-// messages whose handlers did not return in time, or the reason why it gave up
-// reconnecting (see redeliver.Config.MaxReconnectAttempts). It is called once.
+// It returns nil after a clean shutdown, a *redeliver.DrainError that lists the messages whose handlers did not return
+// in time, or the reason why it stopped reconnecting (see redeliver.Config.MaxReconnectAttempts). Call it only once.
 func (c *Consumer) Run(ctx context.Context) error { return c.shards.Run(ctx) }
 
-// Close shuts down like the end of Run's context does, waits for that, and
-// returns what Run returns. It may be called at any time and more than once,
-// but not from a handler: it waits for that handler until the drain timeout.
+// Close shuts down as if Run's context had ended, waits, and returns the result of Run. It may be called at any time
+// and more than once. Do not call it from a handler: it would wait for that handler until the drain timeout.
 func (c *Consumer) Close() error { return c.shards.Close() }
 
 // Stats reads the consumer's counters.
 func (c *Consumer) Stats() redeliver.Stats { return c.shards.Stats() }
 
-// Health says how the consumer is, for readiness probes and for people: see
-// redeliver.Health.
+// Health returns the consumer's health, for readiness probes and operators: see redeliver.Health.
 func (c *Consumer) Health() redeliver.Health { return c.shards.Health() }
 
-// Pause hands no more messages to the handler until [Consumer.Resume]. Handlers that run go on. Up to Prefetch messages have
-// been received and wait in this process; for a pause of more than some minutes, close the consumer instead.
+// Pause stops passing messages to the handler until [Consumer.Resume]. Running handlers continue, and up to Prefetch
+// messages wait in this process. For a pause of more than a few minutes, close the consumer instead.
 func (c *Consumer) Pause() { c.shards.Pause() }
 
 // Resume ends a pause.
 func (c *Consumer) Resume() { c.shards.Resume() }
 
-// ResetSequence lets the messages of a group of a FIFO queue be handled again
-// after one of them failed for good under redeliver.FailAll. It returns false
-// when none had, in this process.
+// ResetSequence resumes handling a FIFO message group after one of its messages failed permanently under
+// redeliver.FailAll. It returns false if the group has not failed in this process.
 func (c *Consumer) ResetSequence(group string) bool { return c.shards.ResetSequence(group) }

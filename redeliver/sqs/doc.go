@@ -17,42 +17,34 @@
 // moves messages from there back to the work queue. [OpenPublisher] publishes new
 // messages to the topic.
 //
-// # What the caller needs
+// # Permissions
 //
-// sqs:ReceiveMessage, sqs:DeleteMessage and sqs:ChangeMessageVisibility on the work
-// queue and, where the manifest says dead_letter_via = "send" or park = "publish",
-// sqs:SendMessage on the dead-letter or the parked queue. [Open] checks all of it,
-// and its error names what is missing. The provider function build_iam_policy
-// says what a manifest needs.
+// A consumer needs sqs:ReceiveMessage, sqs:DeleteMessage and sqs:ChangeMessageVisibility on the work queue. If the
+// manifest says dead_letter_via = "send" or park = "publish", it also needs sqs:SendMessage on the dead-letter or
+// parked queue. [Open] checks these, and its error names the missing action. The provider function build_iam_policy
+// returns what a manifest needs.
 //
-// # Waiting, and what it costs
+// # Retries and requests
 //
-// A message that is retried or deferred waits in its queue, invisible, for the
-// policy's delay in whole seconds; no process holds it. It counts as in flight
-// meanwhile, of which a standard queue can have 120,000 (Stats has the part of this
-// consumer). In a FIFO queue it waits here, so that its group waits with it and
-// stays in order; see below.
+// A retried or deferred message stays invisible in its queue for the policy's delay, in whole seconds. It counts as in
+// flight, and a standard queue allows 120,000 messages in flight; Stats has this consumer's share. On a FIFO queue the
+// message waits in this process instead; see below.
 //
-// SQS counts every receive: retries, deferrals, crashes and messages that were
-// given back at a shutdown. That count is the retry count, and with
-// dead_letter_via = "redrive" the service itself moves a message when it has been
-// received max_retries + 1 times. So a message that fails for good early, such as
-// one that is rejected, is given back at once and again until SQS moves it. This
-// process does not hand it to the handler again; another one may.
+// SQS counts every receive, including those after a deferral, a crash or a shutdown, and that count is the retry count.
+// With dead_letter_via = "redrive", SQS moves a message after max_retries + 1 receives. A message that fails
+// permanently before that, such as a rejected one, is released repeatedly until SQS moves it. This process does not
+// handle it again, but another one may.
 //
-// While a message is here its visibility is extended, up to 12 hours in total.
-// Where that fails for too long, the handler's context is cancelled with
-// redeliver.ErrLeaseLost as its cause, and what it returns is dropped.
+// The consumer extends the visibility timeout of its messages, up to 12 hours in total. If that keeps failing, the
+// handler's context is cancelled with redeliver.ErrLeaseLost as its cause, and its outcome is dropped.
 //
-// Deletes and changes of visibility wait for one another, for a tenth of a second
-// at most, to share requests: 10 messages take one request to be received and one
-// to be deleted. A process that is killed in that time leaves messages that are
-// delivered again. One idle consumer makes three requests a minute.
+// Deletes and visibility changes are batched for up to 100 ms, so 10 messages need one request to receive and one to
+// delete. If the process is killed in that time, the messages are redelivered. An idle consumer makes three requests a
+// minute.
 //
 // # FIFO queues
 //
-// One message of a group is handled at a time, and groups side by side. A message
-// that is retried keeps its group waiting, in this process: given back, it would
-// take the messages behind it along, and each of those would have been received
-// once more in vain.
+// Each message group is handled one message at a time, and groups are handled concurrently. A retried message waits in
+// this process, and its group waits with it. Releasing it would also release the messages behind it, and use up one
+// receive of each.
 package sqs

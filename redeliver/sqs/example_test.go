@@ -16,8 +16,8 @@ type order struct {
 	Version int    `json:"version"`
 }
 
-// A consumer as a service runs it: it ends on SIGTERM, after the handlers that
-// run have returned, and at once on a second one.
+// A consumer in a service. It stops on SIGTERM, after the running handlers
+// have returned, or immediately on a second signal.
 func Example() {
 	ctx, stop := redeliver.ShutdownSignals(context.Background())
 	err := run(ctx)
@@ -52,7 +52,7 @@ func handleOrder(ctx context.Context, o order, _ *redeliver.Message) redeliver.O
 
 func ship(context.Context, order) error { return nil }
 
-// What went wrong at start-up is matched by type.
+// Match startup errors by type.
 func ExampleOpen_missingPermission() {
 	_, err := sqs.Open(context.Background(), sqs.Config{ /* ... */ })
 	var bind *redeliver.BindError

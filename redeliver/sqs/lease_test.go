@@ -182,7 +182,7 @@ func TestThrottling(t *testing.T) {
 		w.fake.Fail("ReceiveMessage", 3, fake.Throttled())
 		w.fake.Fail("DeleteMessageBatch", 3, fake.Throttled())
 		pass(20 * time.Second)
-		if h := l.Health(); h.Status != redeliver.HealthDegraded || !strings.Contains(strings.Join(h.Reasons, " "), "throttles") {
+		if h := l.Health(); h.Status != redeliver.HealthDegraded || !strings.Contains(strings.Join(h.Reasons, " "), "is throttling") {
 			t.Errorf("%+v", h)
 		}
 		pass(10 * time.Minute)

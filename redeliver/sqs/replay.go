@@ -17,27 +17,23 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Replay moves messages of the topic's dead-letter or parked queue back to the
-// work queue, or to the queue that the options name in RoutingKey.
+// Replay moves messages from the topic's dead-letter or parked queue to the work queue, or to the queue in the options'
+// RoutingKey.
 //
-// All dead letters are moved by the service itself, with a message-move task:
-// when ctx is done, the task is cancelled, and what it moved stays moved. With a
-// filter, a limit or a dry run, and from a parked queue, messages are sent and,
-// when the service has taken them, deleted; so nothing is lost, whatever is
-// interrupted when, and what was interrupted is just run again. At most those
-// that were on their way may be there twice; the report says so. It looks at no
-// message that was sent after it began, and goes on until it finds no more: what
-// the service says of how many there are is approximate. In a FIFO queue, a
-// message that stays hides those behind it in its group. At a rate below ten in a
-// second it receives as many at a time as it may move in one.
+// To replay all dead letters, it starts an SQS message move task. If ctx ends, the task is cancelled, and moved
+// messages stay moved.
 //
-// Either way what arrives is a new message, with a new id and a count of 0, which
-// is why KeepCount is refused. The error says why the replay ended before it had
-// looked at all. Messages that fail by themselves are no error, and the report
-// has them.
+// With a filter, a limit or a dry run, or from a parked queue, it sends each message and deletes it after SQS has
+// accepted the copy. This is safe to interrupt; run it again to resume. Only messages in transit can be duplicated, and
+// the report counts them. It ignores messages sent after it began, and continues until it finds no more, because SQS
+// counts are approximate. In a FIFO queue, a message that stays hides those behind it in its group. At a rate below ten
+// per second, each receive is limited to one second's messages.
 //
-// Of cfg, Handler and most of Consumer are not used. The caller needs what
-// build_iam_policy has in the role operator.
+// Either way, a replayed message has a new id and a count of 0, so KeepCount is an error. Replay returns an error if it
+// stopped early. Failures of single messages are in the report and are not an error.
+//
+// It does not use cfg.Handler or most of cfg.Consumer. The caller needs what build_iam_policy returns for the role
+// operator.
 func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliver.ReplayReport, error) {
 	report := redeliver.ReplayReport{Left: -1, DryRun: o.DryRun}
 	doc, err := cfg.contract()
@@ -107,7 +103,7 @@ func targetOf(doc topology.Manifest, o redeliver.ReplayOptions) (sqstransfer.Que
 	case o.Exchange != "":
 		return work, errors.New("there are no exchanges on Amazon SQS; name a queue in RoutingKey")
 	case o.KeepCount:
-		return work, errors.New("a message that is moved is a new one for Amazon SQS, which counts its receives: leave KeepCount out")
+		return work, errors.New("Amazon SQS resets the receive count of a moved message: leave KeepCount unset")
 	case o.RoutingKey == "":
 		return work, nil
 	default:

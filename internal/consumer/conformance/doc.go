@@ -7,7 +7,7 @@
 //	suite.go    the brokers it runs on, Run and RunSQS
 //	variants.go strategy, convention and queue type: where a wait happens
 //	stories.go  what handlers say about messages, and what is to come of it
-//	expect.go   a story's end, computed from the design's settle table and not from the engine's
+//	expect.go   a story's end, computed independently of the engine
 //	faults.go   queues that are missing, sessions that are lost
 //	order.go    sequenced topics, priorities
 //	world.go    one topic on one broker, and what is seen there

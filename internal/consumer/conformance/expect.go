@@ -26,7 +26,7 @@ type ending struct {
 	stats  redeliver.Stats
 }
 
-// expect tells a story to its end, as the design's settle table has it.
+// expect tells a story to its end, independently of the engine.
 func expect(v variant, doc topology.Manifest, cfg redeliver.Config, s story) ending {
 	e := ending{stats: redeliver.Stats{Delivered: 1}}
 	budget := cfg.EffectiveMaxRetries(doc.Retry.MaxRetries)

@@ -38,7 +38,7 @@ func parseVersion(text string) (version, error) {
 	case rmqtopology.AtLeast(text, "3"):
 		return v3, nil
 	default:
-		return v3, fmt.Errorf("%q is no version of RabbitMQ that can be emulated: use one such as 3.10, 4.0 or %s", text, DefaultVersion)
+		return v3, fmt.Errorf("cannot emulate RabbitMQ version %q: use a version such as 3.10, 4.0 or %s", text, DefaultVersion)
 	}
 }
 

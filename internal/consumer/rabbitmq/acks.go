@@ -72,7 +72,7 @@ type acknowledger interface {
 var _ acknowledger = (*amqp091.Channel)(nil)
 
 // errAcksClosed is returned for acknowledgements that would reach nothing.
-var errAcksClosed = errors.New("the session takes no more acknowledgements")
+var errAcksClosed = errors.New("the session accepts no more acknowledgements")
 
 // newAcks makes the coalescer of a channel.
 func newAcks(ch acknowledger, push func(), prefetch int, flushed *atomic.Int64) *acks {

@@ -60,7 +60,7 @@ func NewBroker(cfg Config) (*Broker, error) {
 	b := &Broker{cfg: cfg, nodes: nodes}
 	if named := nodes.VHost(); named != "" && named != cfg.VHost {
 		return nil, b.bindError(redeliver.ErrVHost, nodes.Address(), fmt.Sprintf(
-			"the URL names vhost %q and the manifest %q; leave the vhost out of the URL, or use the manifest of the other vhost", named, cfg.VHost), nil)
+			"the URL names vhost %q, but the manifest names %q; remove the vhost from the URL, or use the manifest of that vhost", named, cfg.VHost), nil)
 	}
 	return b, nil
 }

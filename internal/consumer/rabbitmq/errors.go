@@ -46,33 +46,36 @@ func (b *Broker) dialError(address string, err error) error {
 			"the broker offers none of the authentication mechanisms that the URL asks for (auth_mechanism)", nil)
 	case errors.Is(err, amqp091.ErrCredentials), amqp.ReplyCode(err) == amqp091.AccessRefused:
 		return b.bindError(redeliver.ErrCredentials, address,
-			"check the user and the password in the URL (special characters are percent-encoded), and that the user exists; "+
-				"the broker's log says which it was", serverReply(err))
+			"check the user and the password in the URL (percent-encode special characters), and that the user exists; "+
+				"the broker's log has the reason", serverReply(err))
 	case amqp.AtLimit(err):
-		return b.bindError(redeliver.ErrRefused, address, "there are as many connections as the broker allows on the node, in the vhost or for the user: "+
-			"close some, or raise the limit", err)
+		return b.bindError(redeliver.ErrRefused, address, "the connection limit of the node, vhost or user is reached; "+
+			"close connections, or raise the limit", err)
 	case errors.Is(err, amqp091.ErrVhost), amqp.ReplyCode(err) == amqp091.NotAllowed:
 		return b.bindError(redeliver.ErrVHost, address,
-			fmt.Sprintf("the vhost must exist and the user must have permissions in it; the manifest says vhost %q: "+
-				"is the URL that of the broker where Terraform created it?", b.cfg.VHost), serverReply(err))
+			fmt.Sprintf("the vhost must exist and the user must have permissions in it; the manifest says vhost %q, "+
+				"so check that the URL points to the broker where Terraform created it", b.cfg.VHost), serverReply(err))
 	case errors.As(err, &noSecret):
 		return b.bindError(redeliver.ErrCredentials, address, "Config.Credentials returned an error", err)
 	case errors.As(err, &unreadable):
-		return b.bindError(redeliver.ErrUnreachable, address, "mend the file, or the URL's parameter that names it (cacertfile, certfile, keyfile)", err)
+		return b.bindError(redeliver.ErrUnreachable, address, "fix the file, or the URL parameter that names it "+
+			"(cacertfile, certfile, keyfile)", err)
 	case errors.Is(err, context.DeadlineExceeded):
-		return b.bindError(redeliver.ErrUnreachable, address, "it did not answer in time; check the address, that the broker runs, and that this is its AMQP port", err)
+		return b.bindError(redeliver.ErrUnreachable, address, "the broker did not answer in time; check the address, "+
+			"that the broker is running, and that this is its AMQP port", err)
 	case errors.As(err, &unknownCA), errors.As(err, &badCert):
 		return b.bindError(redeliver.ErrUnreachable, address, "the broker's certificate is not trusted; set Config.TLS with its CA in RootCAs", err)
 	case errors.As(err, &wrongHost):
 		return b.bindError(redeliver.ErrUnreachable, address, "the broker's certificate is for another host; use its name in the URL, or set ServerName in Config.TLS", err)
 	case errors.As(err, &notTLS):
-		return b.bindError(redeliver.ErrUnreachable, address, "this port does not speak TLS; use amqp:// or the TLS port (5671)", err)
+		return b.bindError(redeliver.ErrUnreachable, address, "this port does not use TLS; use amqp:// or the TLS port (5671)", err)
 	case errors.As(err, &unresolved):
 		return b.bindError(redeliver.ErrUnreachable, address, "the host name does not resolve; check the URL", err)
 	case serverReply(err) != nil:
 		return b.bindError(redeliver.ErrRefused, address, "", err)
 	default:
-		return b.bindError(redeliver.ErrUnreachable, address, "check the address, that the broker runs, and that this is its AMQP port (is TLS missing? then use amqps://)", err)
+		return b.bindError(redeliver.ErrUnreachable, address, "check the address, that the broker is running, "+
+			"and that this is its AMQP port; if the port uses TLS, use amqps://", err)
 	}
 }
 
@@ -106,7 +109,8 @@ func (b *Broker) subscribeError(address string, err error) error {
 	}
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		return b.bindError(redeliver.ErrUnreachable, address, "the broker answers and the queue does not: has it a leader? (rabbitmq-queues quorum_status says)", err)
+		return b.bindError(redeliver.ErrUnreachable, address, "the broker answers but the queue does not; "+
+			"check that it has a leader (rabbitmq-queues quorum_status)", err)
 	case serverReply(err) != nil:
 		return b.bindError(redeliver.ErrRefused, address, "", err)
 	default:

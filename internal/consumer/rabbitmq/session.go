@@ -243,7 +243,8 @@ func (s *session) whyCancelled() error {
 	case err == nil && s.quorum43:
 		return &consumer.LostError{
 			Reason: consumer.LostConsumerTimeout,
-			Err:    errors.New("the consumer was cancelled and its queue is still there: a message was held longer than the consumer timeout"),
+			Err: errors.New("the consumer was cancelled but its queue still exists: " +
+				"a message stayed unacknowledged past the consumer timeout"),
 		}
 	default:
 		return &consumer.LostError{Reason: consumer.LostCancelled, Err: err}
@@ -251,7 +252,7 @@ func (s *session) whyCancelled() error {
 }
 
 // errOver is returned for settlements that would reach nothing.
-var errOver = errors.New("the broker has taken back what this session was sent")
+var errOver = errors.New("the broker has requeued this session's deliveries")
 
 // Settle implements consumer.Session.
 func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Duration) error {

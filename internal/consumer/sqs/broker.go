@@ -137,24 +137,27 @@ func (b *Broker) Monitor() consumer.Monitored {
 		m.Degraded = append(m.Degraded, fmt.Sprintf("receives from queue %q fail (%d in a row): %v", b.cfg.Queue.Name, p.count, p.err))
 	}
 	if !b.unmovedSeen.IsZero() && now.Sub(b.unmovedSeen) < unmovedPause+problemLasts {
-		m.Degraded = append(m.Degraded, fmt.Sprintf("queue %q has no redrive policy as the manifest states (maxReceiveCount %d): messages that failed for good stay in it; "+
-			"apply the Terraform configuration that has the topic", b.cfg.Queue.Name, b.cfg.MaxReceives))
+		m.Degraded = append(m.Degraded, fmt.Sprintf("queue %q lacks the redrive policy in the manifest "+
+			"(maxReceiveCount %d), so failed messages stay in it; apply the Terraform configuration that has the topic", b.cfg.Queue.Name, b.cfg.MaxReceives))
 	}
 	if p := b.settling; recent(p) {
-		m.Degraded = append(m.Degraded, fmt.Sprintf("messages of queue %q could not be deleted or given back at once (%d requests): %v", b.cfg.Queue.Name, p.count, p.err))
+		m.Degraded = append(m.Degraded, fmt.Sprintf("messages of queue %q could not be deleted or released at once (%d requests): %v", b.cfg.Queue.Name, p.count, p.err))
 	}
 	if p := b.throttling; recent(p) {
-		m.Degraded = append(m.Degraded, fmt.Sprintf("the service throttles requests for queue %q (%d in the last %s); ask AWS for more, or spread the load",
+		m.Degraded = append(m.Degraded, fmt.Sprintf("SQS is throttling requests for queue %q (%d in the last %s); "+
+			"request a quota increase, or spread the load",
 			b.cfg.Queue.Name, p.count, now.Sub(p.since).Round(time.Second)))
 	}
 	// A poll that waits is answered with nothing at the limit, and not with an error.
 	if waiting > sqstopology.MaxInFlight*9/10 && !recent(b.over) {
-		m.Degraded = append(m.Degraded, fmt.Sprintf("%d messages of queue %q wait for their next attempt after this process gave them back (others have theirs), and are in flight, of which the queue may have %d: beyond that it delivers nothing; "+
-			"shorten the delays, or Reject what fails for long", waiting, b.cfg.Queue.Name, sqstopology.MaxInFlight))
+		m.Degraded = append(m.Degraded, fmt.Sprintf("this process released %d messages of queue %q to wait for a "+
+			"retry, and they count as in flight, as do those of other processes; SQS stops delivering at %d in flight; "+
+			"shorten the delays, or Reject messages that keep failing", waiting, b.cfg.Queue.Name, sqstopology.MaxInFlight))
 	}
 	if p := b.over; recent(p) {
-		m.Degraded = append(m.Degraded, fmt.Sprintf("queue %q has as many messages in flight as it may have (%d) and delivers no more; of this consumer %d are in flight, "+
-			"%d of which wait for their next attempt: shorten the delays, or Reject what fails for long: %v", b.cfg.Queue.Name, sqstopology.MaxInFlight, m.InFlight, waiting, p.err))
+		m.Degraded = append(m.Degraded, fmt.Sprintf("queue %q reached its limit of messages in flight (%d) and "+
+			"delivers no more; this consumer has %d in flight, %d of them waiting for a retry; shorten the delays, "+
+			"or Reject messages that keep failing: %v", b.cfg.Queue.Name, sqstopology.MaxInFlight, m.InFlight, waiting, p.err))
 	}
 	return m
 }

@@ -22,13 +22,15 @@ func (b *Broker) bindError(queue topology.ManifestQueue, action string, err erro
 	denied, key := sqsapi.Denied(err)
 	switch {
 	case key:
-		e.Kind, e.Advice = redeliver.ErrPermission, "the queue is encrypted with a key of AWS KMS: the caller needs kms:Decrypt on it, and kms:GenerateDataKey to send"
+		e.Kind, e.Advice = redeliver.ErrPermission, "the queue is encrypted with an AWS KMS key: "+
+			"the caller needs kms:Decrypt on it, and kms:GenerateDataKey to send"
 	case denied:
 		e.Kind, e.Action = redeliver.ErrPermission, action
-		e.Advice = "allow " + action + " on " + queue.ARN + " (the provider function build_iam_policy has what the manifest needs)"
+		e.Advice = "allow " + action + " on " + queue.ARN + " (the provider function build_iam_policy returns the policy " +
+			"that the manifest needs)"
 	case sqsapi.Gone(err):
 		e.Kind = redeliver.ErrQueueNotFound
-		e.Advice = "apply the Terraform configuration that has the topic; is this the account and the region where that was done?"
+		e.Advice = "apply the Terraform configuration that has the topic, and check the account and the region"
 	case sqsapi.BadCredentials(err):
 		e.Kind = redeliver.ErrCredentials
 		e.Advice = "check the credentials, and that they have not expired: AWS_PROFILE, AWS_ACCESS_KEY_ID, or the role of the machine"

@@ -236,7 +236,7 @@ func (s *session) renew(leases []*lease) {
 		} else if err := sqsapi.EntryError(f); sqsapi.Again(f) {
 			s.b.note(&s.b.settling, err)
 		} else if s.settled[l.tag] == nil { // else it may be deleted by now
-			s.b.cfg.Log.Warn("a message's lease could not be extended", "message_id", l.id(), "error", err)
+			s.b.cfg.Log.Warn("could not extend a message's visibility timeout", "message_id", l.id(), "error", err)
 			l.expires = time.Time{} // its handle is of no use
 			s.lose(l)
 		}

@@ -94,11 +94,11 @@ func (p *Publisher) pack(c consumer.Copy) (*parcel, error) {
 	}
 	if len(left) > 0 {
 		slices.Sort(left)
-		p.b.cfg.Log.Warn("a copy has no room for some of its attributes", "message_id", c.Message.ID, "target", c.Target.Name, "attributes", left)
+		p.b.cfg.Log.Warn("some attributes do not fit into a copy", "message_id", c.Message.ID, "target", c.Target.Name, "attributes", left)
 	}
 	n := size(body, attributes)
 	if n > sqsapi.BytesMax {
-		return nil, fmt.Errorf("%w: with its attributes it has %d bytes, and a message at most %d", consumer.ErrUnpublishable, n, sqsapi.BytesMax)
+		return nil, fmt.Errorf("%w: it has %d bytes including attributes, and the limit is %d", consumer.ErrUnpublishable, n, sqsapi.BytesMax)
 	}
 	entry := types.SendMessageBatchRequestEntry{MessageBody: &body, MessageAttributes: attributes}
 	if trace, ok := c.Message.Headers[headerTrace].(string); ok {
@@ -144,7 +144,7 @@ func (p *Publisher) send(queue topology.ManifestQueue, batch []*parcel) {
 }
 
 // errUnconfirmed is why nobody knows whether a copy was taken.
-var errUnconfirmed = errors.New("the service did not confirm it")
+var errUnconfirmed = errors.New("SQS did not confirm it")
 
 func (p *Publisher) request(queue topology.ManifestQueue, batch []*parcel) {
 	entries := make([]types.SendMessageBatchRequestEntry, len(batch))
@@ -193,7 +193,7 @@ func (p *Publisher) request(queue topology.ManifestQueue, batch []*parcel) {
 		made.done(results[i])
 	}
 	if len(bare) > 0 { // that the message gets there matters more than the reason
-		p.b.cfg.Log.Warn("copies were refused; sending them without the attributes that say why they failed", "target", queue.Name, "messages", len(bare))
+		p.b.cfg.Log.Warn("SQS rejected copies; resending them without the attributes that record the failure", "target", queue.Name, "messages", len(bare))
 		p.request(queue, bare)
 	}
 }

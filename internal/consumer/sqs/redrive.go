@@ -116,7 +116,8 @@ func (b *Broker) unmoved(l *lease, now time.Time) time.Duration {
 	b.trouble.Lock()
 	defer b.trouble.Unlock()
 	if now.Sub(b.unmovedSeen) > unmovedPause {
-		b.cfg.Log.Error("a message is received more often than the redrive policy of the manifest allows, and was not moved to the dead-letter queue; apply the Terraform configuration that has the topic",
+		b.cfg.Log.Error("a message exceeded the manifest's maxReceiveCount and was not moved to the dead-letter queue; "+
+			"apply the Terraform configuration that has the topic",
 			"message_id", l.id(), "receives", l.receives, "max_receive_count", b.cfg.MaxReceives)
 	}
 	b.unmovedSeen = now

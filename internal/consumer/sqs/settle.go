@@ -126,7 +126,7 @@ func rounds[E any](s *session, batch []E, lease func(E) *lease, done func(E), un
 				again = append(again, batch[i])
 			} else {
 				unsent.Add(1)
-				s.b.cfg.Log.Warn("a message could not be deleted or given back: it is delivered again", "message_id", lease(batch[i]).id(), "error", err)
+				s.b.cfg.Log.Warn("a message could not be deleted or released: it will be redelivered", "message_id", lease(batch[i]).id(), "error", err)
 			}
 		}
 		switch {
@@ -148,7 +148,7 @@ func rounds[E any](s *session, batch []E, lease func(E) *lease, done func(E), un
 			s.b.note(&s.b.settling, o.err)
 			if sqsapi.Hopeless(o.err) {
 				unsent.Add(int64(len(batch)))
-				s.b.cfg.Log.Error("messages could not be deleted or given back: they are delivered again", "messages", len(batch), "error", sqsapi.Said(o.err))
+				s.b.cfg.Log.Error("messages could not be deleted or released: they will be redelivered", "messages", len(batch), "error", sqsapi.Said(o.err))
 				if lost := lostError(o.err); lost != nil {
 					s.end(lost)
 				}

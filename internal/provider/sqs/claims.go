@@ -24,8 +24,9 @@ func (rt *runtime) claim(arn string, what, conflicts tfutil.Claim, diags *diag.D
 	}
 	_, name, _ := sqstopology.ParseARN(arn)
 	diags.AddError(fmt.Sprintf("Two resources have %q", name),
-		fmt.Sprintf("Two resources of this plan have queue %s. Apply would fail for one of them, or delete the queue that the other needs. "+
-			"If only the address changed (another for_each key, say), add a moved block from the old address to the new one. Otherwise give one of them another name.", arn))
+		fmt.Sprintf("Two resources in this plan manage queue %s, so apply would fail for one or delete the queue that "+
+			"the other needs. If only the address changed, such as a for_each key, add a moved block. "+
+			"Otherwise give one of them another name.", arn))
 }
 
 // claim notes what the plan does to the resource's old and new queue.
@@ -74,8 +75,8 @@ func (p *planning) refuseTaken(ctx context.Context) {
 		p.rt.saySQSUnchecked(&p.resp.Diagnostics, err)
 	case !p.rt.claims.Await(ctx, func() bool { return p.rt.deletes(arn) }):
 		p.resp.Diagnostics.AddError(fmt.Sprintf("Queue %q exists already", name),
-			fmt.Sprintf("This plan replaces queue %q by it. Apply would delete the old queue and then fail to create the new one. "+
-				"Choose another name, set adopt_existing = true to take the queue over, or free the name in an earlier apply.", old))
+			fmt.Sprintf("This plan replaces queue %q with it. Apply would delete the old queue and then fail to create "+
+				"the new one. Choose another name, set adopt_existing = true to adopt the queue, or free the name in an earlier apply.", old))
 	}
 }
 
@@ -145,9 +146,10 @@ func (rt *runtime) refuseRedriven(ctx context.Context, state *partModel, name, o
 	}) {
 		return
 	}
-	summary := fmt.Sprintf("Queue %q is still pointed at", address.Name)
+	summary := fmt.Sprintf("Queue %q is still a redrive target", address.Name)
 	detail := fmt.Sprintf("This plan destroys it, and these queues redrive to it: %s. ", strings.Join(staying, ", "))
-	const advice = "Delete or change these queues first; use -target if this configuration has them. To lose what they redrive, set delete_non_empty = true in an apply before the destroy."
+	const advice = "Delete or change these queues first; use -target if this configuration has them. " +
+		"To accept losing their dead letters, set delete_non_empty = true in an apply before the destroy."
 	if slices.ContainsFunc(by, rt.deletes) {
 		diags.AddError(summary, detail+"Apply would delete its topic and then refuse to delete this queue. "+advice)
 	} else {

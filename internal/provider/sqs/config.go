@@ -45,7 +45,8 @@ type runtime struct {
 	said, unchecked sync.Once
 }
 
-var errUnknown = errors.New("the provider's SQS configuration is not known yet: it comes from a resource that was not applied; apply that first (terraform apply -target=...)")
+var errUnknown = errors.New("the provider's SQS configuration is not known yet: " +
+	"it depends on a resource that has not been applied; apply that first (terraform apply -target=...)")
 
 // configureSQS reads the configuration. It looks for nothing: what it leaves out the client looks for, once there is one.
 func (rt *runtime) configureSQS(ctx context.Context, object types.Object, version string) diag.Diagnostics {
@@ -150,9 +151,10 @@ func (p location) refuseElsewhere(arn string) error {
 	case was.Region == p.where.Region && was.Account == p.where.Account:
 		return nil
 	}
-	return fmt.Errorf("the state has queue %q in region %s of account %s, and the provider works on region %s of account %s, so that nothing was read or changed; "+
-		"set sqs.region and the credentials (or sqs.account_id) back, or give the resource a provider of its own (provider = redeliver.ALIAS); "+
-		"to leave that queue alone and start anew here, remove it from the state (terraform state rm)",
+	return fmt.Errorf("the state has queue %q in region %s of account %s, but the provider uses region %s of account "+
+		"%s, so nothing was read or changed. Restore sqs.region and the credentials (or sqs.account_id), "+
+		"or give the resource its own provider (provider = redeliver.ALIAS). "+
+		"To leave that queue alone and create a new one here, remove it from the state (terraform state rm)",
 		queue, was.Region, was.Account, p.where.Region, p.where.Account)
 }
 
@@ -167,7 +169,8 @@ func (rt *runtime) sqsReader(ctx context.Context, diags *diag.Diagnostics) (loca
 	place, err := rt.sqsPlace(ctx)
 	switch {
 	case errors.Is(err, errUnknown):
-		diags.AddWarning("Not compared with SQS", "The provider's SQS configuration is not known yet, so this plan trusts the state as it was last seen.")
+		diags.AddWarning("Not compared with SQS", "The provider's SQS configuration is not known yet, "+
+			"so this plan uses the last known state.")
 	case err != nil:
 		rt.saySQS(diags, err)
 	default:

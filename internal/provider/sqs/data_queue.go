@@ -40,15 +40,16 @@ func (*queueDataSource) Metadata(_ context.Context, _ datasource.MetadataRequest
 
 func (*queueDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Reads any queue on Amazon SQS: its attributes, tags, dead-letter queue and message counts. " +
-			"A missing queue is an error. It needs `sqs:GetQueueAttributes` and `sqs:ListQueueTags`." + whenRead,
+		MarkdownDescription: "Reads the attributes, tags, dead-letter queue and message counts of any queue on Amazon " +
+			"SQS. A missing queue is an error. It needs `sqs:GetQueueAttributes` and `sqs:ListQueueTags`." + whenRead,
 		Attributes: map[string]schema.Attribute{
 			"name": schema.StringAttribute{Required: true, MarkdownDescription: "The queue's name, with the suffix `.fifo` if it is a FIFO queue."},
 			"arn":  computedText("The queue's ARN."),
 			"url":  computedText("The queue's URL."),
 			"fifo": schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether it is a FIFO queue."},
 			"attributes": schema.MapAttribute{
-				Computed: true, ElementType: types.StringType, MarkdownDescription: "The queue's settings by SQS's names, with policies as canonical JSON.",
+				Computed: true, ElementType: types.StringType, MarkdownDescription: "The queue's attributes under their SQS " +
+					"names, with policies as canonical JSON.",
 			},
 			"tags": schema.MapAttribute{
 				Computed: true, ElementType: types.StringType, MarkdownDescription: "The queue's tags, without AWS's own and those in the provider's `sqs.ignore_tags`.",

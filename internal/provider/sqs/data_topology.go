@@ -78,7 +78,8 @@ func (*topologyDataSource) Schema(_ context.Context, _ datasource.SchemaRequest,
 					"differences": schema.ListNestedAttribute{
 						Computed: true, MarkdownDescription: "How the queue differs from the manifest.",
 						NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-							"key":         computedText("The attribute, by SQS's name, or `redrive_target` if the dead-letter queue is missing."),
+							"key": computedText("The attribute's SQS name, or `redrive_target` if the " +
+								"dead-letter queue is missing."),
 							"want":        computedText("The value that the manifest needs. Null if it should not be set."),
 							"live":        computedText("The queue's value. Null if it is not set."),
 							"meaning":     computedText("Always `changes_behaviour`."),
@@ -132,7 +133,8 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 func (p location) readManifestQueue(ctx context.Context, q topology.ManifestQueue) (sqsadmin.LiveQueue, error) {
 	address := p.address(q.Name)
 	if address.ARN != q.ARN {
-		return sqsadmin.LiveQueue{}, fmt.Errorf("the manifest has queue %s, and the provider works on region %s of account %s; use a provider for that region and account (provider = redeliver.ALIAS)",
+		return sqsadmin.LiveQueue{}, fmt.Errorf("the manifest has queue %s, but the provider uses region %s of account "+
+			"%s; use a provider for the queue's region and account (provider = redeliver.ALIAS)",
 			q.ARN, p.where.Region, p.where.Account)
 	}
 	return p.client.KnownAttributes(ctx, address)

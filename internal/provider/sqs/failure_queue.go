@@ -63,12 +63,14 @@ func (r *failureQueueResource) Metadata(_ context.Context, _ resource.MetadataRe
 }
 
 func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	description := "The dead-letter queue of a topic on Amazon SQS: messages that failed for good wait here (retries exhausted, too old, rejected). By default only the topic's work queue may redrive to it; under the `custom` convention any queue may. " +
-		"It is created before the topic that points at it and outlives it on destroy."
+	description := "Manages a topic's dead-letter queue on Amazon SQS, which stores messages that were rejected, " +
+		"ran out of retries or grew too old. By default only the topic's work queue may redrive to it; " +
+		"under the `custom` convention any queue may. It is created before the topic that references it, and destroyed after it."
 	derived := "orders-dlq"
 	if r.role == topology.RoleParked {
-		description = "The parked queue of a topic on Amazon SQS: messages that nobody could read wait here (a body that does not decode, a version never taught). Consumers send them here. " +
-			"Under the `redeliver` convention no queue may redrive to it; under `custom` it has no implied attributes."
+		description = "Manages a topic's parked queue on Amazon SQS, where consumers send unreadable messages, " +
+			"such as an undecodable body or an unknown version. Under the `redeliver` convention no queue may redrive " +
+			"to it. Under `custom` it has no implied attributes."
 		derived = "orders-parked"
 	}
 	resp.Schema = schema.Schema{
@@ -79,20 +81,27 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 			},
 			"name": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1)},
-				MarkdownDescription: "The queue's name, with the suffix `.fifo` where it is a FIFO queue. Defaults to what the convention derives from the topic, such as `" + derived + "`; required under `custom`. Changing it replaces the queue.",
+				MarkdownDescription: "The queue's name, with the suffix `.fifo` for a FIFO queue. " +
+					"Defaults to the name that the convention derives from the topic, such as `" + derived +
+					"`; required under `custom`. Changing it replaces the queue.",
 			},
 			"source_queue": schema.StringAttribute{
-				Optional:            true,
-				MarkdownDescription: "The name of the only queue that may redrive to this one, where it is not the topic's work queue. A parked queue takes none unless the convention is `custom`.",
+				Optional: true,
+				MarkdownDescription: "The name of the only queue that may redrive to this one, " +
+					"if that is not the topic's work queue. A parked queue accepts it only under the `custom` convention.",
 			},
 			"source_queues": schema.SetAttribute{
 				Optional: true, ElementType: types.StringType, Validators: []validator.Set{setvalidator.SizeAtLeast(1)},
-				MarkdownDescription: fmt.Sprintf("The names of all queues that may redrive to this one, if topics share it: at most %d. Instead of `source_queue`.", sqstopology.MaxSourceQueues),
+				MarkdownDescription: fmt.Sprintf("The names of up to %d queues that may redrive to this one, "+
+					"if topics share it. Conflicts with `source_queue`.", sqstopology.MaxSourceQueues),
 			},
 			"allowed_sources": schema.StringAttribute{
 				Optional: true, Validators: tfutil.OneOf(sqstopology.SourceModes()),
-				MarkdownDescription: "Which queues may redrive to this one: `listed` (those in `source_queues` or `source_queue`, else the topic's work queue; the default), `all` (every queue of the account and region), " +
-					"`unmanaged` (the queue's `RedriveAllowPolicy` is left as it is) or `none` (`custom` only). Under `custom`, a queue that lists no sources has no `RedriveAllowPolicy` by default.",
+				MarkdownDescription: "Which queues may redrive to this one: `listed` (the default), " +
+					"`all` in the account and region, `none` (`custom` only), " +
+					"or `unmanaged` to leave `RedriveAllowPolicy` unchanged. " +
+					"`listed` means `source_queues` or `source_queue`, or else the topic's work queue. Under `custom`, " +
+					"a queue that lists no sources has no `RedriveAllowPolicy` by default.",
 			},
 		}),
 	}

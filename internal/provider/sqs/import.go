@@ -18,7 +18,7 @@ import (
 var (
 	arnPart          = tfutil.IdentityPart{Name: "arn", Description: "The queue's ARN."}
 	topicForm        = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{arnPart}, Params: tfutil.InTopic}
-	failureQueueForm = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{arnPart}, Params: []tfutil.IdentityPart{tfutil.InTopic[0], tfutil.InTopic[1], {Name: "topic", Description: "The topic's name, where the queue's is not the one that the convention derives from it."}}}
+	failureQueueForm = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{arnPart}, Params: []tfutil.IdentityPart{tfutil.InTopic[0], tfutil.InTopic[1], {Name: "topic", Description: "The topic's name, if the queue's name does not follow the convention."}}}
 )
 
 func (*topicResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
@@ -45,7 +45,7 @@ type sqsImport struct {
 // parseSQSImport reads what names a queue, its name, its URL or its ARN, with the given parameters behind it.
 func parseSQSImport(text string, params ...string) (sqsImport, error) {
 	fail := func(why string) (sqsImport, error) {
-		return sqsImport{}, fmt.Errorf("import id %q: %s; write the queue's name, URL or ARN, and where they are needed the parameters ?%s behind it", text, why, strings.Join(params, "=...&")+"=...")
+		return sqsImport{}, fmt.Errorf("import id %q: %s; use the queue's name, URL or ARN, followed by ?%s if needed", text, why, strings.Join(params, "=...&")+"=...")
 	}
 	head, query, _ := strings.Cut(text, "?")
 	if decoded, err := url.PathUnescape(head); err == nil {
@@ -125,7 +125,8 @@ func (rt *runtime) resolveImport(ctx context.Context, text string, role topology
 		return q, err
 	}
 	if id.region != "" && id.region != place.where.Region || id.account != "" && id.account != place.where.Account {
-		return q, fmt.Errorf("import id %q names a queue that is elsewhere: the provider works on region %s of account %s; use a provider for that place (provider = redeliver.ALIAS)",
+		return q, fmt.Errorf("import id %q names a queue in another region or account: "+
+			"the provider uses region %s of account %s; use a provider for the queue's region and account (provider = redeliver.ALIAS)",
 			text, place.where.Region, place.where.Account)
 	}
 	return queueAt(place.where.ARN(id.queue), role, topology.Names{Topic: id.params["topic"], Convention: convention, ConsumerGroup: id.params["consumer_group"]})
@@ -143,11 +144,12 @@ func queueAt(arn string, role topology.Role, given topology.Names) (q importedQu
 	case ok && is == role:
 		q.Topic = topic
 	case ok && is != topology.RoleWork:
-		return q, fmt.Errorf("queue %q is by its name the %s of topic %q: import it as that, or as %[1]s?convention=custom", q.name, (&failureQueueResource{role: is}).typeName(), topic)
+		return q, fmt.Errorf("queue %q is named like the %s of topic %q: import it as that resource type, or as %[1]s?convention=custom", q.name, (&failureQueueResource{role: is}).typeName(), topic)
 	case role == topology.RoleWork:
 		return q, fmt.Errorf("queue %q cannot be the work queue of a topic under the %s convention; import it as %[1]s?convention=custom", q.name, q.Convention)
 	default:
-		return q, fmt.Errorf("queue %q has no name that the %s convention derives from a topic; say whose it is: %[1]s?topic=TOPIC, or import it as %[1]s?convention=custom", q.name, q.Convention)
+		return q, fmt.Errorf("the name of queue %q does not follow the %s convention; "+
+			"name its topic with %[1]s?topic=TOPIC, or import it as %[1]s?convention=custom", q.name, q.Convention)
 	}
 	return q, q.Validate(role)
 }

@@ -48,9 +48,12 @@ func listResources() []func() list.ListResource {
 		}
 	}
 	return []func() list.ListResource{
-		of(&topicResource{}, topicForm, topology.RoleWork, "The topics of an account in a region: queues that have a dead-letter or a parked queue beside them as the convention names it."),
-		of(&failureQueueResource{role: topology.RoleDeadLetter}, failureQueueForm, topology.RoleDeadLetter, "The dead-letter queues of an account in a region, as the convention names them."),
-		of(&failureQueueResource{role: topology.RoleParked}, failureQueueForm, topology.RoleParked, "The parked queues of an account in a region, as the convention names them."),
+		of(&topicResource{}, topicForm, topology.RoleWork, "Lists the topics in an account and region: "+
+			"queues that have a dead-letter or parked queue named by the convention."),
+		of(&failureQueueResource{role: topology.RoleDeadLetter}, failureQueueForm, topology.RoleDeadLetter, "Lists the dead-letter queues in an account "+
+			"and region that are named by the convention."),
+		of(&failureQueueResource{role: topology.RoleParked}, failureQueueForm, topology.RoleParked, "Lists the parked queues in an account and "+
+			"region that are named by the convention."),
 	}
 }
 
@@ -65,13 +68,14 @@ func (l *listResource) Configure(ctx context.Context, req resource.ConfigureRequ
 
 func (l *listResource) ListResourceConfigSchema(_ context.Context, _ list.ListResourceSchemaRequest, resp *list.ListResourceSchemaResponse) {
 	resp.Schema = schema.Schema{MarkdownDescription: l.description, Attributes: map[string]schema.Attribute{
-		"name_prefix": schema.StringAttribute{Optional: true, MarkdownDescription: "What the names of the queues start with. SQS lists at most 1,000 at a time: a prefix saves requests."},
+		"name_prefix": schema.StringAttribute{Optional: true, MarkdownDescription: "Lists only queues whose names start with " +
+			"this prefix. SQS returns at most 1,000 queues per request, so a prefix saves requests."},
 		"convention": schema.StringAttribute{
 			Optional: true, Validators: tfutil.OneOf(sqstopology.Conventions()),
-			MarkdownDescription: "The naming scheme that is looked for. Defaults to the provider's.",
+			MarkdownDescription: "The naming convention to match. Defaults to the provider's.",
 		},
 		"consumer_group": schema.StringAttribute{
-			Optional: true, MarkdownDescription: "The consumer group that is looked for, under the `shove` convention. Defaults to the provider's.",
+			Optional: true, MarkdownDescription: "The consumer group to match, under the `shove` convention. Defaults to the provider's.",
 		},
 	}}
 }

@@ -80,7 +80,7 @@ func (p *planning) refuseShorterRetention(ctx context.Context, planned sqstopolo
 		return
 	}
 	summary := fmt.Sprintf("Queue %q would lose messages", name)
-	detail := fmt.Sprintf("It holds %s, and this plan lowers its retention from %s to %s: SQS deletes what is older, silently. ", depth, topology.FormatDuration(had), topology.FormatDuration(planned.Retention()))
+	detail := fmt.Sprintf("It holds %s, and this plan lowers its retention from %s to %s. SQS silently deletes older messages. ", depth, topology.FormatDuration(had), topology.FormatDuration(planned.Retention()))
 	if p.plan.DeleteNonEmpty.ValueBool() {
 		p.resp.Diagnostics.AddAttributeWarning(path.Root("retention"), summary, detail+"delete_non_empty is true: they may be lost.")
 		return
@@ -104,5 +104,5 @@ func (p *planning) explainDrift(ctx context.Context, planned, configured sqstopo
 	}
 	_, name, _ := sqstopology.ParseARN(p.before.ARN.ValueString())
 	p.resp.Diagnostics.AddAttributeWarning(path.Root("attributes"), fmt.Sprintf("Queue %q differs from the configuration", name),
-		fmt.Sprintf("Queue %q was changed outside of this configuration, and apply sets it back:\n%s", name, strings.Join(lines, "\n")))
+		fmt.Sprintf("Queue %q was changed outside of this configuration, and apply will revert the change:\n%s", name, strings.Join(lines, "\n")))
 }

@@ -71,71 +71,93 @@ func sqsPartAttributes(ctx context.Context, object, params string, retention tim
 	attributes := map[string]schema.Attribute{
 		"id": schema.StringAttribute{
 			Computed:            true,
-			MarkdownDescription: "The identifier the resource is imported by: the queue's ARN, with `?" + params + "` where needed. Its name or URL does as well.",
+			MarkdownDescription: "The import id: the queue's ARN, with `?" + params + "` if needed. Import also accepts the queue's name or URL.",
 		},
 		"convention": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: tfutil.OneOf(topology.ConventionsAndCustom()),
-			MarkdownDescription: "The naming scheme: `redeliver`, `shove`, or `custom`, which implies no names or attributes; the others put dots into names, which SQS does not allow. " +
+			MarkdownDescription: "The naming convention: `redeliver`, `shove`, or `custom`, " +
+				"which implies no names or attributes; the others use dots, which SQS does not allow. " +
 				"Defaults to the provider's. Changing it replaces the resource, except to or from `custom`.",
 		},
 		"consumer_group": schema.StringAttribute{
 			Optional: true, Computed: true,
-			MarkdownDescription: "Put between the topic's name and what is derived from it. Only the `shove` convention has consumer groups. Defaults to the provider's. Changing it replaces the resource.",
+			MarkdownDescription: "The consumer group, which the `shove` convention inserts after the topic's name in " +
+				"derived names; other conventions have none. Defaults to the provider's. Changing it replaces the resource.",
 		},
 		"fifo": schema.BoolAttribute{
 			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-			MarkdownDescription: "A FIFO queue, which keeps the order of a message group; its name gets the suffix `.fifo`. All queues of a topic are of one type. Defaults to `false`. Changing it replaces the resource.",
+			MarkdownDescription: "Whether this is a FIFO queue, which keeps each message group in order and has the " +
+				"suffix `.fifo`. Defaults to `false`, and must be the same for all queues of a topic. Changing it replaces the resource.",
 		},
-		"visibility_timeout": length("How long a message that was received is not received again, unless its consumer says otherwise. Consumers of this project extend it while a handler runs.", sqstopology.DefaultVisibilityTimeout),
-		"retention": length("How long SQS keeps a message, from when it was first sent (on a standard queue also in the dead-letter queue); then it is deleted silently. "+
-			"`"+topology.FormatDuration(sqstopology.MinRetention)+"` to `"+topology.FormatDuration(sqstopology.MaxRetention)+"`. Defaults to "+retentionDefault+".", 0),
-		"delay":        length("How long a message that was sent waits before it is received for the first time, at most `"+topology.FormatDuration(sqstopology.MaxQueueDelay)+"`. Defaults to none.", 0),
-		"receive_wait": length("How long a receive that does not say so itself waits for a message, at most `"+topology.FormatDuration(sqstopology.MaxReceiveWait)+"`. Consumers of this project say it. Defaults to not at all.", 0),
+		"visibility_timeout": length("How long a received message stays invisible, "+
+			"unless its consumer sets another timeout. The Go consumer extends it while a handler runs.", sqstopology.DefaultVisibilityTimeout),
+		"retention": length("How long SQS keeps a message before silently deleting it, from `"+
+			topology.FormatDuration(sqstopology.MinRetention)+"` to `"+topology.FormatDuration(sqstopology.MaxRetention)+
+			"`. The time counts from the first send, even after a standard queue moves the message to its dead-letter "+
+			"queue. Defaults to "+retentionDefault+".", 0),
+		"delay": length("The delivery delay for new messages, at most `"+topology.FormatDuration(sqstopology.MaxQueueDelay)+
+			"`. Defaults to none.", 0),
+		"receive_wait": length("The long polling wait time for receives that do not set their own, at most `"+
+			topology.FormatDuration(sqstopology.MaxReceiveWait)+"`. The Go consumer sets its own. Defaults to none (short polling).", 0),
 		"max_message_size": schema.Int64Attribute{
 			Optional: true, Validators: []validator.Int64{int64validator.Between(sqstopology.MinMessageSize, sqstopology.MaxMessageSize)},
-			MarkdownDescription: fmt.Sprintf("The largest message in bytes that SQS takes, `%d` to `%d`. Defaults to AWS's default, which is `%d`, or `%d` in some regions and of older queues: neither is drift.",
+			MarkdownDescription: fmt.Sprintf("The maximum message size in bytes, from `%d` to `%d`. "+
+				"Defaults to AWS's default: `%d`, or `%d` in some regions and on older queues. Neither default counts as drift.",
 				sqstopology.MinMessageSize, sqstopology.MaxMessageSize, sqstopology.MaxMessageSize, sqstopology.OldMaxMessageSize),
 		},
 		"encryption": schema.StringAttribute{
 			Optional: true, Validators: tfutil.OneOf(sqstopology.SSEModes()),
-			MarkdownDescription: "How messages are encrypted at rest: `sqs` (with keys that SQS manages; the default), `kms` (with `kms_key`, and the default where there is one) or `none`.",
+			MarkdownDescription: "Server-side encryption: `sqs` (SQS-managed keys), `kms` (with `kms_key`) or `none`. " +
+				"Defaults to `kms` if `kms_key` is set, and to `sqs` otherwise.",
 		},
 		"kms_key": schema.StringAttribute{
-			Optional: true, MarkdownDescription: "The key of `kms` encryption: its id, ARN or alias (`alias/NAME`). Consumers and publishers need permission on it, which `build_iam_policy` names.",
+			Optional: true, MarkdownDescription: "The id, ARN or alias (`alias/NAME`) of the key for `kms` encryption. " +
+				"Consumers and publishers need permissions on it, which `build_iam_policy` includes.",
 		},
-		"kms_data_key_reuse": length("How long SQS uses a data key before it asks KMS for another, at most `"+topology.FormatDuration(sqstopology.MaxKMSReuse)+"`.", sqstopology.DefaultKMSReuse),
+		"kms_data_key_reuse": length("How long SQS reuses a data key before it calls KMS again, at most `"+
+			topology.FormatDuration(sqstopology.MaxKMSReuse)+"`.", sqstopology.DefaultKMSReuse),
 		"content_based_deduplication": schema.BoolAttribute{
-			Optional: true, MarkdownDescription: "On a FIFO queue, take the digest of a message's body for its deduplication id. Defaults to `false`.",
+			Optional: true, MarkdownDescription: "Whether a FIFO queue uses a hash of the message body as the " +
+				"deduplication id. Defaults to `false`.",
 		},
 		"deduplication_scope": schema.StringAttribute{
-			Optional: true, Validators: tfutil.OneOf(sqstopology.DeduplicationScopes()), MarkdownDescription: "On a FIFO queue, within what messages are deduplicated: `queue` (the default) or `messageGroup`.",
+			Optional: true, Validators: tfutil.OneOf(sqstopology.DeduplicationScopes()), MarkdownDescription: "The deduplication scope of a FIFO queue: " +
+				"`queue` (the default) or `messageGroup`.",
 		},
 		"throughput_limit": schema.StringAttribute{
 			Optional: true, Validators: tfutil.OneOf(sqstopology.ThroughputLimits()),
-			MarkdownDescription: "On a FIFO queue, what the limit on its throughput counts: `perQueue` (the default) or `perMessageGroupId`, which takes `deduplication_scope = \"messageGroup\"`.",
+			MarkdownDescription: "The scope of a FIFO queue's throughput quota: `perQueue` (the default) or " +
+				"`perMessageGroupId`, which requires `deduplication_scope = \"messageGroup\"`.",
 		},
 		"policy": schema.StringAttribute{
-			Optional: true, MarkdownDescription: "The queue's access policy in JSON, for what sends to it from elsewhere, such as SNS or S3. Compared by meaning. Removing it here removes it from the queue. Without one here, a policy that something else attached (`aws_sqs_queue_policy`) is left alone.",
+			Optional: true, MarkdownDescription: "The queue's access policy in JSON, for senders such as SNS or S3; " +
+				"equivalent policies are not drift. Removing this attribute removes the policy from the queue. " +
+				"If it is not set, a policy attached by something else, such as `aws_sqs_queue_policy`, is left alone.",
 		},
 		"tags": schema.MapAttribute{
-			Optional: true, ElementType: types.StringType, MarkdownDescription: "The queue's tags, over the provider's `sqs.default_tags`.",
+			Optional: true, ElementType: types.StringType, MarkdownDescription: "The queue's tags. They override the provider's `sqs.default_tags`.",
 		},
 		"tags_all": schema.MapAttribute{
-			Computed: true, ElementType: types.StringType, MarkdownDescription: "All tags that the queue has, the provider's `sqs.default_tags` included. A difference is drift, and repaired in place.",
+			Computed: true, ElementType: types.StringType, MarkdownDescription: "All of the queue's tags, " +
+				"including the provider's `sqs.default_tags`. Drift is repaired in place.",
 		},
 		"delete_non_empty": schema.BoolAttribute{
 			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-			MarkdownDescription: "Delete or replace " + object + ", or lower its `retention`, although messages are in it or another queue redrives to it: those messages are lost. Defaults to `false`. Before a plain destroy it takes an apply of its own.",
+			MarkdownDescription: "Allows deleting or replacing " + object + ", or lowering its `retention`, " +
+				"even if it has messages or another queue redrives to it; those messages are lost. " +
+				"Defaults to `false`. To destroy the queue, first set this in a separate apply.",
 		},
 		"adopt_existing": schema.BoolAttribute{
 			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-			MarkdownDescription: "On create, take over " + object + " if it exists, and set what differs, instead of refusing. Defaults to `false`.",
+			MarkdownDescription: "On create, adopts " + object + " if it already exists and updates its attributes, " +
+				"instead of failing. Defaults to `false`.",
 		},
 		"arn": schema.StringAttribute{Computed: true, MarkdownDescription: "The queue's ARN."},
 		"url": schema.StringAttribute{Computed: true, MarkdownDescription: "The queue's URL."},
 		"attributes": schema.MapAttribute{
 			Computed: true, ElementType: types.StringType,
-			MarkdownDescription: "Every attribute of the queue that is managed, by SQS's names: what SQS has, and in a plan what the configuration computes. A difference is drift, and repaired in place.",
+			MarkdownDescription: "The queue's managed attributes under their SQS names: the live values in the state, " +
+				"and the configured values in a plan. Drift is repaired in place.",
 		},
 		"timeouts": sqsTimeouts(ctx),
 	}
@@ -146,9 +168,11 @@ func sqsPartAttributes(ctx context.Context, object, params string, retention tim
 func sqsTimeouts(ctx context.Context) schema.Attribute {
 	otherwise := " Defaults to `" + topology.FormatDuration(sqsTimeout) + "`."
 	return tfutil.TimeoutsAttribute(ctx, timeouts.Opts{
-		Create: true, CreateDescription: "How long a create may take, with the minute in which the name of a deleted queue cannot be used and until SQS shows the queue." + otherwise,
-		Update: true, UpdateDescription: "How long an update may take until SQS shows it." + otherwise,
-		Delete: true, DeleteDescription: "How long a delete may take, counting the queue's messages and until SQS no longer shows it." + otherwise,
+		Create: true, CreateDescription: "How long a create may take until SQS shows the queue. " +
+			"This includes the minute in which a deleted queue's name cannot be reused." + otherwise,
+		Update: true, UpdateDescription: "How long an update may take until SQS shows the change." + otherwise,
+		Delete: true, DeleteDescription: "How long a delete may take, from counting the queue's messages until SQS no " +
+			"longer shows the queue." + otherwise,
 	})
 }
 
@@ -214,12 +238,12 @@ func (m *partModel) settings(ctx context.Context, diags *diag.Diagnostics) (q sq
 	visibility := lengthOf(path.Root("visibility_timeout"), m.VisibilityTimeout, noZero, diags)
 	return sqstopology.QueueSettings{
 		VisibilityTimeout: visibility, ZeroVisibility: visibility == 0 && !m.VisibilityTimeout.IsNull(),
-		Retention:      lengthOf(path.Root("retention"), m.Retention, "SQS keeps messages a minute at least", diags),
+		Retention:      lengthOf(path.Root("retention"), m.Retention, "SQS keeps messages for at least a minute", diags),
 		Delay:          lengthOf(path.Root("delay"), m.Delay, "", diags),
 		ReceiveWait:    lengthOf(path.Root("receive_wait"), m.ReceiveWait, "", diags),
 		MaxMessageSize: int(m.MaxMessageSize.ValueInt64()),
 		SSE:            m.Encryption.ValueString(), KMSKey: m.KMSKey.ValueString(),
-		KMSDataKeyReuse:           lengthOf(path.Root("kms_data_key_reuse"), m.KMSDataKeyReuse, "SQS uses a data key for a minute at least", diags),
+		KMSDataKeyReuse:           lengthOf(path.Root("kms_data_key_reuse"), m.KMSDataKeyReuse, "SQS reuses a data key for at least a minute", diags),
 		ContentBasedDeduplication: m.ContentBasedDeduplication.ValueBool(),
 		DeduplicationScope:        m.DeduplicationScope.ValueString(), ThroughputLimit: m.ThroughputLimit.ValueString(),
 		Policy: m.AccessPolicy.ValueString(), Tags: tfutil.MapOf(ctx, m.TagsAll),

@@ -71,7 +71,7 @@ func (p *planning) findPlace(ctx context.Context) {
 	case err == nil:
 		p.place, p.placed = place, true
 		if p.before != nil {
-			tfutil.AddError(&p.resp.Diagnostics, "The queue is elsewhere", place.refuseElsewhere(p.before.ARN.ValueString()))
+			tfutil.AddError(&p.resp.Diagnostics, "The queue is in another region or account", place.refuseElsewhere(p.before.ARN.ValueString()))
 		}
 	case !errors.Is(err, errUnknown):
 		p.rt.saySQS(&p.resp.Diagnostics, err)
@@ -150,10 +150,12 @@ func (p *planning) settle(ctx context.Context, name string, attributes sqstopolo
 		p.rt.saySQSUnchecked(&p.resp.Diagnostics, err)
 	case p.plan.AdoptExisting.ValueBool():
 		p.resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q exists and is adopted", name),
-			"adopt_existing is true: apply takes it over, with the messages and consumers that are there, and sets what differs.\n"+comparedSQS(attributes, live.Attributes))
+			"adopt_existing is true: apply adopts the queue with its messages and consumers, and updates its attributes.\n"+
+				comparedSQS(attributes, live.Attributes))
 	default:
 		p.resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q exists already", name),
-			fmt.Sprintf("Apply will refuse to create it.\n%s\n%s\nTo manage what exists from here on, import it:\n%s\nor set adopt_existing = true.",
+			fmt.Sprintf("Apply will refuse to create it.\n%s\n%s\nTo manage the existing queue, "+
+				"import it:\n%s\nor set adopt_existing = true.",
 				comparedSQS(attributes, live.Attributes), tfutil.ExistsCause, tfutil.ImportBlock(p.resourceType, p.plan.ID.ValueString())))
 	}
 }
@@ -188,7 +190,7 @@ func (p *planning) end(ctx context.Context, attributes, configured sqstopology.A
 func comparedSQS(want, live sqstopology.Attributes) string {
 	differences := sqstopology.DiffAttributes(want, live)
 	if len(differences) == 0 {
-		return "Its attributes are those of the configuration."
+		return "Its attributes match the configuration."
 	}
 	lines := []string{"Its attributes differ from the configuration:"}
 	for _, d := range differences {
@@ -206,8 +208,8 @@ func (rt *runtime) saySQSUnchecked(diags *diag.Diagnostics, err error) {
 		return // said by whatever is written
 	}
 	rt.unchecked.Do(func() {
-		diags.AddWarning("The plan was not checked against SQS", tfutil.Sentence(err)+
-			" So this plan does not say, or not in full, whether its queues exist already and what they hold. Apply still refuses to take over what exists, and to delete what holds messages.")
+		diags.AddWarning("The plan was not checked against SQS", tfutil.Sentence(err)+" This plan may not show whether its queues "+
+			"already exist or have messages. Apply still refuses to adopt an existing queue or to delete one that has messages.")
 	})
 }
 
@@ -222,8 +224,8 @@ func (rt *runtime) warnOfRedriving(ctx context.Context, diags *diag.Diagnostics,
 	if err != nil || len(by) == 0 {
 		return
 	}
-	diags.AddWarning(fmt.Sprintf("Queue %q is to be replaced and is still redriven to", name),
-		fmt.Sprintf("These queues have it as their dead-letter queue: %s. Apply will refuse to delete it while they do. %s", strings.Join(by, ", "), ledElsewhere))
+	diags.AddWarning(fmt.Sprintf("Queue %q is being replaced but is still a redrive target", name),
+		fmt.Sprintf("These queues use it as their dead-letter queue: %s. Apply will refuse to delete it while they do. %s", strings.Join(by, ", "), ledElsewhere))
 }
 
 // warnOfExcluded names the queues whose dead letters SQS would no longer move here.
@@ -237,9 +239,10 @@ func (p *planning) warnOfExcluded(ctx context.Context, name string, planned sqst
 	if by = slices.DeleteFunc(by, planned.Allows); err != nil || len(by) == 0 {
 		return
 	}
-	p.resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q is to refuse dead letters of other queues", name),
-		fmt.Sprintf("These queues have it as their dead-letter queue and may no longer redrive to it: %s. Their messages that fail would stay there, and be received again until their retention ends. "+
-			"Name all of them in source_queues, or set allowed_sources = %q.", strings.Join(by, ", "), sqstopology.SourcesAll))
+	p.resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q would refuse dead letters from other queues", name),
+		fmt.Sprintf("These queues use it as their dead-letter queue and would no longer be allowed to: %s. "+
+			"Their failed messages would be redelivered until their retention ends. Name all of them in source_queues, "+
+			"or set allowed_sources = %q.", strings.Join(by, ", "), sqstopology.SourcesAll))
 }
 
 // noteSQS notes what this run read or plans of a queue, for the topics that point at it.
@@ -275,8 +278,9 @@ func (p *planning) warnOfRetention(ctx context.Context, source string, retention
 		return
 	}
 	p.resp.Diagnostics.AddAttributeWarning(path.Root("retention"), "A dead letter may be deleted as it arrives",
-		fmt.Sprintf("Queue %q redrives here and keeps messages for %s, and this queue is to keep them for %s. SQS counts from when a message was first sent, also here: what is older is deleted silently as it arrives. "+
-			"Raise retention to %s or more, or lower the topic's first.", source, topology.FormatDuration(live.Attributes.Retention()), topology.FormatDuration(retention), topology.FormatDuration(live.Attributes.Retention())))
+		fmt.Sprintf("Queue %q redrives here and keeps messages for %s, but this queue would keep them for %s. "+
+			"SQS counts retention from the first send, so it silently deletes older messages on arrival. "+
+			"Raise retention to %s or more, or lower the topic's retention first.", source, topology.FormatDuration(live.Attributes.Retention()), topology.FormatDuration(retention), topology.FormatDuration(live.Attributes.Retention())))
 }
 
 // deadLetterQueue are the attributes of a topic's dead-letter queue, as this run plans them or as they are; nil if they are not
@@ -293,8 +297,10 @@ func (p *planning) deadLetterQueue(ctx context.Context, queue string) sqstopolog
 	switch {
 	case errors.Is(err, sqsadmin.ErrNotFound):
 		p.resp.Diagnostics.AddAttributeWarning(path.Root("dead_letter_queue"), fmt.Sprintf("Dead-letter queue %q does not exist", queue),
-			fmt.Sprintf("There is no queue %q in region %s of account %s, and no resource that was planned before this one makes it: apply will refuse to have a queue redrive to it. "+
-				"If this plan replaces the topic, apply deletes the old queue first. Take the name from the resource of the queue, so that it comes first.", queue, p.place.where.Region, p.place.where.Account))
+			fmt.Sprintf("Queue %q does not exist in region %s of account %s, "+
+				"and no resource planned before this one creates it. Apply will refuse to redrive to it; "+
+				"if this plan replaces the topic, apply deletes the old queue first. "+
+				"Take the name from the queue's resource, so that the queue is created first.", queue, p.place.where.Region, p.place.where.Account))
 	case err != nil:
 		p.rt.saySQSUnchecked(&p.resp.Diagnostics, err)
 	default:

@@ -55,7 +55,8 @@ func (p *planning) planPolicy(ctx context.Context, req resource.ModifyPlanReques
 	if !p.ownsPolicy && !before.IsNull() {
 		_, queue, _ := sqstopology.ParseARN(p.before.ARN.ValueString())
 		p.resp.Diagnostics.AddAttributeWarning(path.Root("policy"), fmt.Sprintf("Queue %q keeps its access policy", queue),
-			"The import found a policy on the queue, and the configuration has none: the policy is left as it is, and is no longer shown. To manage it here, write it into policy.")
+			"The imported queue has an access policy, but the configuration has none. "+
+				"The policy stays on the queue and is no longer shown. To manage it here, set policy.")
 	}
 }
 

@@ -66,15 +66,16 @@ func (rt *runtime) createSQS(ctx context.Context, place location, m *partModel, 
 		}
 		return err == nil, err
 	case m.AdoptExisting.ValueBool():
-		return false, fmt.Errorf("queue %q was made or adopted by this very apply for another resource, so it was not adopted: two resources have one name, "+
-			"and would set each other's settings back. Give one of them another name, or remove it", queue.Name)
+		return false, fmt.Errorf("queue %q was not adopted, because this apply already created or adopted it for "+
+			"another resource. Two resources with one name would overwrite each other's settings. "+
+			"Give one of them another name, or remove it", queue.Name)
 	}
 	cause := tfutil.ExistsCause
 	if rt.WasCreated(key) {
-		cause = "This very apply made it for another resource: two resources have one name. Give one of them another name, or remove it."
+		cause = "This apply created it for another resource: two resources have one name. Give one of them another name, or remove it."
 	}
-	return false, fmt.Errorf("queue %q exists already, so it was not created.\n%s\n%s\n"+
-		"To manage it from here on, import it:\n%s\nor set adopt_existing = true", queue.Name, comparedSQS(queue.Attributes, live.Attributes), cause, tfutil.ImportBlock(resourceType, m.ID.ValueString()))
+	return false, fmt.Errorf("queue %q exists already, so it was not created.\n%s\n%s\nTo manage the existing queue, "+
+		"import it:\n%s\nor set adopt_existing = true", queue.Name, comparedSQS(queue.Attributes, live.Attributes), cause, tfutil.ImportBlock(resourceType, m.ID.ValueString()))
 }
 
 // updateSQS sets what differs.
@@ -131,10 +132,10 @@ func (rt *runtime) readSQS(ctx context.Context, m *partModel, name string, diags
 		return live, place, false, true
 	}
 	if err == nil && live.Attributes.ARN() == "" {
-		err = fmt.Errorf("the answer has no ARN of queue %q, and is not one of SQS: is sqs.endpoint the address of SQS, and no proxy in between?", name)
+		err = fmt.Errorf("the response has no ARN for queue %q, so it did not come from SQS; check sqs.endpoint and any proxy", name)
 	}
 	if err == nil && live.Attributes.ARN() != address.ARN {
-		err = fmt.Errorf("queue %q is %s by its own account and %s by the provider's configuration; set sqs.account_id and sqs.region to what it is", name, live.Attributes.ARN(), address.ARN)
+		err = fmt.Errorf("SQS reports queue %q as %s, but the provider's configuration gives %s; correct sqs.account_id and sqs.region", name, live.Attributes.ARN(), address.ARN)
 	}
 	if err != nil {
 		tfutil.AddError(diags, summary, err)
@@ -152,8 +153,9 @@ func (rt *runtime) readSQS(ctx context.Context, m *partModel, name string, diags
 }
 
 // ledElsewhere is how a dead-letter queue is replaced under its topics.
-const ledElsewhere = "Where the queues that redrive to it are topics of this configuration, lifecycle { create_before_destroy = true } in this resource makes the new queue first, has the topics redrive to it, " +
-	"and deletes the old one after that, if the new one has another name."
+const ledElsewhere = "If those queues are topics in this configuration, give the new queue another name and set " +
+	"lifecycle { create_before_destroy = true } on this resource. Apply then creates the new queue, " +
+	"updates the topics and deletes the old queue last."
 
 // addSQSRefusal adds the error of a Delete, and what a refusal of it takes.
 func (rt *runtime) addSQSRefusal(diags *diag.Diagnostics, summary string, err error) {
@@ -163,8 +165,9 @@ func (rt *runtime) addSQSRefusal(diags *diag.Diagnostics, summary string, err er
 		err = fmt.Errorf("%w.\n%s", err, ledElsewhere)
 	}
 	if errors.As(err, &notEmpty) || errors.As(err, &pointedAt) {
-		err = fmt.Errorf("%w.\ndelete_non_empty = true lets it through, with the loss: in the same apply where the resource is replaced; "+
-			"where it is destroyed, after an apply of its own (terraform apply -target=ADDRESS, then destroy again)", err)
+		err = fmt.Errorf("%w.\nTo accept the loss, set delete_non_empty = true. "+
+			"A replacement can set it in the same apply; a destroy needs a separate apply first (terraform apply "+
+			"-target=ADDRESS, then destroy again)", err)
 	}
 	rt.addFailure(diags, summary, err)
 }

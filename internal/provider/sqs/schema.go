@@ -39,52 +39,61 @@ type assumeRoleModel struct {
 func configSchema() schema.Attribute {
 	return schema.SingleNestedAttribute{
 		Optional: true,
-		MarkdownDescription: "How to reach Amazon SQS. What it leaves out comes from where the AWS SDK looks for it: environment variables such as `AWS_REGION`, `AWS_PROFILE` and `AWS_ACCESS_KEY_ID`, the shared configuration files, and for " +
-			"credentials what the machine has (a container's or an instance's role). A configuration without SQS resources needs none of it, and then AWS is not touched at all.",
+		MarkdownDescription: "The connection to Amazon SQS. Unset values come from the AWS SDK's default chain: " +
+			"environment variables such as `AWS_REGION`, `AWS_PROFILE` and `AWS_ACCESS_KEY_ID`, " +
+			"the shared configuration files, and the container or instance role. " +
+			"A configuration without SQS resources does not need it and never contacts AWS.",
 		Attributes: map[string]schema.Attribute{
 			"region": schema.StringAttribute{
-				Optional: true, MarkdownDescription: "The region, such as `eu-west-1`. Defaults to `AWS_REGION`, or the profile's. Queues of several regions take several providers (`alias`).",
+				Optional: true, MarkdownDescription: "The region, such as `eu-west-1`. Defaults to `AWS_REGION`, " +
+					"or the profile's region. Use one provider per region (`alias`).",
 			},
 			"profile": schema.StringAttribute{
-				Optional: true, MarkdownDescription: "A profile of the shared configuration files. Defaults to `AWS_PROFILE`.",
+				Optional: true, MarkdownDescription: "A profile in the shared configuration files. Defaults to `AWS_PROFILE`.",
 			},
 			"endpoint": schema.StringAttribute{
-				Optional: true, MarkdownDescription: "The address of SQS where it is not the region's own: a VPC endpoint, or an emulator, which needs `account_id`. Defaults to `AWS_ENDPOINT_URL_SQS`. It is part of the URLs in manifests.",
+				Optional: true, MarkdownDescription: "A custom SQS endpoint: a VPC endpoint, or an emulator, " +
+					"which also needs `account_id`. Defaults to `AWS_ENDPOINT_URL_SQS`. The queue URLs in manifests include it.",
 			},
 			"access_key": schema.StringAttribute{
-				Optional: true, Sensitive: true, MarkdownDescription: "An access key's id. Goes with `secret_key`. Defaults to the credentials that the AWS SDK finds.",
+				Optional: true, Sensitive: true, MarkdownDescription: "The access key id. Requires `secret_key`. " +
+					"Defaults to the credentials that the AWS SDK finds.",
 			},
 			"secret_key": schema.StringAttribute{
-				Optional: true, Sensitive: true, MarkdownDescription: "The access key's secret.",
+				Optional: true, Sensitive: true, MarkdownDescription: "The secret access key.",
 			},
 			"session_token": schema.StringAttribute{
 				Optional: true, Sensitive: true, MarkdownDescription: "The session token of temporary credentials.",
 			},
 			"assume_role": schema.SingleNestedAttribute{
-				Optional: true, MarkdownDescription: "A role to assume with the credentials. Without it the role of the profile is, where that has one.",
+				Optional: true, MarkdownDescription: "An IAM role to assume. Defaults to the profile's role, if it has one.",
 				Attributes: map[string]schema.Attribute{
 					"role_arn":     schema.StringAttribute{Required: true, MarkdownDescription: "The role's ARN."},
 					"session_name": schema.StringAttribute{Optional: true, MarkdownDescription: "The session's name, which CloudTrail shows. Defaults to `terraform-provider-redeliver`."},
-					"external_id":  schema.StringAttribute{Optional: true, Sensitive: true, MarkdownDescription: "The external id that the role asks for."},
+					"external_id":  schema.StringAttribute{Optional: true, Sensitive: true, MarkdownDescription: "The external id that the role requires."},
 				},
 			},
 			"account_id": schema.StringAttribute{
 				Optional: true,
-				MarkdownDescription: "The id of the account that the queues are in, as text of 12 digits. Manifests have it in URLs and ARNs. Defaults to what the credentials say, or STS (`GetCallerIdentity`), which is asked once a run. Credentials of another account are refused. " +
-					"Emulators need it, and take `000000000000`.",
+				MarkdownDescription: "The AWS account id for the URLs and ARNs in manifests, as a string of 12 digits; " +
+					"credentials of another account are rejected. Defaults to the account of the credentials, " +
+					"from one STS `GetCallerIdentity` call per run if needed. Emulators require it and accept `000000000000`.",
 			},
 			"max_retries": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{int64validator.Between(0, 100)},
-				MarkdownDescription: fmt.Sprintf("How often a request is sent again after a connection error, a throttled or a 5xx answer, with growing pauses; `0` is never. Defaults to `AWS_MAX_ATTEMPTS` less one, or else `%d`.", sqsadmin.DefaultMaxRetries),
+				MarkdownDescription: fmt.Sprintf("How many times a request is retried, with backoff, "+
+					"after a connection error, throttling or a 5xx response. `0` disables retries. "+
+					"Defaults to `AWS_MAX_ATTEMPTS` minus one, or else `%d`.", sqsadmin.DefaultMaxRetries),
 			},
 			"default_tags": schema.MapAttribute{
-				Optional: true, ElementType: types.StringType, MarkdownDescription: "Tags that every queue gets; a resource's own `tags` come first.",
+				Optional: true, ElementType: types.StringType, MarkdownDescription: "Tags for every queue. A resource's own `tags` override them.",
 			},
 			"ignore_tags": schema.SingleNestedAttribute{
-				Optional: true, MarkdownDescription: "Tags that something else looks after, such as an organisation's tagger: they are neither set, shown nor removed, also where `tags` or `default_tags` has them.",
+				Optional: true, MarkdownDescription: "Tags that are managed outside Terraform. " +
+					"The provider does not set, show or remove them, even if `tags` or `default_tags` has them.",
 				Attributes: map[string]schema.Attribute{
-					"keys":         schema.SetAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "Their keys."},
-					"key_prefixes": schema.SetAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "What their keys start with."},
+					"keys":         schema.SetAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "The tag keys to ignore."},
+					"key_prefixes": schema.SetAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "The tag key prefixes to ignore."},
 				},
 			},
 		},

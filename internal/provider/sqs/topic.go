@@ -123,7 +123,7 @@ func (m *topicModel) warn(ctx context.Context, spec sqstopology.Spec, creating b
 	acknowledged := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
 	for _, w := range spec.Warnings(creating) {
 		if !slices.Contains(acknowledged, w.ID) {
-			diags.AddWarning(w.Summary, fmt.Sprintf("%s If it is meant, say so with acknowledge_warnings = [%q].", w.Detail, w.ID))
+			diags.AddWarning(w.Summary, fmt.Sprintf("%s To accept this, set acknowledge_warnings = [%q].", w.Detail, w.ID))
 		}
 	}
 	if slices.Contains(acknowledged, tfutil.WarningForeignFailureQueue) {
@@ -132,7 +132,8 @@ func (m *topicModel) warn(ctx context.Context, spec sqstopology.Spec, creating b
 	for _, end := range []struct{ attribute, name string }{{"dead_letter_queue", spec.DeadLetterQueue}, {"parked_queue", spec.ParkedQueue}} {
 		if other := spec.ForeignFailureQueue(end.name); other != "" {
 			diags.AddAttributeWarning(path.Root(end.attribute), "The queue looks like another topic's",
-				fmt.Sprintf("Topic %q sets its messages aside in %q, which looks like topic %q's. If that is meant, say so with acknowledge_warnings = [%q]. "+
+				fmt.Sprintf("Topic %q sends failed messages to %q, which is named like a queue of topic %q. "+
+					"If this is intended, set acknowledge_warnings = [%q]. "+
 					"A dead-letter queue must then also name this topic's queue as its source_queue.", spec.Topic, end.name, other, tfutil.WarningForeignFailureQueue))
 		}
 	}
@@ -182,8 +183,9 @@ func awaitSQSFailureQueues(ctx context.Context, place location, spec sqstopology
 				if !errors.Is(err, sqsadmin.ErrNotFound) {
 					return err
 				}
-				return fmt.Errorf("queue %q does not exist in region %s of account %s, so topic %q was not applied: the messages that it sends there would be lost. "+
-					"Correct the name, or take it from the resource of the queue, so that the queue is created first", queue, place.where.Region, place.where.Account, spec.Topic)
+				return fmt.Errorf("queue %q does not exist in region %s of account %s, so topic %q was not applied: "+
+					"messages sent there would be lost. Correct the name, or take it from the queue's resource, "+
+					"so that the queue is created first", queue, place.where.Region, place.where.Account, spec.Topic)
 			}
 			if err := sleep.For(ctx, 250*time.Millisecond); err != nil {
 				return err

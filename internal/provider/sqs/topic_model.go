@@ -52,68 +52,85 @@ var sqsRetryAttrTypes = map[string]attr.Type{
 func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	warnings := append(sqstopology.WarningIDs(), tfutil.WarningForeignFailureQueue)
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A topic on Amazon SQS: one logical stream of one message type, as the queue that applications consume, with its redrive policy. Its `manifest` is what a consumer binds to.",
+		MarkdownDescription: "Manages a topic on Amazon SQS: the work queue for one message type, " +
+			"with its redrive policy. Consumers read its `manifest`.",
 		Attributes: sqsPartAttributes(ctx, "the work queue", "convention=...&consumer_group=...", sqstopology.DefaultRetention, map[string]schema.Attribute{
 			"name": schema.StringAttribute{
-				Required: true, MarkdownDescription: "The topic's name, which is also its work queue's, but for the suffix of a FIFO queue. Changing it replaces the queue.",
+				Required: true, MarkdownDescription: "The name of the topic and its work queue; " +
+					"a FIFO queue adds the suffix `.fifo`. Changing it replaces the queue.",
 			},
 			"dead_letter_queue": schema.StringAttribute{
 				Optional: true,
-				MarkdownDescription: "The name of the queue for messages that failed for good: the `name` of a `redeliver_sqs_dead_letter_queue`, or of a `custom` topic's queue. " +
-					"A topic without one is refused unless `allow_message_loss` is true.",
+				MarkdownDescription: "The queue for messages that failed permanently: " +
+					"the `name` of a `redeliver_sqs_dead_letter_queue`, or of a `custom` topic's queue. " +
+					"Required unless `allow_message_loss` is true.",
 			},
 			"parked_queue": schema.StringAttribute{
-				Optional: true, MarkdownDescription: "The name of the queue for messages that nobody could read: the `name` of a `redeliver_sqs_parked_queue`.",
+				Optional: true, MarkdownDescription: "The queue for unreadable messages: the `name` of a `redeliver_sqs_parked_queue`.",
 			},
 			"dead_letter_kms_key": schema.StringAttribute{
-				Optional: true, MarkdownDescription: "The `kms_key` of the dead-letter queue. The manifest then has it, and `build_iam_policy` allows its use.",
+				Optional: true, MarkdownDescription: "The `kms_key` of the dead-letter queue. " +
+					"It is added to the manifest, so that `build_iam_policy` allows its use.",
 			},
 			"parked_kms_key": schema.StringAttribute{
-				Optional: true, MarkdownDescription: "The `kms_key` of the parked queue, for the same purpose.",
+				Optional: true, MarkdownDescription: "The `kms_key` of the parked queue. It is added to the manifest, " +
+					"so that `build_iam_policy` allows its use.",
 			},
 			"dead_letter_via": schema.StringAttribute{
 				Optional: true, Validators: tfutil.OneOf(sqstopology.DeadLetterVias()),
-				MarkdownDescription: "How a message that failed for good reaches the dead-letter queue: `redrive` (SQS moves it by the redrive policy, whose `maxReceiveCount` is `max_retries` + 1; the default) or " +
-					"`send` (the consumer sends it there with the reason and then deletes it, which takes permission to send; the redrive policy stays, with room for crashes).",
+				MarkdownDescription: "How a permanently failed message reaches the dead-letter queue. " +
+					"With `redrive` (the default), SQS moves it after `max_retries` + 1 receives. With `send`, " +
+					"the consumer sends it with the reason and deletes the original; this needs `sqs:SendMessage`, " +
+					"and the redrive policy remains as a fallback for crashes.",
 			},
 			"retry": schema.SingleNestedAttribute{
 				Optional: true,
-				MarkdownDescription: "The retry policy. A message waits for its retry in the queue, invisible. Every receive counts as a retry: also one after Defer, after a crash, " +
-					"or after a visibility timeout that was over too early.",
+				MarkdownDescription: "The retry policy. A message stays invisible in the queue while it waits for a " +
+					"retry. Every receive counts as a retry, including one after Defer, a crash or an expired visibility timeout.",
 				Attributes: map[string]schema.Attribute{
 					"max_retries": schema.Int64Attribute{
 						Optional: true, Validators: []validator.Int64{int64validator.AtLeast(0)},
-						MarkdownDescription: fmt.Sprintf("How many retries are honoured: a message that always fails is handed to a handler once more than that, then dead-lettered. Defaults to `%d`.", topology.DefaultMaxRetries),
+						MarkdownDescription: fmt.Sprintf("The maximum number of retries. A message that always fails "+
+							"is handled `max_retries` + 1 times, then dead-lettered. Defaults to `%d`.", topology.DefaultMaxRetries),
 					},
 					"delays": schema.ListAttribute{
 						Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(tfutil.Duration)},
-						MarkdownDescription: "The delays in whole seconds, shortest first; the last one repeats. Together, with jitter, they have to fit into `retention`.",
+						MarkdownDescription: "The delays in whole seconds, shortest first; the last one repeats. " +
+							"Their total, including jitter, must fit into `retention`.",
 					},
 					"give_up_after": schema.StringAttribute{
-						Optional: true, Validators: tfutil.DurationText(), MarkdownDescription: "The age at which a message is retried no more, whatever retries are left. Never by default.",
+						Optional: true, Validators: tfutil.DurationText(), MarkdownDescription: "The age at which a message is no longer " +
+							"retried, even if it has retries left. Defaults to no limit.",
 					},
 					"jitter": schema.Float64Attribute{
 						Optional: true, Validators: []validator.Float64{float64validator.Between(0, 1)},
-						MarkdownDescription: fmt.Sprintf("The factor by which waits vary both ways, from 0 to below 1. Defaults to `%v`.", topology.DefaultJitter),
+						MarkdownDescription: fmt.Sprintf("The fraction by which each delay randomly varies up or down, "+
+							"from 0 to below 1. Defaults to `%v`.", topology.DefaultJitter),
 					},
 				},
 			},
 			"park": schema.StringAttribute{
 				Optional: true, Validators: tfutil.OneOf([]topology.ParkMode{topology.ParkReject, topology.ParkPublish}),
-				MarkdownDescription: "How a consumer parks a message: `reject` (dead-letter it) or `publish` (send it to the parked queue, which takes permission to send). Defaults to `publish` under `dead_letter_via = \"send\"` with a parked queue, else to `reject`.",
+				MarkdownDescription: "How a consumer parks a message: `reject` dead-letters it, " +
+					"and `publish` sends it to the parked queue, which needs `sqs:SendMessage`. " +
+					"Defaults to `publish` if the topic has a parked queue and `dead_letter_via = \"send\"`, and to `reject` otherwise.",
 			},
 			"handler_timeout": schema.StringAttribute{
 				Optional: true, Validators: tfutil.DurationText(),
-				MarkdownDescription: "How long a handler may take. Where it is stated, a `visibility_timeout` that is shorter is refused, and the time is part of what has to fit into `retention`.",
+				MarkdownDescription: "How long a handler may take. If it is set, `visibility_timeout` must not be " +
+					"shorter, and handler time counts toward the total that must fit into `retention`.",
 			},
 			"allow_message_loss": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "Accept a topic without a dead-letter queue, whose rejected and exhausted messages are discarded. Defaults to `false`.",
+				MarkdownDescription: "Allows a topic without a dead-letter queue, which discards rejected and " +
+					"exhausted messages. Defaults to `false`.",
 			},
 			"acknowledge_warnings": tfutil.WarningsAttribute(warnings...),
 			"manifest": schema.StringAttribute{
-				Computed:            true,
-				MarkdownDescription: "The manifest that a consumer binds to, as JSON: known at plan time once the account id is, computed from the configuration, without secrets. Hand it to applications as a file, an environment variable or a parameter.",
+				Computed: true,
+				MarkdownDescription: "The JSON manifest for consumers, which contains no secrets. " +
+					"It is computed from the configuration, so it is known at plan time if the account id is. " +
+					"Pass it to applications as a file, an environment variable or a parameter.",
 			},
 		}),
 	}
@@ -135,7 +152,7 @@ func (m *topicModel) spec(ctx context.Context, place location, diags *diag.Diagn
 		DeadLetterKMSKey: m.DeadLetterKMSKey.ValueString(), ParkedKMSKey: m.ParkedKMSKey.ValueString(),
 		DeadLetterVia: sqstopology.DeadLetterVia(m.DeadLetterVia.ValueString()), AllowMessageLoss: m.AllowMessageLoss.ValueBool(),
 		Park: topology.ParkMode(m.Park.ValueString()), Retry: m.policy(ctx, diags),
-		HandlerTimeout: lengthOf(path.Root("handler_timeout"), m.HandlerTimeout, "no handler is done at once", diags),
+		HandlerTimeout: lengthOf(path.Root("handler_timeout"), m.HandlerTimeout, "every handler would time out", diags),
 	}, !diags.HasError()
 }
 

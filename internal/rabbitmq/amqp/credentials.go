@@ -46,7 +46,7 @@ func (b *Broker) authenticate(ctx context.Context, cfg *amqp091.Config) (expires
 // CredentialsError is an error of [Config].Credentials.
 type CredentialsError struct{ Err error }
 
-func (e *CredentialsError) Error() string { return "asking for credentials: " + e.Err.Error() }
+func (e *CredentialsError) Error() string { return "getting credentials: " + e.Err.Error() }
 
 // Unwrap returns the callback's error.
 func (e *CredentialsError) Unwrap() error { return e.Err }

@@ -53,7 +53,7 @@ type Broker struct {
 // up in any part of it.
 func NewBroker(cfg Config) (*Broker, error) {
 	if cfg.URL == "" {
-		return nil, errors.New("URL is empty; set it to the broker's, such as amqp://user:password@host:5672")
+		return nil, errors.New("URL is empty; set it to the broker's URL, such as amqp://user:password@host:5672")
 	}
 	if _, err := amqp091.ParseURI(cfg.URL); err != nil {
 		if name := badParameter(cfg.URL); name != "" {

@@ -10,16 +10,16 @@ import (
 // Why a publish failed; match them with errors.Is.
 var (
 	// ErrUnroutable: the message came back, because no queue took it.
-	ErrUnroutable = errors.New("no queue took it")
+	ErrUnroutable = errors.New("no queue received it")
 	// ErrNoExchange: the exchange does not exist.
 	ErrNoExchange = errors.New("the exchange does not exist")
 	// ErrForbidden: the user may not write to the exchange.
 	ErrForbidden = errors.New("the user may not write to the exchange")
 	// ErrNacked: the broker refused the message. A queue that rejects what exceeds its limit does that, and a quorum queue
 	// whose leader does not answer.
-	ErrNacked = errors.New("the broker refused it (is the queue at its length limit, or without a leader?)")
+	ErrNacked = errors.New("the broker rejected it (the queue may be at its length limit, or have no leader)")
 	// ErrUnconfirmed: nobody knows whether a queue has the message.
-	ErrUnconfirmed = errors.New("not confirmed by the broker, which may have it or not")
+	ErrUnconfirmed = errors.New("not confirmed by the broker, which may or may not have it")
 	// ErrNotConnected: there was no connection or channel to publish on. The broker does not have the message.
 	ErrNotConnected = errors.New("not connected to the broker")
 	// ErrUnsendable: AMQP cannot carry the message as it is; a *TooLargeError is one such error. It is never any better.

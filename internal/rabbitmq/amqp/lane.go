@@ -392,6 +392,6 @@ func (l *lane) stalled() error {
 	case l.p.conn == nil || l.p.conn.IsClosed():
 		return fmt.Errorf("%w within %s", ErrNotConnected, l.p.timeout)
 	default:
-		return fmt.Errorf("not sent within %s: those sent before it are %w", l.p.timeout, ErrUnconfirmed)
+		return fmt.Errorf("not sent within %s: earlier messages are %w", l.p.timeout, ErrUnconfirmed)
 	}
 }

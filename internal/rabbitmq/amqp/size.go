@@ -33,7 +33,7 @@ func headerSize(exchange, key string, msg *amqp091.Publishing) (int, error) {
 		{"routing key", key},
 	} {
 		if len(p.value) > maxShort {
-			return 0, fmt.Errorf("its %s has %d bytes and AMQP takes at most %d", p.name, len(p.value), maxShort)
+			return 0, fmt.Errorf("its %s has %d bytes and AMQP allows at most %d", p.name, len(p.value), maxShort)
 		}
 		if p.value != "" {
 			size += 1 + len(p.value)
@@ -63,7 +63,7 @@ func tableSize(table amqp091.Table) (int, error) {
 	size := 4
 	for key, value := range table {
 		if len(key) > maxShort {
-			return 0, fmt.Errorf("the name of its header %.40q has %d bytes and AMQP takes at most %d", key, len(key), maxShort)
+			return 0, fmt.Errorf("the name of its header %.40q has %d bytes and AMQP allows at most %d", key, len(key), maxShort)
 		}
 		n, err := fieldSize(value)
 		if err != nil {

@@ -46,8 +46,8 @@ const (
 var (
 	errMalformed = errors.New("it is malformed")
 	errOutOfTurn = errors.New("it is not the next part of the message that is being sent")
-	errFrame     = fmt.Errorf("a frame came in that is too large to be read: it is the headers of the queue's first message that take "+
-		"more than the broker's frame_max and %d KiB: raise frame_max in rabbitmq.conf", headerRoom>>10)
+	errFrame     = fmt.Errorf("received a frame that is too large to read: the headers of the queue's first message "+
+		"exceed the broker's frame_max plus %d KiB; raise frame_max in rabbitmq.conf", headerRoom>>10)
 )
 
 // wire is the socket under the client library. It takes the deliveries of

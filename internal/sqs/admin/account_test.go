@@ -36,7 +36,7 @@ func TestUnconfirmedAccount(t *testing.T) {
 	t.Cleanup(refuses.Close)
 	alone(t, refuses.URL)
 	listed := func(urls ...string) answer { return answer{body: map[string][]string{"QueueUrls": urls}} }
-	const unconfirmed, other = "terraform state rm", "the credentials are those of account 210987654321"
+	const unconfirmed, other = "terraform state rm", "the credentials belong to account 210987654321"
 	for name, test := range map[string]struct {
 		list, tags answer
 		want       string

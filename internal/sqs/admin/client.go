@@ -148,8 +148,8 @@ type accountError string
 func (e accountError) Error() string { return string(e) }
 
 func (c *Client) wrongAccount(id string) error {
-	return accountError(fmt.Sprintf("the credentials are those of account %[1]s, and account_id is %[2]s, so that nothing was read or changed; "+
-		"use credentials of account %[2]s (profile, assume_role), or set account_id to %[1]s", id, c.cfg.Account))
+	return accountError(fmt.Sprintf("the credentials belong to account %[1]s, but account_id is %[2]s, "+
+		"so nothing was read or changed; use credentials of account %[2]s (profile, assume_role), or set account_id to %[1]s", id, c.cfg.Account))
 }
 
 func (c *Client) findAccount(ctx context.Context) (string, error) {
@@ -168,7 +168,7 @@ func (c *Client) findAccount(ctx context.Context) (string, error) {
 		return "", ctx.Err()
 	case err != nil:
 		c.unconfirmed.Store(true)
-		c.cfg.Logf(ctx, "the account of the credentials is not known, and account_id is taken for it", map[string]any{"account_id": configured, "error": err.Error()})
+		c.cfg.Logf(ctx, "the account of the credentials is not known; assuming account_id", map[string]any{"account_id": configured, "error": err.Error()})
 	case id != configured:
 		return "", c.wrongAccount(id)
 	}
@@ -207,13 +207,13 @@ func (c *Client) askAccount(ctx context.Context) (string, error) {
 		return held.AccountID, nil
 	}
 	if c.isEmulator() {
-		return "", fmt.Errorf("%w: %s is no endpoint of AWS, and STS cannot say in whose account its queues are; %s (emulators take 000000000000)", ErrNoAccount, c.endpoint, setIt)
+		return "", fmt.Errorf("%w: %s is not an AWS endpoint, so STS cannot identify its account; %s (emulators accept 000000000000)", ErrNoAccount, c.endpoint, setIt)
 	}
 	start := time.Now()
 	answer, err := sts.NewFromConfig(c.aws).GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 	c.cfg.Logf(ctx, "STS request", map[string]any{"operation": "GetCallerIdentity", "duration": time.Since(start).String()})
 	if err != nil {
-		return "", fmt.Errorf("%w: asking STS for it failed: %w; %s", ErrNoAccount, failure("", err), setIt)
+		return "", fmt.Errorf("%w: the STS request failed: %w; %s", ErrNoAccount, failure("", err), setIt)
 	}
 	return aws.ToString(answer.Account), nil
 }

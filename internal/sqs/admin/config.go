@@ -71,11 +71,11 @@ func (cfg Config) Validate() error {
 	case cfg.AccessKey != "" && cfg.SecretKey == "":
 		return errors.New("access_key is given without secret_key: give both, or neither to use the credentials that the AWS SDK finds")
 	case cfg.SessionToken != "" && cfg.AccessKey == "":
-		return errors.New("session_token is given without access_key and secret_key, with which it goes")
+		return errors.New("session_token is given without access_key and secret_key: give all three, or remove session_token")
 	case cfg.AssumeRole.ARN == "" && (cfg.AssumeRole.SessionName != "" || cfg.AssumeRole.ExternalID != ""):
 		return errors.New("assume_role has no role_arn")
 	case cfg.Account != "" && (len(cfg.Account) != accountDigits || strings.Trim(cfg.Account, "0123456789") != ""):
-		return fmt.Errorf("account_id %q is not an AWS account's id, which has %d digits", cfg.Account, accountDigits)
+		return fmt.Errorf("account_id %q is not an AWS account id, which has %d digits", cfg.Account, accountDigits)
 	}
 	if cfg.Endpoint == "" {
 		return nil
@@ -84,7 +84,7 @@ func (cfg Config) Validate() error {
 	case err != nil:
 		return errors.New("endpoint is not a URL such as https://vpce-0a1b2c3d.sqs.eu-west-1.vpce.amazonaws.com")
 	case u.User != nil:
-		return errors.New("endpoint has credentials in it, and SQS takes none there: use access_key and secret_key")
+		return errors.New("endpoint contains credentials, which SQS does not accept in a URL: use access_key and secret_key")
 	case u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
 		return fmt.Errorf("endpoint %q is not a URL such as https://vpce-0a1b2c3d.sqs.eu-west-1.vpce.amazonaws.com", cfg.Endpoint)
 	}

@@ -21,7 +21,7 @@ func TestInvalidConfig(t *testing.T) {
 		"session_token is given without":         {SessionToken: "t"},
 		"assume_role has no role_arn":            {AssumeRole: AssumeRole{ExternalID: "x"}},
 		`account_id "12345"`:                     {Account: "12345"},
-		"endpoint has credentials in it":         {Endpoint: "https://user:hunter2@sqs.example.com"},
+		"endpoint contains credentials":          {Endpoint: "https://user:hunter2@sqs.example.com"},
 		`endpoint "sqs.example.com"`:             {Endpoint: "sqs.example.com"},
 	} {
 		_, err := New(t.Context(), cfg)
@@ -124,7 +124,7 @@ func TestAccount(t *testing.T) {
 		return first, err
 	}
 	_, err := account(Config{Account: "123456789012"})
-	mentions(t, err, "the credentials are those of account 210987654321", "account_id is 123456789012", "nothing was read or changed")
+	mentions(t, err, "the credentials belong to account 210987654321", "account_id is 123456789012", "nothing was read or changed")
 	if id, err := account(Config{Account: "210987654321"}); id != "210987654321" || asked != 2 {
 		t.Errorf("%s, %v, asked %d times", id, err, asked)
 	}
@@ -140,7 +140,7 @@ func TestAccount(t *testing.T) {
 		t.Errorf("an emulator has no STS: %s, %v", id, err)
 	}
 	_, err = account(Config{Endpoint: "http://127.0.0.1:4566"})
-	mentions(t, err, "http://127.0.0.1:4566 is no endpoint of AWS", "account_id", "000000000000")
+	mentions(t, err, "http://127.0.0.1:4566 is not an AWS endpoint", "account_id", "000000000000")
 	if !errors.Is(err, ErrNoAccount) {
 		t.Errorf("%v", err)
 	}

@@ -58,7 +58,7 @@ type PointedAtError struct {
 }
 
 func (e *PointedAtError) Error() string {
-	return fmt.Sprintf("%s is the dead-letter queue of %s, and was not deleted: what they redrive would be lost", object(e.ARN), strings.Join(e.By, ", "))
+	return fmt.Sprintf("%s is the dead-letter queue of %s, and was not deleted: their dead letters would be lost", object(e.ARN), strings.Join(e.By, ", "))
 }
 
 // Delete deletes a queue that is empty and that no queue redrives to, and waits until it is gone. A queue that is gone

@@ -103,11 +103,11 @@ func reason(err error) string {
 	case errors.As(err, &answer) && answer.ErrorCode() != nobody:
 		return strings.TrimSuffix(fmt.Sprintf("%s said %s: %s", service, code(answer), oneLine(answer.ErrorMessage())), ": ")
 	case errors.Is(err, context.DeadlineExceeded):
-		return "no answer in time"
+		return "the request timed out"
 	case errors.As(err, &request):
-		return "no answer: " + request.Err.Error()
+		return "no response: " + request.Err.Error()
 	case errors.As(err, &response):
-		return fmt.Sprintf("the answer with status %d is not one of %s", response.HTTPStatusCode(), service)
+		return fmt.Sprintf("the response with status %d did not come from %s", response.HTTPStatusCode(), service)
 	case operation != nil:
 		return operation.Err.Error()
 	}
@@ -144,11 +144,12 @@ func advice(action, arn string, err error) string {
 		case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.As(err, new(accountError)):
 			return ""
 		case errors.As(err, &request):
-			return "are sqs.region and sqs.endpoint right, and can this machine reach them?"
+			return "check sqs.region and sqs.endpoint, and that this machine can reach the endpoint"
 		case errors.As(err, &response):
-			return "is sqs.endpoint the address of SQS, and no proxy in between?"
+			return "check that sqs.endpoint points to SQS and that no proxy intercepts it"
 		}
-		return "are there credentials? Set access_key and secret_key, or profile, in sqs = { } of the provider block, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or AWS_PROFILE in the environment"
+		return "check the credentials: set access_key and secret_key, or profile, in sqs = { } of the provider block, " +
+			"or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or AWS_PROFILE in the environment"
 	}
 	switch c := code(answer); {
 	case strings.HasPrefix(c, "Kms"):
@@ -160,20 +161,24 @@ func advice(action, arn string, err error) string {
 		if arn == "" {
 			arn = "*"
 		}
-		return fmt.Sprintf("the identity that Terraform works as lacks the IAM action %s on %s, or a policy denies it (one of the organisation, a permissions boundary, or the queue's own)", action, arn)
+		return fmt.Sprintf("Terraform's identity lacks the IAM action %s on %s, "+
+			"or a policy denies it (a service control policy, a permissions boundary, or the queue's access policy)", action, arn)
 	case c == "ExpiredToken" || c == "ExpiredTokenException" || c == "RequestExpired":
 		return "the credentials expired: get new ones"
 	case c == "InvalidClientTokenId" || c == "UnrecognizedClientException" || c == "SignatureDoesNotMatch" || c == "InvalidAccessKeyId" ||
 		c == "InvalidSignatureException" || c == "IncompleteSignature" || c == "MissingAuthenticationToken" || c == "InvalidSecurity":
-		return "the credentials are not valid here: are access_key and secret_key (or the environment's, or the profile's) those of this account and partition, session_token with them, and is the clock right?"
+		return "the credentials are not valid here: check that access_key, " +
+			"secret_key and session_token (or those of the environment or profile) belong to this account and " +
+			"partition, and check the system clock"
 	case c == "QueueDeletedRecently":
-		return "a name can be used again a minute after its queue was deleted: raise timeouts.create, or apply again"
+		return "a deleted queue's name cannot be reused for a minute: raise timeouts.create, or apply again"
 	case c == "RequestThrottled" || c == "ThrottlingException" || c == "Throttling" || c == "TooManyRequestsException":
-		return "AWS limits the requests of an account: raise sqs.max_retries, or lower the parallelism (terraform apply -parallelism=2)"
+		return "AWS is throttling the account's requests: raise sqs.max_retries, " +
+			"or lower the parallelism (terraform apply -parallelism=2)"
 	case c == "InvalidAttributeValue" && strings.Contains(answer.ErrorMessage(), "parameter Policy"):
-		return "do the users and roles exist that the policy names, and does it allow actions of SQS only?"
+		return "check that the users and roles in policy exist, and that it allows only SQS actions"
 	case c == "InvalidAddress":
-		return "is the account_id right?"
+		return "check account_id"
 	}
 	return ""
 }
@@ -182,19 +187,19 @@ func advice(action, arn string, err error) string {
 func adviceKMS(code string) string {
 	switch code {
 	case "KmsAccessDenied":
-		return "the identity, or the key's own policy, does not allow it: kms:GenerateDataKey and kms:Decrypt on the key in kms_key"
+		return "allow kms:GenerateDataKey and kms:Decrypt on the key in kms_key, in the identity's policy and the key policy"
 	case "KmsDisabled":
 		return "the key in kms_key is disabled: enable it, or use another"
 	case "KmsNotFound":
-		return "there is no key as kms_key names it in this region: write its id, its ARN or alias/NAME"
+		return "the key in kms_key does not exist in this region: use its id, its ARN or alias/NAME"
 	case "KmsInvalidState":
 		return "the key in kms_key is not ready for use, or pending deletion: use another"
 	case "KmsInvalidKeyUsage":
-		return "the key in kms_key is not a symmetric encryption key: use one that is"
+		return "the key in kms_key is not a symmetric encryption key: use a symmetric key"
 	case "KmsOptInRequired":
 		return "the account is not subscribed to KMS"
 	case "KmsThrottled", "KmsThrottling":
-		return "KMS limits the requests of an account: apply again, or raise kms_data_key_reuse, for which SQS keeps a data key"
+		return "KMS is throttling the account's requests: apply again, or raise kms_data_key_reuse"
 	}
 	return ""
 }

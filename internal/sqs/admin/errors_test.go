@@ -14,7 +14,7 @@ func TestErrors(t *testing.T) {
 		"AccessDenied":                "lacks the IAM action sqs:GetQueueAttributes on arn:aws:sqs:eu-west-1:123456789012:orders",
 		"AccessDeniedException":       "lacks the IAM action sqs:GetQueueAttributes",
 		"KmsAccessDenied":             "kms:GenerateDataKey and kms:Decrypt",
-		"KmsNotFound":                 "there is no key as kms_key names it",
+		"KmsNotFound":                 "the key in kms_key does not exist",
 		"KmsDisabled":                 "the key in kms_key is disabled",
 		"KmsInvalidState":             "not ready for use",
 		"KmsInvalidKeyUsage":          "symmetric",
@@ -49,7 +49,7 @@ func TestNoAnswer(t *testing.T) {
 	t.Cleanup(proxy.Close)
 	closed := httptest.NewServer(http.NotFoundHandler())
 	closed.Close()
-	for url, want := range map[string]string{proxy.URL: "no proxy in between", closed.URL: "can this machine reach them"} {
+	for url, want := range map[string]string{proxy.URL: "no proxy intercepts it", closed.URL: "this machine can reach the endpoint"} {
 		s := newService(t, nil)
 		s.URL = url
 		_, err := s.client(&lines{}).Attributes(t.Context(), s.orders())

@@ -73,7 +73,7 @@ func TestNobodySaid(t *testing.T) {
 		s := newService(t, nil)
 		s.URL = balancer.URL
 		_, err := s.client(&lines{}).Attributes(t.Context(), s.orders())
-		mentions(t, err, "is not one of SQS", "no proxy in between")
+		mentions(t, err, "did not come from SQS", "no proxy intercepts it")
 	}
 }
 
@@ -82,7 +82,7 @@ func TestWhoSaidIt(t *testing.T) {
 	t.Parallel()
 	forbidden := &smithyhttp.ResponseError{Response: &smithyhttp.Response{Response: &http.Response{StatusCode: http.StatusForbidden}}, Err: errors.New("forbidden")}
 	err := &smithy.OperationError{ServiceID: "SQS", OperationName: "GetQueueAttributes", Err: &smithy.OperationError{ServiceID: "ec2imds", OperationName: "GetMetadata", Err: forbidden}}
-	if got := reason(err); got != "the answer with status 403 is not one of ec2imds" {
+	if got := reason(err); got != "the response with status 403 did not come from ec2imds" {
 		t.Error(got)
 	}
 }

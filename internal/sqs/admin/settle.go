@@ -44,7 +44,7 @@ func (c *Client) settle(ctx context.Context, arn string, attributes sqstopology.
 		if unknown == "" || time.Since(start) >= c.pace.known {
 			return err
 		}
-		c.cfg.Progressf(ctx, "waiting until SQS knows "+unknown, map[string]any{"queue": arn, "waited": time.Since(start).Round(time.Second).String(), "said": reason(err)})
+		c.cfg.Progressf(ctx, "waiting until SQS recognises "+unknown, map[string]any{"queue": arn, "waited": time.Since(start).Round(time.Second).String(), "said": reason(err)})
 		if sleep.For(ctx, pause) != nil {
 			return err
 		}

@@ -56,7 +56,7 @@ func TestNeverKnown(t *testing.T) {
 	c := s.client(&lines{})
 	c.pace.known = 20 * time.Millisecond
 	_, err := c.Create(t.Context(), q)
-	mentions(t, err, `cannot create queue "orders"`, "InvalidAttributeValue", "do the users and roles exist")
+	mentions(t, err, `cannot create queue "orders"`, "InvalidAttributeValue", "check that the users and roles in policy exist")
 }
 
 // TestMissingOnce: one answer that a live queue does not exist ends neither an update nor a delete.

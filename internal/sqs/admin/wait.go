@@ -31,9 +31,10 @@ func (c *Client) await(ctx context.Context, what, arn string, look func(context.
 		}
 		if err := sleep.For(ctx, pause); err != nil {
 			if instead == "" {
-				instead = "reads that do not agree yet"
+				instead = "inconsistent reads"
 			}
-			return fmt.Errorf("SQS took the request and does not show %s of %s after %s, but %s: %w; raise timeouts, or apply again later",
+			return fmt.Errorf("SQS accepted the request but does not show %s of %s after %s (it shows %s): %w; "+
+				"raise timeouts, or apply again later",
 				what, object(arn), time.Since(start).Round(time.Second), instead, err)
 		}
 		pause = min(pause*3/2, c.pace.longest)

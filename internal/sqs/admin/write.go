@@ -36,12 +36,13 @@ func (q Queue) checkRetention(live LiveQueue) error {
 	if q.DeleteNonEmpty || wanted >= had || live.Depth().Total() == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s holds %s, and was not changed: its retention would be lowered from %s to %s, and SQS deletes what is older, silently. Drain it first, or set delete_non_empty = true to lose the messages",
+	return fmt.Errorf("%s holds %s, and was not changed: its retention would be lowered from %s to %s, "+
+		"and SQS silently deletes older messages. Drain it first, or set delete_non_empty = true to lose the messages",
 		object(q.ARN), live.Depth(), topology.FormatDuration(had), topology.FormatDuration(wanted))
 }
 
 // errTaken: a queue of the name is there.
-var errTaken = errors.New("it was made by somebody else at this very moment; apply again to see how it compares")
+var errTaken = errors.New("another client created it at the same time; apply again to compare it with the configuration")
 
 // Create makes a queue and waits until it can be seen. made says that it is there, whatever became of the waiting. A name
 // that was deleted within the last minute is tried until ctx ends. SQS does not tell whether it made the queue or found
@@ -65,7 +66,9 @@ func (c *Client) Create(ctx context.Context, q Queue) (made bool, err error) {
 		case err == nil:
 			// Where the configured account is not that of the credentials, everything else would look in the wrong place.
 			if url := aws.ToString(answer.QueueUrl); tail(url) != tail(q.URL) {
-				return false, fmt.Errorf("%s was asked for and SQS made %s, in the account of the credentials: set sqs.account_id to that account, or use its credentials; the queue that was made is left to delete",
+				return false, fmt.Errorf("the provider requested %s, but SQS created %s in the account of the "+
+					"credentials. Delete that queue. Then set sqs.account_id to that account, "+
+					"or use credentials of the configured account",
 					object(q.ARN), url)
 			}
 			return true, c.awaitWritten(ctx, q)
@@ -73,13 +76,14 @@ func (c *Client) Create(ctx context.Context, q Queue) (made bool, err error) {
 			return false, &Error{Op: "create", Queue: object(q.ARN), Reason: reason(err), Advice: errTaken.Error(), cause: err}
 		case !errors.As(err, &recently) && unanswered(err) && c.wasMade(ctx, q):
 			if ctx.Err() != nil {
-				return true, fmt.Errorf("%s was made, and then the apply was interrupted: %w", object(q.ARN), ctx.Err())
+				return true, fmt.Errorf("%s was created, and then the apply was interrupted: %w", object(q.ARN), ctx.Err())
 			}
 			return true, c.awaitWritten(ctx, q)
 		case !errors.As(err, &recently):
-			return false, refused("create", q.ARN, sqstopology.ActionCreate+" (and "+sqstopology.ActionTag+", where there are tags)", err)
+			return false, refused("create", q.ARN, sqstopology.ActionCreate+" (and "+sqstopology.ActionTag+
+				", if there are tags)", err)
 		}
-		c.cfg.Progressf(ctx, "waiting until SQS lets the name of a deleted queue be used again, which takes a minute",
+		c.cfg.Progressf(ctx, "waiting up to a minute until SQS allows reusing the name of a deleted queue",
 			map[string]any{"queue": q.ARN, "waited": time.Since(start).Round(time.Second).String()})
 		if sleep.For(ctx, c.pace.recreate) != nil {
 			return false, refused("create", q.ARN, "", recently)
@@ -177,7 +181,7 @@ func (c *Client) updateTags(ctx context.Context, q Queue, live map[string]string
 
 // awaitWritten waits until a queue shows as it is to be.
 func (c *Client) awaitWritten(ctx context.Context, q Queue) error {
-	return c.await(ctx, "what was written", q.ARN, func(ctx context.Context) (string, error) {
+	return c.await(ctx, "the changes", q.ARN, func(ctx context.Context) (string, error) {
 		live, err := c.Queue(ctx, q.Address)
 		switch {
 		case errors.Is(err, ErrNotFound):

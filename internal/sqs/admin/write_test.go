@@ -31,7 +31,7 @@ func TestWaitsUntilReadsAgree(t *testing.T) {
 		t.Errorf("%d reads, want 6", n)
 	}
 	for _, sees := range []string{"no such queue", "VisibilityTimeout"} {
-		if !log.has("waiting until SQS shows what was written", "arn:aws:sqs:eu-west-1:123456789012:orders", sees) {
+		if !log.has("waiting until SQS shows the changes", "arn:aws:sqs:eu-west-1:123456789012:orders", sees) {
 			t.Errorf("no line of the log says that it sees %q: %q", sees, log.text)
 		}
 	}
@@ -72,7 +72,7 @@ func TestDeletedRecently(t *testing.T) {
 	if n := s.count("CreateQueue"); n != 3 {
 		t.Errorf("%d tries, want 3", n)
 	}
-	if !log.has("waiting until SQS lets the name of a deleted queue be used again") {
+	if !log.has("waiting up to a minute until SQS allows reusing the name of a deleted queue") {
 		t.Errorf("the log does not say why it takes so long: %q", log.text)
 	}
 
@@ -85,7 +85,7 @@ func TestDeletedRecently(t *testing.T) {
 	if made {
 		t.Error("nothing was made")
 	}
-	mentions(t, err, `cannot create queue "orders"`, "QueueDeletedRecently", "a minute after its queue was deleted", "timeouts.create")
+	mentions(t, err, `cannot create queue "orders"`, "QueueDeletedRecently", "cannot be reused for a minute", "timeouts.create")
 }
 
 // TestOtherAccount: a queue that was made in another account than the configured one is said, not waited for.

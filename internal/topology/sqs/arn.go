@@ -90,11 +90,11 @@ func ParseARN(text string) (where Identity, queueName string, err error) {
 func (id Identity) validateWhere() error {
 	switch {
 	case id.Account != "" && !awsAccount.MatchString(id.Account):
-		return fmt.Errorf("account id %q: an AWS account id has 12 digits, leading zeros included; write it as text", id.Account)
+		return fmt.Errorf("account id %q: an AWS account id has 12 digits, leading zeros included; write it as a string", id.Account)
 	case id.Region != "" && !awsRegion.MatchString(id.Region):
-		return fmt.Errorf("region %q: a region is written such as us-east-1", id.Region)
+		return fmt.Errorf("region %q: use a region name such as us-east-1", id.Region)
 	case id.Partition != "" && !awsRegion.MatchString(id.Partition):
-		return fmt.Errorf("partition %q: a partition is written such as aws or aws-cn", id.Partition)
+		return fmt.Errorf("partition %q: use a partition name such as aws or aws-cn", id.Partition)
 	}
 	return nil
 }

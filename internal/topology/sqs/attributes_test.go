@@ -131,8 +131,8 @@ func TestDiffSQSAttributes(t *testing.T) {
 		"redrive gone":   {want, Attributes{AttrRedrivePolicy: ""}, AttrRedrivePolicy, Attributes{AttrRedrivePolicy: want[AttrRedrivePolicy]}, "until their retention ends"},
 		"redrive, text":  {want, Attributes{AttrRedrivePolicy: "{"}, AttrRedrivePolicy, Attributes{AttrRedrivePolicy: want[AttrRedrivePolicy]}, "instead of"},
 		"allow":          {want, Attributes{AttrRedriveAllowPolicy: `{"redrivePermission":"denyAll"}`}, AttrRedriveAllowPolicy, Attributes{AttrRedriveAllowPolicy: ""}, "only some queues"},
-		"policy":         {want, Attributes{AttrPolicy: ""}, AttrPolicy, Attributes{AttrPolicy: want.Managed()[AttrPolicy]}, "are refused"},
-		"policy, broken": {want, Attributes{AttrPolicy: "nope"}, AttrPolicy, Attributes{AttrPolicy: want.Managed()[AttrPolicy]}, "something else"},
+		"policy":         {want, Attributes{AttrPolicy: ""}, AttrPolicy, Attributes{AttrPolicy: want.Managed()[AttrPolicy]}, "are denied"},
+		"policy, broken": {want, Attributes{AttrPolicy: "nope"}, AttrPolicy, Attributes{AttrPolicy: want.Managed()[AttrPolicy]}, "different permissions"},
 		"to a key": {
 			want,
 			Attributes{AttrManagedSSE: "", AttrKMSKey: "k", AttrKMSReuse: "600"},
@@ -152,7 +152,7 @@ func TestDiffSQSAttributes(t *testing.T) {
 			Attributes{AttrDelay: "5", AttrMaxMessageSize: "2048"},
 			AttrDelay + " " + AttrMaxMessageSize,
 			Attributes{AttrDelay: "0", AttrMaxMessageSize: "1048576"},
-			"5s after it was sent",
+			"delayed by 5s",
 		},
 	} {
 		have := tc.want.Set()

@@ -208,41 +208,43 @@ type effect struct {
 }
 
 var effects = map[string]effect{
-	AttrVisibilityTimeout: {changed: "a message whose consumer is gone is received again after {have} instead of {want}", seconds: true},
-	AttrRetention:         {changed: "SQS deletes a message {have} after it was sent instead of {want}, silently", seconds: true},
-	AttrDelay:             {changed: "a message is received {have} after it was sent at the earliest instead of {want}", seconds: true},
-	AttrReceiveWait:       {changed: "a receive that does not say how long to wait for a message waits {have} instead of {want}", seconds: true},
-	AttrMaxMessageSize:    {changed: "messages of up to {have} bytes are taken instead of {want}"},
-	AttrManagedSSE:        {changed: "encryption by keys that SQS manages is {have} instead of {want}"},
+	AttrVisibilityTimeout: {changed: "a message whose consumer has stopped is received again after {have} instead of {want}", seconds: true},
+	AttrRetention:         {changed: "SQS silently deletes a message {have} after it was sent instead of {want}", seconds: true},
+	AttrDelay:             {changed: "new messages are delayed by {have} instead of {want}", seconds: true},
+	AttrReceiveWait:       {changed: "a receive that sets no wait time waits {have} instead of {want}", seconds: true},
+	AttrMaxMessageSize:    {changed: "the maximum message size is {have} bytes instead of {want}"},
+	AttrManagedSSE:        {changed: "encryption with SQS-managed keys is {have} instead of {want}"},
 	AttrKMSKey: {
 		changed: "messages are encrypted with the key {have} instead of {want}: producers and consumers need permission on it",
 		missing: "messages are not encrypted with the key {want}",
 		added:   "messages are encrypted with the key {have}: producers and consumers need permission on it",
 	},
-	AttrKMSReuse: {changed: "a data key is used for {have} instead of {want} before KMS is asked for another", seconds: true},
+	AttrKMSReuse: {changed: "a data key is reused for {have} instead of {want}", seconds: true},
 	AttrPolicy: {
-		changed: "others may do something else with the queue than configured",
-		missing: "others may not do with the queue what is configured: services and accounts that send to it are refused",
-		added:   "others may do with the queue what is not configured",
+		changed: "the access policy grants different permissions than configured",
+		missing: "the access policy is missing: the services and accounts that it allows are denied",
+		added:   "the queue has an access policy that is not configured, which may grant access to others",
 	},
 	AttrRedrivePolicy: {
-		changed: "messages that fail move by {have} instead of {want}",
-		missing: "messages that fail are received again until their retention ends and then deleted, instead of moving by {want}",
-		added:   "messages that fail move by {have}, where the configuration has them go nowhere",
+		changed: "failed messages follow the redrive policy {have} instead of {want}",
+		missing: "failed messages are received again until their retention ends and then deleted, " +
+			"instead of following the redrive policy {want}",
+		added: "failed messages follow the redrive policy {have}, but none is configured",
 	},
 	AttrRedriveAllowPolicy: {
-		changed: "other queues may use this one as their dead-letter queue than configured: {have} instead of {want}",
+		changed: "different queues may use this one as their dead-letter queue: {have} instead of {want}",
 		missing: "any queue of the account may use this one as its dead-letter queue, instead of {want}",
 		added:   "only some queues may use this one as their dead-letter queue: {have}",
 	},
 	AttrFIFO: {
-		changed: "this is another type of queue: order and deduplication differ, and its type cannot be changed",
-		missing: "this is a standard queue and not a FIFO queue: messages come in any order and may come twice; its type cannot be changed",
-		added:   "this is a FIFO queue and not a standard one: a message that fails holds up its group; its type cannot be changed",
+		changed: "the queue has a different type: ordering and deduplication differ, and its type cannot be changed",
+		missing: "this is a standard queue and not a FIFO queue: messages can arrive in any order or twice; its type cannot be changed",
+		added:   "this is a FIFO queue and not a standard one: a failing message blocks its group; its type cannot be changed",
 	},
-	AttrContentBasedDedup:   {changed: "taking a message's body for its deduplication id is {have} instead of {want}: a message without an id is refused where it is false"},
+	AttrContentBasedDedup: {changed: "content-based deduplication is {have} instead of {want}: if it is false, " +
+		"SQS rejects messages without a deduplication id"},
 	AttrDeduplicationScope:  {changed: "messages are deduplicated per {have} instead of {want}"},
-	AttrFIFOThroughputLimit: {changed: "the limit on messages a second is {have} instead of {want}"},
+	AttrFIFOThroughputLimit: {changed: "the throughput limit is {have} instead of {want}"},
 }
 
 // showSeconds shows a number of seconds as a duration, and anything else as it is.

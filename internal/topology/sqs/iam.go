@@ -72,7 +72,8 @@ func IAMPolicy(m topology.Manifest, role topology.AccessRole) (document string, 
 		return "", nil, fmt.Errorf("access role %q is not known: use one of %s", role, topology.QuotedList(topology.AccessRoles()))
 	}
 	if p.unknownKeys {
-		p.note("Dead-letter and parked queues that are encrypted with a key of AWS KMS take permission on that key too (%s to send; %s to receive): the topic's dead_letter_kms_key and parked_kms_key put the keys into its manifest.",
+		p.note("A dead-letter or parked queue that is encrypted with an AWS KMS key needs permissions on that key too "+
+			"(%s to send; %s to receive). Set the topic's dead_letter_kms_key and parked_kms_key to add the keys to its manifest.",
 			actionDataKey+" and "+actionDecrypt, actionDecrypt)
 	}
 	return p.encode(), p.notes, nil
@@ -82,12 +83,13 @@ func IAMPolicy(m topology.Manifest, role topology.AccessRole) (document string, 
 func (p *iamPolicy) consumerSends(m topology.Manifest) {
 	if m.Final == topology.FinalPublish && m.DeadLetter != nil {
 		p.send("DeadLetter", m.DeadLetter.ManifestQueue)
-		p.note("The consumer sends what failed for good to %q itself, with the reason (dead_letter_via = %q); under %q it would need no permission to send.",
+		p.note("The consumer sends permanently failed messages to %q itself, with the reason (dead_letter_via = %q). "+
+			"With %q it would need no permission to send.",
 			m.DeadLetter.Name, ViaSend, ViaRedrive)
 	}
 	if m.Park == topology.ParkPublish && m.Parked != nil {
 		p.send("Park", m.Parked.ManifestQueue)
-		p.note("The consumer sends what it cannot read to %q itself (park = %q).", m.Parked.Name, topology.ParkPublish)
+		p.note("The consumer sends unreadable messages to %q itself (park = %q).", m.Parked.Name, topology.ParkPublish)
 	}
 }
 
@@ -98,18 +100,19 @@ func (p *iamPolicy) operate(m topology.Manifest) {
 		queues = append(queues, m.DeadLetter.ManifestQueue)
 		p.receive("ReadDeadLetters", m.DeadLetter.ManifestQueue)
 		p.allow("MoveDeadLetters", []string{ActionStartMove, ActionCancelMove, ActionListMoves, ActionListSources, ActionPurge}, m.DeadLetter.ARN)
-		p.note("Reading a queue takes messages out of it as consuming does, until they are given back or their visibility timeout is over; on a queue with a redrive policy that counts.")
+		p.note("Inspecting a queue receives its messages, which hides them until they are released or their visibility " +
+			"timeout expires. On a queue with a redrive policy, this counts toward maxReceiveCount.")
 	}
 	if m.Parked != nil {
 		queues = append(queues, m.Parked.ManifestQueue)
 		p.receive("ReadParked", m.Parked.ManifestQueue)
 		p.allow("PurgeParked", []string{ActionPurge}, m.Parked.ARN)
-		p.note("SQS moves messages by a task only from queues that are somebody's dead-letter queue: what is in %q is replayed by receiving and sending.", m.Parked.Name)
+		p.note("SQS runs message move tasks only from dead-letter queues, so messages in %q are replayed by receiving and sending them.", m.Parked.Name)
 	}
 	if len(queues) > 1 {
 		p.send("Replay", m.WorkQueue)
 	} else {
-		p.note("Topic %q has neither a dead-letter nor a parked queue: there is nothing to look into or to replay.", m.Topic)
+		p.note("Topic %q has neither a dead-letter nor a parked queue, so there is nothing to inspect or replay.", m.Topic)
 	}
 	var arns []string
 	for _, q := range queues {

@@ -74,8 +74,8 @@ func TestIAMPolicy(t *testing.T) {
 			receiving("orders-dlq"), []string{"sqs:StartMessageMoveTask " + here + "orders-dlq", "sqs:CancelMessageMoveTask " + here + "orders-dlq", "sqs:ListMessageMoveTasks " + here + "orders-dlq", "sqs:ListDeadLetterSourceQueues " + here + "orders-dlq", "sqs:PurgeQueue " + here + "orders-dlq"},
 			receiving("orders-parked"), []string{"sqs:PurgeQueue " + here + "orders-parked", "sqs:SendMessage " + here + "orders"},
 			[]string{"sqs:GetQueueAttributes " + here + "orders", "sqs:GetQueueAttributes " + here + "orders-dlq", "sqs:GetQueueAttributes " + here + "orders-parked"},
-		), []string{"takes messages out of it", `"orders-parked"`, "kms:Decrypt to receive"}},
-		"operator, nothing": {with(func(s *Spec) { s.DeadLetterQueue, s.AllowMessageLoss = "", true }), topology.AccessOperator, []string{"sqs:GetQueueAttributes " + here + "orders"}, []string{"nothing to look into"}},
+		), []string{"receives its messages", `"orders-parked"`, "kms:Decrypt to receive"}},
+		"operator, nothing": {with(func(s *Spec) { s.DeadLetterQueue, s.AllowMessageLoss = "", true }), topology.AccessOperator, []string{"sqs:GetQueueAttributes " + here + "orders"}, []string{"nothing to inspect"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -73,13 +73,13 @@ func validateManifest(m topology.Manifest) error {
 	case m.VHost != "" || m.RetryExchange != "" || len(m.HoldQueues) > 0 || len(m.Bindings) > 0:
 		return errors.New("a topic on SQS has no vhost, hold queues, exchanges or bindings")
 	case m.Retry.Strategy != topology.InPlace:
-		return fmt.Errorf("retry.strategy %q: on SQS a message waits in the queue itself; it is %q", m.Retry.Strategy, topology.InPlace)
+		return fmt.Errorf("retry.strategy %q: on SQS a message waits in the queue itself, so the strategy must be %q", m.Retry.Strategy, topology.InPlace)
 	case m.Retry.ConsumerTimeout != topology.Duration(MaxVisibility):
-		return fmt.Errorf("retry.consumer_timeout %s: on SQS it is %s", m.Retry.ConsumerTimeout, topology.FormatDuration(MaxVisibility))
+		return fmt.Errorf("retry.consumer_timeout %s: on SQS it must be %s", m.Retry.ConsumerTimeout, topology.FormatDuration(MaxVisibility))
 	case m.Sequence != nil && (m.Sequence.Exchange != "" || len(m.Sequence.Shards) > 0):
 		return errors.New("sequence: a FIFO queue needs no exchange and no shards")
 	case (m.Sequence != nil) != (m.WorkQueue.Type == FIFO):
-		return fmt.Errorf("work queue %q is of type %q: messages are handled in order where it is %q, and only there", m.WorkQueue.Name, m.WorkQueue.Type, FIFO)
+		return fmt.Errorf("work queue %q is of type %q: a topic must be sequenced if and only if its type is %q", m.WorkQueue.Name, m.WorkQueue.Type, FIFO)
 	}
 	queues := []topology.ManifestQueue{m.WorkQueue}
 	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
@@ -87,7 +87,7 @@ func validateManifest(m topology.Manifest) error {
 			continue
 		}
 		if target.Exchange != "" || target.RoutingKey != target.Name {
-			return fmt.Errorf("queue %q: exchange %q and routing_key %q lead to no queue on SQS", target.Name, target.Exchange, target.RoutingKey)
+			return fmt.Errorf("queue %q: exchange %q and routing_key %q do not route to a queue on SQS", target.Name, target.Exchange, target.RoutingKey)
 		}
 		queues = append(queues, target.ManifestQueue)
 	}
@@ -108,9 +108,9 @@ func validateQueue(q topology.ManifestQueue, kind topology.QueueType) error {
 	case err != nil:
 		return fmt.Errorf("queue %q: arn: %w", q.Name, err)
 	case q.Type != kind || where.FIFO != (kind == FIFO):
-		return fmt.Errorf("queue %q is of type %q: all queues of a topic are of the work queue's, %q, by name too", q.Name, q.Type, kind)
+		return fmt.Errorf("queue %q is of type %q: its type and name must match the work queue's type, %q", q.Name, q.Type, kind)
 	case name != q.Name:
-		return fmt.Errorf("queue %q: its arn is that of %q", q.Name, name)
+		return fmt.Errorf("queue %q: its arn names queue %q", q.Name, name)
 	case q.URL == "":
 		return fmt.Errorf("queue %q: it has no url", q.Name)
 	case q.Arguments != nil:
@@ -132,9 +132,9 @@ func validateRedrive(m topology.Manifest) error {
 	case m.DeadLetter == nil:
 		return nil
 	case !ok || target != m.DeadLetter.ARN:
-		return fmt.Errorf("work queue %q: its redrive policy does not lead to %q", m.WorkQueue.Name, m.DeadLetter.ARN)
+		return fmt.Errorf("work queue %q: its redrive policy does not target %q", m.WorkQueue.Name, m.DeadLetter.ARN)
 	case count <= m.Retry.MaxRetries:
-		return fmt.Errorf("work queue %q: SQS moves messages away after %d receives, and %d retries take one more than that", m.WorkQueue.Name, count, m.Retry.MaxRetries)
+		return fmt.Errorf("work queue %q: SQS dead-letters messages after %d receives, which is too few for %d retries", m.WorkQueue.Name, count, m.Retry.MaxRetries)
 	}
 	return nil
 }

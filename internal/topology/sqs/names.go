@@ -115,7 +115,8 @@ func (id Identity) Validate(role topology.Role) error {
 		return err
 	}
 	if id.Topic != "" && strings.HasSuffix(id.Topic, fifoSuffix) {
-		return fmt.Errorf("topic %q: %q ends the names of FIFO queues and is added to them; set fifo = true and call the topic %q",
+		return fmt.Errorf("topic %q: the suffix %q is reserved for FIFO queues and is added automatically; "+
+			"set fifo = true and call the topic %q",
 			id.Topic, fifoSuffix, strings.TrimSuffix(id.Topic, fifoSuffix))
 	}
 	switch {
@@ -127,11 +128,11 @@ func (id Identity) Validate(role topology.Role) error {
 		return fmt.Errorf("topic: a %s under the %s convention belongs to a topic; set topic, or set name and convention = %q", role.Text(), convention, topology.Custom)
 	}
 	if derived := (topology.Names{Topic: id.Topic, Convention: convention}).DeadLetterQueue(); strings.Contains(derived, ".") {
-		return fmt.Errorf("convention %q: it calls the dead-letter queue %q, and names on SQS have no dots; use one of %s", convention, derived, topology.QuotedList(Conventions()))
+		return fmt.Errorf("convention %q: it names the dead-letter queue %q, but SQS names cannot contain dots; use one of %s", convention, derived, topology.QuotedList(Conventions()))
 	}
 	if base, ending := convention.Reserved(id.Topic); base != "" {
-		return fmt.Errorf("topic %q: under the %s convention a name that ends in %q belongs to what is derived from another topic, %q; "+
-			"give the topic another name", id.Topic, convention, ending, base)
+		return fmt.Errorf("topic %q: under the %s convention the suffix %q is reserved for a queue derived from topic "+
+			"%q; give the topic another name", id.Topic, convention, ending, base)
 	}
 	if id.ConsumerGroup != "" {
 		if convention.HasConsumerGroups() {
@@ -155,7 +156,8 @@ func (id Identity) Validate(role topology.Role) error {
 }
 
 func noParkedQueue(convention topology.Convention) error {
-	return fmt.Errorf("a parked queue under the %s convention is refused: its libraries have none; unreadable messages go to the dead-letter queue", convention)
+	return fmt.Errorf("the %s convention has no parked queue, because its libraries have none; "+
+		"unreadable messages go to the dead-letter queue", convention)
 }
 
 var (
@@ -170,7 +172,7 @@ func validateText(kind, name string) error {
 		return fmt.Errorf("%s: the name is empty; give it one", kind)
 	}
 	if wrong := notName.FindString(name); wrong != "" {
-		return fmt.Errorf("%s %q: names on SQS have letters, digits, \"-\" and \"_\" only, and this one has a %q; replace it", kind, name, wrong)
+		return fmt.Errorf(`%s %q: SQS names allow only letters, digits, "-" and "_", and this one has a %q; replace it`, kind, name, wrong)
 	}
 	return nil
 }
@@ -182,10 +184,12 @@ func (id Identity) validateSQSQueue(kind, name string) error {
 	case id.Topic == "" && name != "" && id.FIFO != fifo:
 		return fmt.Errorf("%s %q: fifo is %t, and only the names of FIFO queues end in %q; change the name, or set fifo = %t", kind, name, id.FIFO, fifoSuffix, fifo)
 	case id.FIFO && !fifo:
-		return fmt.Errorf("%s %q: topic %q is FIFO, and SQS has the dead ends of a FIFO queue be FIFO too, with names that end in %q; call it %q",
+		return fmt.Errorf("%s %q: topic %q is FIFO, so it needs FIFO dead-letter and parked queues, "+
+			"with names that end in %q; call it %q",
 			kind, name, id.Topic, fifoSuffix, name+fifoSuffix)
 	case !id.FIFO && fifo:
-		return fmt.Errorf("%s %q: a name that ends in %q is a FIFO queue's and topic %q is not FIFO: SQS moves messages between queues of one type only; choose another name, or set fifo = true",
+		return fmt.Errorf("%s %q: the suffix %q marks a FIFO queue, but topic %q is not FIFO, "+
+			"and SQS moves messages only between queues of the same type; choose another name, or set fifo = true",
 			kind, name, fifoSuffix, id.Topic)
 	}
 	if err := validateText(kind, base); err != nil {

@@ -41,7 +41,7 @@ func TestSQSNamesRefused(t *testing.T) {
 		"suffix":           {Identity{Topic: "orders.fifo"}, topology.RoleWork, []string{`"orders.fifo"`, "fifo = true", `call the topic "orders"`}},
 		"dot":              {Identity{Topic: "shop.orders"}, topology.RoleWork, []string{`"shop.orders"`, `a "."`, "replace it"}},
 		"not ASCII":        {Identity{Topic: "bestellung-ü"}, topology.RoleWork, []string{`a "ü"`}},
-		"acemq":            {Identity{Topic: "orders", Convention: topology.AceMQ}, topology.RoleWork, []string{`"acemq"`, `"orders.dlq"`, "no dots", `"redeliver", "shove"`}},
+		"acemq":            {Identity{Topic: "orders", Convention: topology.AceMQ}, topology.RoleWork, []string{`"acemq"`, `"orders.dlq"`, "cannot contain dots", `"redeliver", "shove"`}},
 		"rabbitkit":        {Identity{Topic: "orders", Convention: topology.RabbitKit}, topology.RoleWork, []string{`"rabbitkit"`, `"redeliver", "shove"`}},
 		"queuey":           {Identity{Topic: "orders", Convention: topology.Queuey}, topology.RoleWork, []string{`"queuey"`, `"orders.dead"`}},
 		"unknown":          {Identity{Topic: "orders", Convention: "nope"}, topology.RoleWork, []string{`"nope" is not known`}},

@@ -43,7 +43,7 @@ func CanonicalPolicy(document string) (string, error) {
 		statements = []any{policy["Statement"]}
 	}
 	if policy["Statement"] == nil || len(statements) == 0 {
-		return "", errors.New("policy: it has no Statement; leave the policy out where nothing is to be allowed or denied")
+		return "", errors.New("policy: it has no Statement; add one, or remove policy")
 	}
 	list := make([]any, len(statements))
 	for i, s := range statements {
@@ -104,7 +104,7 @@ func textSet(value any, canonical func(string) string) (any, error) {
 	for i, element := range list {
 		text, ok := element.(string)
 		if !ok {
-			return nil, fmt.Errorf("it holds %s and must be a text or a list of texts", topology.KindOf(element))
+			return nil, fmt.Errorf("it contains %s and must be a string or a list of strings", topology.KindOf(element))
 		}
 		out[i] = canonical(text)
 	}
@@ -146,7 +146,7 @@ func canonicalPrincipal(value any) (any, error) {
 	}
 	principals, ok := value.(map[string]any)
 	if !ok {
-		return nil, fmt.Errorf("it is %s and must be an object, or \"*\" for anybody", topology.KindOf(value))
+		return nil, fmt.Errorf(`it is %s and must be an object, or "*" for any principal`, topology.KindOf(value))
 	}
 	out := map[string]any{}
 	for _, kind := range slices.Sorted(maps.Keys(principals)) {
@@ -178,7 +178,7 @@ func canonicalCondition(value any) (any, error) {
 		lower := map[string]any{}
 		for _, key := range slices.Sorted(maps.Keys(keys)) {
 			if _, twice := lower[strings.ToLower(key)]; twice {
-				return nil, fmt.Errorf("%s: the key %q is there twice, in other letters", operator, key)
+				return nil, fmt.Errorf("%s: the key %q appears twice, in different case", operator, key)
 			}
 			values, err := conditionValues(keys[key])
 			if err != nil {
@@ -207,7 +207,7 @@ func conditionValues(value any) (any, error) {
 		case json.Number:
 			out[i] = v.String()
 		default:
-			return nil, fmt.Errorf("it holds %s and must be a text, a number, a boolean or a list of them", topology.KindOf(element))
+			return nil, fmt.Errorf("it contains %s and must be a string, a number, a boolean or a list of them", topology.KindOf(element))
 		}
 	}
 	return sortedSet(out), nil

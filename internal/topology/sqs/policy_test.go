@@ -109,7 +109,7 @@ func TestCanonicalPolicyRefused(t *testing.T) {
 		"twice":              {`{"Statement":[],"Statement":[]}`, []string{`"Statement" appears twice`}},
 		"a list":             {`[]`, []string{"a list and not an object"}},
 		"no statement":       {`{"Version":"2012-10-17"}`, []string{"no Statement"}},
-		"empty":              {`{"Statement":[]}`, []string{"no Statement", "leave the policy out"}},
+		"empty":              {`{"Statement":[]}`, []string{"no Statement", "remove policy"}},
 		"a statement":        {`{"Statement":["a"]}`, []string{"statement 1 is a string"}},
 		"no effect":          {`{"Statement":{"Action":"*"}}`, []string{"statement 1", "effect null", `"Allow" or "Deny"`}},
 		"effect":             {`{"Statement":{"Effect":"allow"}}`, []string{`effect "allow"`}},
@@ -120,7 +120,7 @@ func TestCanonicalPolicyRefused(t *testing.T) {
 		"condition":          {statement(`"Condition":[]`), []string{"Condition", "a list"}},
 		"condition, inside":  {statement(`"Condition":{"Bool":true}`), []string{"Condition: Bool", "a boolean"}},
 		"condition, values":  {statement(`"Condition":{"Bool":{"k":{}}}`), []string{"Bool: k", "an object"}},
-		"condition, letters": {statement(`"Condition":{"Bool":{"k":1,"K":2}}`), []string{`"k" is there twice`}},
+		"condition, letters": {statement(`"Condition":{"Bool":{"k":1,"K":2}}`), []string{`"k" appears twice`}},
 		"too deep":           {strings.Repeat("[", 200), []string{"nests deeper"}},
 	} {
 		t.Run(name, func(t *testing.T) {

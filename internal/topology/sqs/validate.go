@@ -35,7 +35,7 @@ func (s Spec) Validate() error {
 // Validate refuses a dead-letter or parked queue that SQS or the convention cannot have.
 func (e FailureQueue) Validate() error {
 	if e.Role != topology.RoleDeadLetter && e.Role != topology.RoleParked {
-		return fmt.Errorf("role %q: a dead end is a %q or a %q queue", e.Role, topology.RoleDeadLetter, topology.RoleParked)
+		return fmt.Errorf("role %q: use %q or %q", e.Role, topology.RoleDeadLetter, topology.RoleParked)
 	}
 	if err := e.Identity.Validate(e.Role); err != nil {
 		return err
@@ -56,9 +56,9 @@ func (e FailureQueue) validateSources() error {
 	}
 	switch {
 	case e.SourceQueue != "" && len(e.SourceQueues) > 0:
-		return fmt.Errorf("source_queue %q and source_queues: they say the same thing; name all queues in source_queues", e.SourceQueue)
+		return fmt.Errorf("source_queue %q and source_queues: only one can be set; name all queues in source_queues", e.SourceQueue)
 	case e.Role == topology.RoleParked && !e.Custom() && (len(names) > 0 || e.Sources != ""):
-		return fmt.Errorf("%s %s: SQS moves no messages to a parked queue, consumers send them there; leave it out", attribute, topology.QuotedList(names))
+		return fmt.Errorf("%s %s: SQS does not redrive to a parked queue, consumers send messages there; leave it out", attribute, topology.QuotedList(names))
 	case e.Sources != "" && !slices.Contains(SourceModes(), e.Sources):
 		return fmt.Errorf("allowed_sources %q: use one of %s", e.Sources, topology.QuotedList(SourceModes()))
 	case e.Sources == SourcesNone && !e.Custom():
@@ -66,13 +66,13 @@ func (e FailureQueue) validateSources() error {
 	case e.Sources == SourcesListed && len(e.SourceQueueNames()) == 0:
 		return fmt.Errorf("allowed_sources %q: queue %q lists no source queue; set source_queues, or leave allowed_sources out", e.Sources, e.Name)
 	case len(names) > 0 && e.Sources != "" && e.Sources != SourcesListed:
-		return fmt.Errorf("%s %s: under allowed_sources = %q no queue is listed; leave one of them out", attribute, topology.QuotedList(names), e.Sources)
+		return fmt.Errorf("%s %s: allowed_sources = %q does not use a list of queues; leave one of them out", attribute, topology.QuotedList(names), e.Sources)
 	case len(names) > MaxSourceQueues:
-		return fmt.Errorf("source_queues: there are %d, and SQS takes %d; use allowed_sources = %q", len(names), MaxSourceQueues, SourcesAll)
+		return fmt.Errorf("source_queues: there are %d, and SQS allows %d; use allowed_sources = %q", len(names), MaxSourceQueues, SourcesAll)
 	}
 	for _, name := range names {
 		if name == e.QueueName() {
-			return fmt.Errorf("%s %q: this is the dead-letter queue itself; name the queue whose messages it takes", attribute, name)
+			return fmt.Errorf("%s %q: this is the dead-letter queue itself; name the queue that redrives to it", attribute, name)
 		}
 		if err := e.validateSQSQueue(attribute, name); err != nil {
 			return err
@@ -86,7 +86,7 @@ func (s Spec) validateFailureQueues() error {
 	case s.DeadLetterVia != "" && !slices.Contains(DeadLetterVias(), s.DeadLetterVia):
 		return fmt.Errorf("dead_letter_via %q: use %q or %q", s.DeadLetterVia, ViaRedrive, ViaSend)
 	case s.DeadLetterQueue == "" && s.DeadLetterVia != "":
-		return fmt.Errorf("dead_letter_via = %q: topic %q has no dead-letter queue for messages to reach; set dead_letter_queue, or leave dead_letter_via out", s.DeadLetterVia, s.Topic)
+		return fmt.Errorf("dead_letter_via = %q: topic %q has no dead-letter queue; set dead_letter_queue, or leave dead_letter_via out", s.DeadLetterVia, s.Topic)
 	case s.DeadLetterQueue == "" && !s.AllowMessageLoss:
 		derived := ""
 		if name := s.DeadLetterQueueName(); name != "" {
@@ -132,7 +132,8 @@ func (s Spec) validateHandlerTimeout() error {
 	case s.HandlerTimeout < 0:
 		return fmt.Errorf("handler_timeout %s: use a positive duration, or leave it out", topology.FormatDuration(s.HandlerTimeout))
 	case s.HandlerTimeout > HoldBound:
-		return fmt.Errorf("handler_timeout %s: SQS takes a message back %s after its receive whatever a consumer does, of which %s may be used; have the handler do less, or hand long work over",
+		return fmt.Errorf("handler_timeout %s: SQS limits a message's visibility timeout to %s from its receive, "+
+			"of which %s is usable; shorten the handler, or move long work elsewhere",
 			topology.FormatDuration(s.HandlerTimeout), topology.FormatDuration(MaxVisibility), topology.FormatDuration(HoldBound))
 	case s.HandlerTimeout > visibility:
 		return fmt.Errorf("visibility_timeout %s is shorter than handler_timeout %s: another consumer would receive a message that is still being handled; set visibility_timeout to %s or more",
@@ -145,9 +146,10 @@ func (s Spec) validateRetry() error {
 	r := s.Retry
 	switch {
 	case r.StrategyOrDefault() != topology.InPlace:
-		return fmt.Errorf("retry.strategy %q: on SQS a message waits for its retry in the queue itself, invisible; use %q, or leave it out", r.Strategy, topology.InPlace)
+		return fmt.Errorf("retry.strategy %q: on SQS a message waits invisible in the queue itself; use %q, or leave it out", r.Strategy, topology.InPlace)
 	case r.DelayMin != 0 || r.DelayMax != 0 || r.HoldFrom != 0 || r.LastDelayRepeats:
-		return fmt.Errorf("retry.delay_min, delay_max, hold_from and last_delay_repeats of topic %q: SQS has no strategy and no convention that they are for; leave them out", s.Topic)
+		return fmt.Errorf("retry.delay_min, delay_max, hold_from and last_delay_repeats of topic %q: "+
+			"they do not apply to SQS; leave them out", s.Topic)
 	case r.MaxRetries < 0:
 		return fmt.Errorf("retry.max_retries %d: use 0 (never retry) or more", r.MaxRetries)
 	case r.MaxRetries > 0 && len(r.Delays) == 0:
@@ -157,8 +159,8 @@ func (s Spec) validateRetry() error {
 	case r.GiveUpAfter < 0 || r.GiveUpAfter%time.Millisecond != 0:
 		return fmt.Errorf("retry.give_up_after %s: use a positive duration in whole milliseconds, or leave it out to never give up by age", r.GiveUpAfter)
 	case r.GiveUpAfter >= s.retention():
-		return fmt.Errorf("retry.give_up_after %s of topic %q is not below the retention of %s: SQS deletes the message first, silently, and nothing is dead-lettered; "+
-			"raise retention (up to %s), or lower give_up_after", topology.FormatDuration(r.GiveUpAfter), s.Topic, topology.FormatDuration(s.retention()), topology.FormatDuration(MaxRetention))
+		return fmt.Errorf("retry.give_up_after %s of topic %q is not below the retention of %s: "+
+			"SQS would silently delete the message before it is dead-lettered; raise retention (up to %s), or lower give_up_after", topology.FormatDuration(r.GiveUpAfter), s.Topic, topology.FormatDuration(s.retention()), topology.FormatDuration(MaxRetention))
 	}
 	if err := s.Convention.ValidateDelays(r.Delays); err != nil {
 		return fmt.Errorf("retry.delays: %w", err)
@@ -167,8 +169,9 @@ func (s Spec) validateRetry() error {
 		return fmt.Errorf("retry.delays: %w", err)
 	}
 	if total := s.longestLife() - float64(s.Delay); s.FIFO && total > float64(HoldBound) {
-		return fmt.Errorf("retry.max_retries %d of topic %q cannot all be waited on a FIFO queue: so that its group keeps its order all retries of a message live in one receive, they take up to %s together%s, "+
-			"and a message may stay invisible for %s, of which %s may be used; lower retry.max_retries or the delays, or set retry.give_up_after",
+		return fmt.Errorf("retry.max_retries %d of topic %q is too high for a FIFO queue: the retries take up to %s%s. "+
+			"To keep the group in order, all retries happen within one receive, which SQS limits to %s (%s is usable). "+
+			"Lower retry.max_retries or retry.delays, or set retry.give_up_after",
 			r.MaxRetries, s.Topic, topology.FormatWait(total), s.andHandlers(), topology.FormatDuration(MaxVisibility), topology.FormatDuration(HoldBound))
 	}
 	return nil
@@ -182,7 +185,8 @@ func validateInvisibleWaits(delays []time.Duration, jitter float64) error {
 		case delay%time.Second != 0:
 			return fmt.Errorf("delay %s: SQS counts visibility timeouts in whole seconds; use %s", topology.FormatDuration(delay), topology.FormatDuration(topology.RoundUp(delay, time.Second)))
 		case longest > float64(HoldBound):
-			return fmt.Errorf("delay %s cannot be waited on SQS: a message may stay invisible for %s from its receive, of which %s may be used%s; shorten it%s",
+			return fmt.Errorf("delay %s is too long for SQS: a message can stay invisible for %s from its receive, "+
+				"of which %s is usable%s; shorten it%s",
 				topology.FormatDuration(delay), topology.FormatDuration(MaxVisibility), topology.FormatDuration(HoldBound), withJitter(longest, jitter), lessJitter(delay))
 		}
 	}
@@ -211,13 +215,15 @@ func (s Spec) validateReceives() error {
 	}
 	if s.deadLetterVia() == ViaSend {
 		if s.MaxReceiveCount() == 0 {
-			return fmt.Errorf("retry.max_retries %d of topic %q: SQS moves a message away after at most %d receives, of which dead_letter_via = %q keeps %d for crashes; lower retry.max_retries to %d or less",
+			return fmt.Errorf("retry.max_retries %d of topic %q: SQS allows at most %d receives, "+
+				"of which dead_letter_via = %q reserves %d for crashes; lower retry.max_retries to %d or less",
 				s.Retry.MaxRetries, s.Topic, MaxReceives, ViaSend, topology.DeliveryHeadroom, MaxReceives-topology.DeliveryHeadroom)
 		}
 		return nil
 	}
 	if s.Retry.MaxRetries > MaxReceives-1 {
-		return fmt.Errorf("retry.max_retries %d of topic %q takes one receive more than that, and SQS moves a message away after at most %d; lower retry.max_retries to %d or less",
+		return fmt.Errorf("retry.max_retries %d of topic %q needs one more receive than retries, "+
+			"and SQS allows at most %d receives; lower retry.max_retries to %d or less",
 			s.Retry.MaxRetries, s.Topic, MaxReceives, MaxReceives-1)
 	}
 	return nil
@@ -226,8 +232,9 @@ func (s Spec) validateReceives() error {
 // validateDeadLetterRetention refuses a dead-letter queue that may delete a message as it arrives.
 func (s Spec) validateDeadLetterRetention() error {
 	if s.DeadLetterQueue != "" && s.DeadLetterRetention != 0 && expiresOnArrival(s.retention(), s.DeadLetterRetention, s.FIFO) {
-		return fmt.Errorf("dead-letter queue %q keeps messages for %s and topic %q for %s: SQS counts from when a message was first sent, also in the dead-letter queue of a standard queue, "+
-			"so that it may be deleted as it arrives; raise the dead-letter queue's retention to %s or more (up to %s)",
+		return fmt.Errorf("dead-letter queue %q keeps messages for %s and topic %q for %s: "+
+			"on a standard queue SQS counts retention from the first send, "+
+			"so a dead letter may be deleted as it arrives; raise the dead-letter queue's retention to %s or more (up to %s)",
 			s.DeadLetterQueue, topology.FormatDuration(s.DeadLetterRetention), s.Topic, topology.FormatDuration(s.retention()), topology.FormatDuration(s.retention()), topology.FormatDuration(MaxRetention))
 	}
 	return nil
@@ -239,12 +246,13 @@ func (s Spec) validateRetention() error {
 	if longest < float64(WaitsUntil(s.retention())) {
 		return nil
 	}
-	way := "no retention that SQS has is long enough"
+	way := "even the maximum retention is too short"
 	if longest < float64(WaitsUntil(MaxRetention)) {
 		way = fmt.Sprintf("raise retention to %s or more", topology.FormatDuration(retentionFor(longest)))
 	}
-	return fmt.Errorf("topic %q: its retries take up to %s with jitter%s, and the queue keeps a message for %s: SQS would delete it silently before it is dead-lettered; "+
-		"%s, or lower retry.max_retries or the delays, or set retry.give_up_after",
+	return fmt.Errorf("topic %q: its retries take up to %s with jitter%s, but the queue keeps a message for %s. "+
+		"SQS would silently delete it before it is dead-lettered; %s, or lower retry.max_retries or the delays, "+
+		"or set retry.give_up_after",
 		s.Topic, topology.FormatWait(longest), s.andHandlers(), topology.FormatDuration(s.retention()), way)
 }
 
@@ -256,8 +264,8 @@ func (s Spec) validateDeadLetterSize() error {
 		s.MaxMessageSize == 0 && s.DeadLetterMessageSize == OldMaxMessageSize {
 		return nil
 	}
-	return fmt.Errorf("dead-letter queue %q takes messages of up to %d bytes and topic %q of up to %d: a larger one that fails would have nowhere to go; "+
-		"raise max_message_size of the dead-letter queue to %d, or lower the topic's", s.DeadLetterQueue, s.DeadLetterMessageSize, s.Topic, largest, largest)
+	return fmt.Errorf("dead-letter queue %q accepts messages of up to %d bytes and topic %q of up to %d, "+
+		"so a larger message could not be dead-lettered; raise max_message_size of the dead-letter queue to %d, or lower the topic's", s.DeadLetterQueue, s.DeadLetterMessageSize, s.Topic, largest, largest)
 }
 
 func (s Spec) andHandlers() string {
@@ -324,11 +332,11 @@ func (q QueueSettings) validate(id Identity) error {
 		case d.value%time.Second != 0:
 			return fmt.Errorf("%s %s: SQS counts in whole seconds; use %s", d.name, d.value, topology.FormatDuration(topology.RoundUp(d.value, time.Second)))
 		case d.value < d.least || d.value > d.most:
-			return fmt.Errorf("%s %s: SQS takes %s to %s; use one of those", d.name, topology.FormatDuration(d.value), topology.FormatDuration(d.least), topology.FormatDuration(d.most))
+			return fmt.Errorf("%s %s: SQS allows %s to %s; use a value in that range", d.name, topology.FormatDuration(d.value), topology.FormatDuration(d.least), topology.FormatDuration(d.most))
 		}
 	}
 	if q.MaxMessageSize != 0 && (q.MaxMessageSize < MinMessageSize || q.MaxMessageSize > MaxMessageSize) {
-		return fmt.Errorf("max_message_size %d: SQS takes %d to %d bytes; use one of those", q.MaxMessageSize, MinMessageSize, MaxMessageSize)
+		return fmt.Errorf("max_message_size %d: SQS allows %d to %d bytes; use a value in that range", q.MaxMessageSize, MinMessageSize, MaxMessageSize)
 	}
 	if _, err := CanonicalPolicy(q.Policy); err != nil {
 		return err
@@ -341,9 +349,9 @@ func (q QueueSettings) validateEncryption() error {
 	case q.SSE != "" && !slices.Contains(SSEModes(), q.SSE):
 		return fmt.Errorf("encryption %q: use one of %s", q.SSE, topology.QuotedList(SSEModes()))
 	case q.SSE == SSEKMS && q.KMSKey == "":
-		return fmt.Errorf("encryption = %q: it names no key; set kms_key to a key's id, ARN or alias (%q is the one that AWS manages)", q.SSE, managedKMSAlias)
+		return fmt.Errorf("encryption = %q needs a key; set kms_key to a key's id, ARN or alias (%q is the AWS managed key)", q.SSE, managedKMSAlias)
 	case q.KMSKey != "" && q.sse() != SSEKMS:
-		return fmt.Errorf("kms_key %q: under encryption = %q there is no key; leave one of them out", q.KMSKey, q.SSE)
+		return fmt.Errorf("kms_key %q: encryption = %q does not use a KMS key; leave one of them out", q.KMSKey, q.SSE)
 	case q.KMSDataKeyReuse != 0 && q.KMSKey == "":
 		return fmt.Errorf("kms_data_key_reuse %s has no effect without kms_key; leave it out, or set kms_key", topology.FormatDuration(q.KMSDataKeyReuse))
 	}
@@ -361,7 +369,7 @@ func (q QueueSettings) validateFIFO(fifo bool) error {
 			{"throughput_limit", q.ThroughputLimit != ""},
 		} {
 			if a.set {
-				return fmt.Errorf("%s: only FIFO queues have it and SQS refuses it on a standard queue; leave it out, or set fifo = true", a.name)
+				return fmt.Errorf("%s: SQS allows it only on FIFO queues; leave it out, or set fifo = true", a.name)
 			}
 		}
 		return nil
@@ -372,7 +380,8 @@ func (q QueueSettings) validateFIFO(fifo bool) error {
 	case q.ThroughputLimit != "" && !slices.Contains(ThroughputLimits(), q.ThroughputLimit):
 		return fmt.Errorf("throughput_limit %q: use one of %s", q.ThroughputLimit, topology.QuotedList(ThroughputLimits()))
 	case q.ThroughputLimit == LimitPerGroupID && q.DeduplicationScope != ScopeMessageGroup:
-		return fmt.Errorf("throughput_limit %q: SQS takes it only where messages are deduplicated within their group; set deduplication_scope = %q, or leave throughput_limit out",
+		return fmt.Errorf("throughput_limit %q: SQS requires deduplication per message group for it; "+
+			"set deduplication_scope = %q, or leave throughput_limit out",
 			q.ThroughputLimit, ScopeMessageGroup)
 	}
 	return nil
@@ -400,7 +409,7 @@ func (id Identity) validateTags(tags map[string]string) error {
 		case len([]rune(value)) > maxTagValue:
 			return fmt.Errorf("tag %q: its value has %d characters and AWS allows %d; shorten it", key, len([]rune(value)), maxTagValue)
 		case !id.Custom() && strings.IndexFunc(key+value, notInTag) >= 0:
-			return fmt.Errorf("tag %q = %q: tags have letters, digits, spaces and _ . : / = + - @ only; replace the others", key, value)
+			return fmt.Errorf("tag %q = %q: tags allow only letters, digits, spaces and _ . : / = + - @; replace the other characters", key, value)
 		}
 	}
 	return nil

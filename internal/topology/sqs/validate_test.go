@@ -30,7 +30,7 @@ func TestSQSSpecRefused(t *testing.T) {
 		"long":            {func(s *Spec) { s.DeadLetterQueue = strings.Repeat("x", 81) }, []string{"81 characters", "shorten it by 1"}},
 		"standard to FIFO": {
 			func(s *Spec) { s.DeadLetterQueue = "orders-dlq.fifo" },
-			[]string{`"orders-dlq.fifo"`, "one type only", "fifo = true"},
+			[]string{`"orders-dlq.fifo"`, "of the same type", "fifo = true"},
 		},
 		"FIFO to standard": {func(s *Spec) { s.FIFO = true }, []string{`"orders-dlq"`, `call it "orders-dlq.fifo"`}},
 		"parked, shove":    {func(s *Spec) { s.Convention, s.ParkedQueue = topology.Shove, "bad" }, []string{"shove", "no parked queue"}},
@@ -59,7 +59,7 @@ func TestSQSSpecRefused(t *testing.T) {
 		"over 12 hours": {func(s *Spec) {
 			s.Retry = topology.RetryPolicy{MaxRetries: 1, Delays: topologytest.Durations(t, "13h"), Jitter: 0.2}
 		}, []string{"delay 13h", "12h", "11h59m", "up to 15h36m; shorten it"}},
-		"just 12 hours": {func(s *Spec) { s.Retry = topology.RetryPolicy{MaxRetries: 1, Delays: topologytest.Durations(t, "12h")} }, []string{"delay 12h", "11h59m may be used; shorten it"}},
+		"just 12 hours": {func(s *Spec) { s.Retry = topology.RetryPolicy{MaxRetries: 1, Delays: topologytest.Durations(t, "12h")} }, []string{"delay 12h", "11h59m is usable; shorten it"}},
 		"with jitter": {func(s *Spec) {
 			s.Retry = topology.RetryPolicy{MaxRetries: 1, Delays: topologytest.Durations(t, "11h"), Jitter: 0.2}
 		}, []string{"delay 11h", "up to 13h12m", "or lower retry.jitter"}},
@@ -87,16 +87,16 @@ func TestSQSSpecRefused(t *testing.T) {
 		}, []string{"up to 2m", "raise retention to 3m"}},
 		"retention, none": {func(s *Spec) {
 			s.Retry = topology.RetryPolicy{MaxRetries: 40, Delays: topologytest.Durations(t, "11h")}
-		}, []string{"no retention that SQS has is long enough"}},
+		}, []string{"even the maximum retention is too short"}},
 		"retention, huge": {func(s *Spec) {
 			s.DeadLetterQueue, s.AllowMessageLoss = "", true
 			s.Retry = topology.RetryPolicy{MaxRetries: math.MaxInt, Delays: topologytest.Durations(t, "11h")}
-		}, []string{"no retention that SQS has is long enough"}},
+		}, []string{"even the maximum retention is too short"}},
 		"FIFO, all in one": {func(s *Spec) {
 			s.FIFO, s.DeadLetterQueue = true, "orders-dlq.fifo"
 			s.Retry = topology.RetryPolicy{MaxRetries: 20, Delays: topologytest.Durations(t, "30m"), Jitter: 0.2}
-		}, []string{"retry.max_retries 20", "one receive", "up to 12h together", "11h59m may be used", "give_up_after"}},
-		"dead-letter retention": {func(s *Spec) { s.DeadLetterRetention = 3 * topology.Day }, []string{`"orders-dlq" keeps messages for 3d`, "for 4d", "first sent", "to 4d or more", "up to 14d"}},
+		}, []string{"retry.max_retries 20", "one receive", "take up to 12h", "11h59m is usable", "give_up_after"}},
+		"dead-letter retention": {func(s *Spec) { s.DeadLetterRetention = 3 * topology.Day }, []string{`"orders-dlq" keeps messages for 3d`, "for 4d", "first send", "to 4d or more", "up to 14d"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -178,13 +178,13 @@ func TestSQSSettingsRefused(t *testing.T) {
 		"size":               {standard(QueueSettings{MaxMessageSize: 1023}), []string{"max_message_size 1023", "1024 to 1048576"}},
 		"size, above":        {standard(QueueSettings{MaxMessageSize: 1048577}), []string{"max_message_size 1048577"}},
 		"encryption":         {standard(QueueSettings{SSE: "rot13"}), []string{`encryption "rot13"`, `"sqs", "kms", "none"`}},
-		"no key":             {standard(QueueSettings{SSE: SSEKMS}), []string{"names no key", "kms_key", `"alias/aws/sqs"`}},
+		"no key":             {standard(QueueSettings{SSE: SSEKMS}), []string{"needs a key", "kms_key", `"alias/aws/sqs"`}},
 		"key":                {standard(QueueSettings{SSE: SSENone, KMSKey: "k"}), []string{`kms_key "k"`, `"none"`}},
 		"reuse":              {standard(QueueSettings{KMSDataKeyReuse: time.Hour}), []string{"kms_data_key_reuse 1h", "without kms_key"}},
 		"reuse, below":       {standard(QueueSettings{KMSKey: "k", KMSDataKeyReuse: 59 * time.Second}), []string{"kms_data_key_reuse 59s", "1m to 1d"}},
 		"reuse, above":       {standard(QueueSettings{KMSKey: "k", KMSDataKeyReuse: topology.Day + time.Second}), []string{"kms_data_key_reuse 1d1s"}},
-		"deduplication":      {standard(QueueSettings{ContentBasedDeduplication: true}), []string{"content_based_deduplication", "only FIFO"}},
-		"scope":              {standard(QueueSettings{DeduplicationScope: ScopeQueue}), []string{"deduplication_scope", "only FIFO"}},
+		"deduplication":      {standard(QueueSettings{ContentBasedDeduplication: true}), []string{"content_based_deduplication", "only on FIFO"}},
+		"scope":              {standard(QueueSettings{DeduplicationScope: ScopeQueue}), []string{"deduplication_scope", "only on FIFO"}},
 		"limit":              {standard(QueueSettings{ThroughputLimit: LimitPerQueue}), []string{"throughput_limit", "fifo = true"}},
 		"fifo, scope":        {fifo(QueueSettings{DeduplicationScope: "x"}), []string{`deduplication_scope "x"`, `"queue", "messageGroup"`}},
 		"fifo, limit":        {fifo(QueueSettings{ThroughputLimit: "x"}), []string{`throughput_limit "x"`, `"perQueue", "perMessageGroupId"`}},
@@ -225,13 +225,13 @@ func TestSQSWarnings(t *testing.T) {
 		"plain":           {func(*Spec) {}, "", nil},
 		"few retries":     {func(s *Spec) { s.Retry.MaxRetries = 2 }, WarnFewReceives, []string{`"orders"`, "received 3 times", "retry.max_retries = 2", "Defer"}},
 		"no retries":      {func(s *Spec) { s.Retry = topology.RetryPolicy{} }, WarnFewReceives, []string{"received 1 times"}},
-		"few, FIFO":       {func(s *Spec) { s.FIFO, s.DeadLetterQueue, s.Retry.MaxRetries = true, "orders-dlq.fifo", 2 }, WarnFewReceives + " " + WarnFIFORedrive, []string{"also one after a crash", `dead_letter_via = "send"`}},
+		"few, FIFO":       {func(s *Spec) { s.FIFO, s.DeadLetterQueue, s.Retry.MaxRetries = true, "orders-dlq.fifo", 2 }, WarnFewReceives + " " + WarnFIFORedrive, []string{"including one after a crash", `dead_letter_via = "send"`}},
 		"nothing to lose": {func(s *Spec) { s.Retry.MaxRetries, s.DeadLetterQueue, s.AllowMessageLoss = 2, "", true }, "", nil},
-		"long waits":      {func(s *Spec) { s.Retry.Delays, s.Retry.Jitter = topologytest.Durations(t, "10m"), 0 }, WarnInFlight, []string{"up to 1h40m", "120000", "From 20 failing messages a second"}},
-		"very long waits": {func(s *Spec) { s.Retry.Delays, s.Retry.Jitter = topologytest.Durations(t, "9h"), 0 }, WarnInFlight, []string{"up to 3d18h", "From 0.4 failing messages"}},
+		"long waits":      {func(s *Spec) { s.Retry.Delays, s.Retry.Jitter = topologytest.Durations(t, "10m"), 0 }, WarnInFlight, []string{"up to 1h40m", "120000", "At 20 or more failing messages per second"}},
+		"very long waits": {func(s *Spec) { s.Retry.Delays, s.Retry.Jitter = topologytest.Durations(t, "9h"), 0 }, WarnInFlight, []string{"up to 3d18h", "At 0.4 or more failing messages"}},
 		"dead soon": {func(s *Spec) {
 			s.Retry.Delays, s.Retry.Jitter, s.DeadLetterRetention = topologytest.Durations(t, "9h"), 0, 4*topology.Day
-		}, WarnInFlight + " " + WarnShortDeadLife, []string{"is there for 6h"}},
+		}, WarnInFlight + " " + WarnShortDeadLife, []string{"stays there for only 6h"}},
 		"dead soon, FIFO": {func(s *Spec) {
 			s.FIFO, s.DeadLetterQueue, s.DeadLetterRetention, s.DeadLetterVia = true, "orders-dlq.fifo", time.Hour, ViaSend
 		}, "", nil},

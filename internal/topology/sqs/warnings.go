@@ -44,8 +44,9 @@ func (s Spec) Warnings(creating bool) []Warning {
 		}
 		out = append(out, Warning{
 			WarnFewReceives, "Every receive counts as a retry",
-			fmt.Sprintf("Topic %q dead-letters a message that was received %d times without success (retry.max_retries = %d). SQS counts every receive, also one after %sa crash, "+
-				"a shutdown that gave the message back, or a visibility timeout that was over before the handler was done: each spends one of them.",
+			fmt.Sprintf("Topic %q dead-letters a message that was received %d times without success (retry.max_retries "+
+				"= %d). SQS counts every receive, including one after %sa crash, a shutdown that released the message, "+
+				"or an expired visibility timeout.",
 				s.Topic, s.Retry.MaxRetries+1, s.Retry.MaxRetries, deferred),
 		})
 	}
@@ -53,8 +54,9 @@ func (s Spec) Warnings(creating bool) []Warning {
 	if life >= float64(longWaits) && s.Retry.MaxRetries > 0 {
 		out = append(out, Warning{
 			WarnInFlight, "Messages that wait for a retry are in flight",
-			fmt.Sprintf("A message of topic %q that always fails waits up to %s in all, and a waiting message counts against the %d messages that SQS lets be in flight in a queue. "+
-				"From %s failing messages a second on, the queue gives out no more messages until some are through.", s.Topic, topology.FormatWait(life), MaxInFlight, rate(life)),
+			fmt.Sprintf("A message of topic %q that always fails waits up to %s in total, "+
+				"and counts toward the SQS quota of %d messages in flight per queue. "+
+				"At %s or more failing messages per second, the queue stops delivering until some finish.", s.Topic, topology.FormatWait(life), MaxInFlight, rate(life)),
 		})
 	}
 	hazard := func(id, summary string, err error) {
@@ -64,22 +66,24 @@ func (s Spec) Warnings(creating bool) []Warning {
 		}
 	}
 	hazard(WarnShortLife, "Retries may outlast the queue's retention", s.validateRetention())
-	hazard(WarnSmallDeadSize, "The dead-letter queue takes smaller messages than the topic", s.validateDeadLetterSize())
+	hazard(WarnSmallDeadSize, "The dead-letter queue accepts smaller messages than the topic", s.validateDeadLetterSize())
 	if err := s.validateDeadLetterRetention(); err != nil {
 		hazard(WarnShortDeadLife, "A dead letter may be deleted as it arrives", err)
 	} else if left, short := timeToInspect(s.DeadLetterRetention, life, s.FIFO); s.DeadLetterQueue != "" && s.DeadLetterRetention > 0 && short {
 		out = append(out, Warning{
 			WarnShortDeadLife, "A dead letter may be deleted soon after it arrives",
-			fmt.Sprintf("The retries of topic %q take up to %s, and its dead-letter queue %q keeps a message for %s from when it was first sent: what used up its retries is there for %s. "+
+			fmt.Sprintf("The retries of topic %q take up to %s, and its dead-letter queue %q keeps a message for %s "+
+				"from the first send. A message that exhausts its retries stays there for only %s. "+
 				"Raise the dead-letter queue's retention (up to %s).", s.Topic, topology.FormatWait(life), s.DeadLetterQueue, topology.FormatDuration(s.DeadLetterRetention),
 				topology.FormatWait(left), topology.FormatDuration(MaxRetention)),
 		})
 	}
 	if s.FIFO && s.MaxReceiveCount() > 1 && s.deadLetterVia() == ViaRedrive {
 		out = append(out, Warning{
-			WarnFIFORedrive, "A message that failed for good may be handled again, out of order",
-			fmt.Sprintf("SQS moves a message of topic %q after %d receives, and on a FIFO queue its retries take one. The consumer that gave it up goes on with its successors, and another process "+
-				"that receives it before it is moved hands it to its handler again. With more than one consuming process, set dead_letter_via = %q.", s.Topic, s.MaxReceiveCount(), ViaSend),
+			WarnFIFORedrive, "A permanently failed message may be handled again, out of order",
+			fmt.Sprintf("SQS dead-letters a message of topic %q after %d receives, "+
+				"but on a FIFO queue all retries use one receive. Another process can receive a failed message and "+
+				"handle it again, after later messages of its group. With more than one consuming process, set dead_letter_via = %q.", s.Topic, s.MaxReceiveCount(), ViaSend),
 		})
 	}
 	return out
