@@ -63,7 +63,7 @@ func TestSQSImport(t *testing.T) {
 	for id, want := range map[string]string{
 		b.name("-dlq"): "is named like the redeliver_sqs_dead_letter_queue of topic",
 		"arn:aws:sqs:eu-west-1:000000000000:" + b.topic:               "names a queue in another region or account",
-		"https://sqs.eu-west-1.amazonaws.com/000000000000/" + b.topic: "elsewhere",
+		"https://sqs.eu-west-1.amazonaws.com/000000000000/" + b.topic: "in another region or account",
 		b.topic + "?nope=1":                          `parameter "nope" is not known`,
 		b.topic + "?convention=acemq":                "acemq",
 		"arn:aws:sns:us-east-1:000000000000:orders":  "is not the ARN of a queue",

@@ -175,7 +175,7 @@ func (cfg Config) client(ctx context.Context, doc topology.Manifest) (*sqs.Clien
 	case cfg.Client != nil:
 		return cfg.Client, nil
 	case cfg.Region != "" && region != "" && cfg.Region != region:
-		return nil, fmt.Errorf("Region is %q, but the manifest's queue %s is in %q: leave Region unset, "+
+		return nil, fmt.Errorf("the configured Region is %q, but the manifest's queue %s is in %q: leave Region unset, "+
 			"or use the manifest of the other region", cfg.Region, doc.WorkQueue.ARN, region)
 	}
 	var settings aws.Config

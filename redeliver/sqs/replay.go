@@ -103,7 +103,7 @@ func targetOf(doc topology.Manifest, o redeliver.ReplayOptions) (sqstransfer.Que
 	case o.Exchange != "":
 		return work, errors.New("there are no exchanges on Amazon SQS; name a queue in RoutingKey")
 	case o.KeepCount:
-		return work, errors.New("Amazon SQS resets the receive count of a moved message: leave KeepCount unset")
+		return work, errors.New("a moved message starts with a new receive count on Amazon SQS: leave KeepCount unset")
 	case o.RoutingKey == "":
 		return work, nil
 	default:
