@@ -38,7 +38,7 @@ func run() int {
 		for {
 			select {
 			case <-hint:
-				fmt.Fprintln(os.Stderr, "redeliver: ending in good order; Ctrl-C again ends at once")
+				fmt.Fprintln(os.Stderr, "redeliver: stopping gracefully; press Ctrl-C again to exit immediately")
 			case <-signals:
 				os.Exit(command.ExitFailed)
 			}

@@ -111,7 +111,7 @@ var controls = regexp.MustCompile(`[\x{7f}-\x{9f}\x{202a}-\x{202e}\x{2066}-\x{20
 // confirm asks a question on the terminal. Where nobody can answer it is an error that says what to do.
 func (a *app) confirm(ctx context.Context, question, otherwise string) (bool, error) {
 	if !isTerminal(a.std.In) {
-		return false, fmt.Errorf("standard input is no terminal, so that nobody can be asked: %s", otherwise)
+		return false, fmt.Errorf("cannot prompt, because stdin is not a terminal: %s", otherwise)
 	}
 	fmt.Fprintf(a.err, "%s [y/N] ", question)
 	answer, err := ops.Await(ctx, func() (string, error) { return bufio.NewReader(a.std.In).ReadString('\n') })

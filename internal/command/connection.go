@@ -50,24 +50,24 @@ func (a *app) connectsRabbitMQ(cmd *cobra.Command) *cobra.Command {
 	env := func(text, attribute string) string {
 		return text + " (or " + config.EnvName(attribute) + ")"
 	}
-	f.StringSliceVar(&c.management, "management-url", nil, env("URLs of RabbitMQ's management API, such as https://host:15671", "endpoints"))
-	f.StringSliceVar(&c.amqp, "amqp-url", nil, env("AMQP addresses of the same broker, such as amqps://host:5671", "amqp_endpoints")+"; "+envAMQPURL+" may have credentials too")
-	f.StringVar(&c.username, "username", "", env("the user", "username")+"; the password comes from "+config.EnvName("password")+", --password-file or a prompt")
-	f.StringVar(&c.passwordFile, "password-file", "", "a file with the password")
-	f.StringVar(&c.tokenFile, "token-file", "", env("a file with an OAuth 2 access token, instead of user and password", "token_file")+"; it is read again for every request")
-	f.StringVar(&c.caCert, "ca-cert", "", env("a file of certificates that may have signed the broker's", "ca_cert"))
-	f.StringVar(&c.clientCert, "client-cert", "", env("a file with a client certificate", "client_cert"))
-	f.StringVar(&c.key, "client-key", "", env("a file with its key", "client_key"))
-	f.BoolVar(&c.insecure, "insecure", false, env("accept any certificate", "insecure"))
+	f.StringSliceVar(&c.management, "management-url", nil, env("RabbitMQ management API URLs, such as https://host:15671", "endpoints"))
+	f.StringSliceVar(&c.amqp, "amqp-url", nil, env("AMQP addresses of the same broker, such as amqps://host:5671", "amqp_endpoints")+"; "+envAMQPURL+" can also contain credentials")
+	f.StringVar(&c.username, "username", "", env("RabbitMQ username", "username")+"; the password comes from "+config.EnvName("password")+", --password-file or a prompt")
+	f.StringVar(&c.passwordFile, "password-file", "", "file that contains the password")
+	f.StringVar(&c.tokenFile, "token-file", "", env("file that contains an OAuth 2 access token, instead of a username and password", "token_file")+"; reread for every request")
+	f.StringVar(&c.caCert, "ca-cert", "", env("CA bundle file (PEM)", "ca_cert"))
+	f.StringVar(&c.clientCert, "client-cert", "", env("client certificate file (PEM)", "client_cert"))
+	f.StringVar(&c.key, "client-key", "", env("client private key file (PEM)", "client_key"))
+	f.BoolVar(&c.insecure, "insecure", false, env("skip TLS certificate verification", "insecure"))
 	return cmd
 }
 
 // reachesSQS adds the flags of Amazon SQS. Credentials come from where the AWS SDK looks for them.
 func (a *app) reachesSQS(cmd *cobra.Command) {
 	c, f := &a.conn, cmd.Flags()
-	f.StringVar(&c.region, "region", "", "the region of Amazon SQS (default: the manifest's); credentials come from where the AWS SDK looks for them")
-	f.StringVar(&c.profile, "profile", "", "a profile of the AWS configuration files (or AWS_PROFILE)")
-	f.StringVar(&c.endpoint, "endpoint", "", "the address of Amazon SQS, where it is an emulator or a VPC endpoint (or AWS_ENDPOINT_URL_SQS)")
+	f.StringVar(&c.region, "region", "", "AWS region (default: from the manifest); the AWS SDK finds the credentials")
+	f.StringVar(&c.profile, "profile", "", "AWS profile (or AWS_PROFILE)")
+	f.StringVar(&c.endpoint, "endpoint", "", "Amazon SQS endpoint URL, for an emulator or a VPC endpoint (or AWS_ENDPOINT_URL_SQS)")
 }
 
 // checkAddresses refuses addresses of a flag that have credentials in them, or another scheme than these.
@@ -76,10 +76,10 @@ func checkAddresses(flag string, addresses []string, schemes ...string) error {
 		u, err := url.Parse(text)
 		switch {
 		case strings.Contains(text, "@"): // which no other part of an address has
-			return usagef("--%s has credentials in it: what is on a command line, every user of the machine can see, and the shell keeps it. "+
-				"Put the user into --username, and the password into %s, --password-file, or type it when asked", flag, config.EnvName("password"))
+			return usagef("--%s contains credentials, which other users can see in the process list and the shell saves in its "+
+				"history. Use --username, and supply the password with %s, --password-file or the prompt", flag, config.EnvName("password"))
 		case err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme):
-			return usagef("--%s %q is no address that begins with %s://: write %s://HOST:PORT", flag, text, strings.Join(schemes, ":// or "), schemes[0])
+			return usagef("--%s %q is not a URL that starts with %s://: write %s://HOST:PORT", flag, text, strings.Join(schemes, ":// or "), schemes[0])
 		}
 	}
 	return nil
@@ -129,7 +129,7 @@ func (a *app) config(ctx context.Context) (cfg rabbitmqadmin.Config, amqpURL str
 	application := &url.URL{}
 	if text := os.Getenv(envAMQPURL); text != "" {
 		if application, err = url.Parse(text); err != nil {
-			return cfg, "", fmt.Errorf("%s is no URL such as amqp://user:password@host:5672; special characters in it are percent-encoded", envAMQPURL)
+			return cfg, "", fmt.Errorf("%s is not a valid URL: write amqp://user:password@host:5672, and percent-encode special characters", envAMQPURL)
 		}
 		if len(cfg.AMQPEndpoints) == 0 {
 			amqpURL = text
@@ -166,7 +166,7 @@ func (a *app) password(ctx context.Context, user string, external bool) (string,
 		return "", nil
 	}
 	if !isTerminal(a.std.In) {
-		return "", fmt.Errorf("there is no password for user %q: set %s, or name a file with --password-file", user, config.EnvName("password"))
+		return "", fmt.Errorf("no password is set for user %q: set %s or --password-file", user, config.EnvName("password"))
 	}
 	terminal := int(a.std.In.Fd())
 	before, err := term.MakeRaw(terminal) // nothing that is typed is shown from before it is asked for
@@ -178,7 +178,7 @@ func (a *app) password(ctx context.Context, user string, external bool) (string,
 			io.Reader
 			io.Writer
 		}{a.std.In, a.err}, "")
-		return prompt.ReadPassword("Password of user " + shown(user) + ": ")
+		return prompt.ReadPassword("Password for user " + shown(user) + ": ")
 	})
 	_ = term.Restore(terminal, before) // a terminal that is gone needs nothing
 	if errors.Is(err, io.EOF) {        // which is what Ctrl-C is while a terminal is asked so
@@ -200,16 +200,16 @@ func amqpBroker(cfg rabbitmqadmin.Config, amqpURL, vhost string) (*amqp.Broker, 
 	}
 	if amqpURL == "" {
 		if len(cfg.AMQPEndpoints) == 0 {
-			return nil, fmt.Errorf("messages are read and moved over AMQP, and no address is known: set --amqp-url, %s or %s", config.EnvName("amqp_endpoints"), envAMQPURL)
+			return nil, fmt.Errorf("this command needs AMQP, but no AMQP address is set: set --amqp-url, %s or %s", config.EnvName("amqp_endpoints"), envAMQPURL)
 		}
 		if made.SASL == nil {
-			return nil, fmt.Errorf("no user is named: set --username, %s, a token, or %s with credentials in it", config.EnvName("username"), envAMQPURL)
+			return nil, fmt.Errorf("no username is set: set --username, %s, a token, or %s with credentials", config.EnvName("username"), envAMQPURL)
 		}
 		made.URL = cfg.AMQPEndpoints[0]
 		for _, other := range cfg.AMQPEndpoints[1:] {
 			u, err := url.Parse(other)
 			if err != nil || u.Host == "" {
-				return nil, errors.New("an AMQP address is no URL such as amqp://host:5672")
+				return nil, errors.New("an AMQP address is not a valid URL: write amqp://host:5672")
 			}
 			made.Addresses = append(made.Addresses, u.Host)
 		}
@@ -220,7 +220,7 @@ func amqpBroker(cfg rabbitmqadmin.Config, amqpURL, vhost string) (*amqp.Broker, 
 	}
 	broker, err := amqp.NewBroker(made)
 	if err != nil {
-		return nil, fmt.Errorf("the AMQP address: %w", err)
+		return nil, fmt.Errorf("invalid AMQP address: %w", err)
 	}
 	return broker, nil
 }

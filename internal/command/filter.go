@@ -6,32 +6,41 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 )
 
-const filterHelp = `Filters: all that are given have to match. --filter NAME=VALUE compares a header; --reason is why the message was set aside (rejected,
-delivery_limit, expired, maxlen, on Amazon SQS max_receives, or the error that a consumer wrote down), or a part of it; --older-than and
---newer-than compare when it was set aside (where only SQS moved it, when it was sent), and a message of which that is not known matches
-neither. --where is an expression (https://expr-lang.org) over
+const filterHelp = `A message must match every filter that you set:
 
-    body      the decoded JSON, else the text (nil where it is neither)
+    --filter NAME=VALUE  compares a header.
+    --reason TEXT        matches all or part of the reason why it was dead-lettered or parked:
+                         rejected, delivery_limit, expired, maxlen, max_receives (Amazon SQS),
+                         or the error that a consumer recorded.
+    --older-than AGE,    compare the time since it was dead-lettered or parked, or since it was
+    --newer-than AGE     sent if SQS moved it. If that time is unknown, neither matches.
+    --where EXPRESSION   evaluates an expression (https://expr-lang.org).
+
+An expression can use these variables:
+
+    body      the decoded JSON, otherwise the text, otherwise nil
     headers   the headers by name
-    attempts  how often it was handled, as far as its headers say
-    age       how long ago it was set aside, 0 where that is not known: age > duration("1h")
+    attempts  the number of attempts, according to the headers
+    age       the time since it was dead-lettered or parked, or 0 if unknown: age > duration("1h")
     id, message_type, content_type, reason, error, queue, exchange, routing_key
 
-A message that it cannot be evaluated on, such as body.amount > 100 where the body is a text or has no amount, counts as not wanted; how many
-there are is said, and the exit code is then 1: write type(body) == "map" && (body.amount ?? 0) > 100. More than 3 seconds on one message end
-the command.`
+If the expression fails on a message, that message is skipped and counted, and the exit code is 1.
+The command stops if the expression takes more than 3 seconds on one message. For example,
+body.amount > 100 fails if the body is text or has no amount. Write this instead:
+
+    type(body) == "map" && (body.amount ?? 0) > 100`
 
 func addFilters(cmd *cobra.Command, f *ops.Filters) {
-	cmd.Flags().StringArrayVar(&f.Headers, "filter", nil, "only messages with this header, NAME=VALUE (may be given more than once)")
-	cmd.Flags().StringVar(&f.Reason, "reason", "", "only messages that were set aside for this reason")
-	cmd.Flags().StringVar(&f.OlderThan, "older-than", "", "only messages that were set aside longer ago, such as 30m or 2d")
-	cmd.Flags().StringVar(&f.NewerThan, "newer-than", "", "only messages that were set aside since")
-	cmd.Flags().StringVar(&f.Where, "where", "", `only messages that an expression is true of, such as 'body.amount > 100'`)
+	cmd.Flags().StringArrayVar(&f.Headers, "filter", nil, "only messages with this header, as NAME=VALUE; repeatable")
+	cmd.Flags().StringVar(&f.Reason, "reason", "", "only messages dead-lettered or parked for this reason")
+	cmd.Flags().StringVar(&f.OlderThan, "older-than", "", "only messages dead-lettered or parked more than this long ago, such as 30m or 2d")
+	cmd.Flags().StringVar(&f.NewerThan, "newer-than", "", "only messages dead-lettered or parked less than this long ago")
+	cmd.Flags().StringVar(&f.Where, "where", "", "only messages that match this expression, such as 'body.amount > 100'")
 }
 
 // sayMisfits says on how many messages the expression could not be evaluated: it may have a mistake in it.
 func (a *app) sayMisfits(v ops.MisfitView) {
 	if v.Failed > 0 && !a.json() {
-		a.say("--where could not be evaluated on %s, which %s as not wanted; the first: %s", ops.MessageCount(v.Failed), ops.Plural(v.Failed, "counts", "count"), shown(v.Error))
+		a.say("--where could not be evaluated on %s, which %s as not matching; first error: %s", ops.MessageCount(v.Failed), ops.Plural(v.Failed, "counts", "count"), shown(v.Error))
 	}
 }

@@ -23,17 +23,18 @@ var graphFormats = []string{formatMermaid, formatDOT, formatSVG}
 func (a *app) graphCommand() *cobra.Command {
 	var format string
 	cmd := &cobra.Command{
-		Use: "graph MANIFEST...", Short: "Draw topics: Mermaid, DOT or SVG",
-		Long: `Graph draws what manifests describe, without a broker: exchanges, queues with their arguments and delays, the ways that messages take,
-and the permissions that publishers and consumers need. Several manifests make one picture.
+		Use: "graph MANIFEST...", Short: "Draw a topology diagram as Mermaid, DOT or SVG",
+		Long: `Graph draws the exchanges, queues, arguments, delays and message routes in a manifest, and the
+permissions that publishers and consumers need. Several manifests produce one diagram. It does not
+connect to a broker.
 
-Mermaid is what Markdown pages show, DOT is the language of Graphviz, and SVG is drawn here, without a program to install.`,
+Use Mermaid for Markdown pages and DOT for Graphviz. SVG output needs no other program.`,
 		Example: `  redeliver graph orders.json
   redeliver graph --format svg orders.json >orders.svg`,
 		Args: manifestArgs(1, 0),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains(graphFormats, format) {
-				return usagef("--format %q is none of %s", format, strings.Join(graphFormats, ", "))
+				return usagef("--format %q is not valid: use one of %s", format, strings.Join(graphFormats, ", "))
 			}
 			manifests, err := a.manifests(cmd.Context(), args)
 			if err != nil {
@@ -50,7 +51,7 @@ Mermaid is what Markdown pages show, DOT is the language of Graphviz, and SVG is
 			return nil
 		},
 	}
-	cmd.Flags().StringVarP(&format, "format", "f", formatMermaid, strings.Join(graphFormats, ", "))
+	cmd.Flags().StringVarP(&format, "format", "f", formatMermaid, "diagram format: "+strings.Join(graphFormats, ", "))
 	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions(graphFormats, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }

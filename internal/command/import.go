@@ -54,7 +54,7 @@ The exit code is 1 if no queue can be imported.`,
 			case f.sqs:
 				return a.printConfig(sqs.Write(cmd.Context(), a.brokers.SQS, f.Options))
 			case f.Prefix != "":
-				return usagef("--name-prefix is for Amazon SQS, which has no vhosts")
+				return usagef("--name-prefix works only with --sqs")
 			case f.file == "":
 				return a.printConfig(rabbitmq.Write(cmd.Context(), a.brokers.RabbitMQ, f.vhost, f.Options))
 			}
@@ -96,7 +96,7 @@ func (a *app) printConfig(f *importconfig.File, err error) error {
 			if s.VHost != "" {
 				where = fmt.Sprintf(" in vhost %q", s.VHost)
 			}
-			notes = append(notes, fmt.Sprintf("queue %q%s is left out: %s", s.Queue, where, s.Reason))
+			notes = append(notes, fmt.Sprintf("queue %q%s is skipped: %s", s.Queue, where, s.Reason))
 		}
 		for i, note := range notes {
 			if i == 0 {

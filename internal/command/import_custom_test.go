@@ -47,7 +47,7 @@ func TestImportConfigOfAFile(t *testing.T) {
 		"queues": [{"name": "a", "vhost": "x"}, {"name": "a", "vhost": "y"}, {"name": "b", "vhost": "y", "auto_delete": true}],
 		"bindings": [{"vhost": "x", "source": "amq.topic", "destination": "gone", "destination_type": "queue"}]}`,
 		"import-config", "--definitions", "-").exits(0).
-		says(`"x/a?convention=custom"`, `"y/a?convention=custom"`, `queue "b" in vhost "y" is left out`, `"gone"`, "2 of 3 queues").lacks("ann", "s3cret")
+		says(`"x/a?convention=custom"`, `"y/a?convention=custom"`, `queue "b" in vhost "y" is skipped`, `"gone"`, "2 of 3 queues").lacks("ann", "s3cret")
 	b.run("import-config", "--definitions", "estate.json", "--sqs").exits(2)
 	b.run("import-config", "--definitions", "missing.json").exits(2).says("missing.json")
 }
@@ -75,7 +75,7 @@ func TestImportConfigOfAnEstate(t *testing.T) {
 	b.request(http.MethodDelete, "policies", "dead%20letters", nil)
 	b.run("verify", "pol.two.json").exits(1).says("no dead-letter exchange")
 	b.request(http.MethodDelete, "exchanges", "again", nil)
-	b.run("verify", "mail.json").exits(1).says("leads to no queue")
+	b.run("verify", "mail.json").exits(1).says("routes to no queue")
 }
 
 // TestReplayKeepsTheRoute: a replay by the queue's name changes the routing key, by which this queue dead-letters.

@@ -139,9 +139,9 @@ func TestImportConfigSQSOfAnAccount(t *testing.T) {
 func TestImportConfigSQSDenied(t *testing.T) {
 	b := setupSQS(t, sqstest.Local(t))
 	denying := func(action, of string) string { return "--endpoint=" + denied(t, b.service.Endpoint(), action, of) }
-	r := b.found(denying("GetQueueAttributes", "-parked")).exits(0).says("may not read", b.m.Parked.Name, "sqs:GetQueueAttributes", "1 topic in", "2 of 3 queues").lacks("redeliver_sqs_parked_queue")
+	r := b.found(denying("GetQueueAttributes", "-parked")).exits(0).says("cannot read", b.m.Parked.Name, "sqs:GetQueueAttributes", "1 topic in", "2 of 3 queues").lacks("redeliver_sqs_parked_queue")
 	b.imports(2, r.out)
-	r = b.found(denying("ListQueueTags", "-dlq")).exits(0).says("may not read", b.m.DeadLetter.Name, "sqs:ListQueueTags").lacks("redeliver_sqs_dead_letter_queue")
+	r = b.found(denying("ListQueueTags", "-dlq")).exits(0).says("cannot read", b.m.DeadLetter.Name, "sqs:ListQueueTags").lacks("redeliver_sqs_dead_letter_queue")
 	b.imports(2, r.out)
 	b.found(denying("ListQueues", "")).exits(2).says("listing the queues of region us-east-1", "AccessDenied", "the credentials lack sqs:ListQueues").lacks("Terraform")
 }
@@ -172,6 +172,6 @@ func TestImportConfigSQSOfNothing(t *testing.T) {
 	b.run("import-config", "--sqs").exits(2).says("--region", "AWS_REGION")
 	b.run("import-config", "--sqs", "--vhost", "/").exits(2).says("--vhost", "--sqs", "--help")
 	b.run("import-config", "--vhost", "/", "--name-prefix", "x").exits(2).says("--name-prefix")
-	b.found("--convention", "acemq").exits(2).says("no dots")
+	b.found("--convention", "acemq").exits(2).says("contain dots")
 	b.found("--endpoint", "http://127.0.0.1:1").exits(2).says("listing the queues", "connection refused", "--endpoint")
 }

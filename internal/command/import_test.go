@@ -139,7 +139,7 @@ func TestImportConfigOfAVHost(t *testing.T) {
 		t.Errorf("%s\n%s", out, r.out)
 	}
 	b.run("import-config", "--vhost", b.vhost, "--convention", "acemq").exits(0).
-		says("1 topic in vhost", "6 of 23 queues", `queue "mails" is left out: it follows none of the chosen conventions`)
+		says("1 topic in vhost", "6 of 23 queues", `queue "mails" is skipped: it follows none of the chosen conventions`)
 }
 
 // TestImportConfigOfPolicies: settings that are in a policy of the queue's own stay there.
@@ -194,12 +194,12 @@ func TestImportConfigOfDrift(t *testing.T) {
 	b.run("import-config", "--vhost", b.vhost).exits(0).says("13 of 13 queues")
 	r := b.run("import-config", "--vhost", b.vhost, "--convention", "redeliver,rabbitkit").exits(0).says("2 topics in vhost").lacks("x-max-length")
 	for _, want := range []string{
-		`topic "orders": hold queue "orders-hold-30s" is left out of the ladder, because it is not as the convention has it: x-message-ttl: want 30000, live 45000`,
-		`hold queue "orders-hold-60s" is left out of the ladder, because it is not as the convention has it: x-dead-letter-routing-key: want "orders", live "elsewhere"`,
-		`hold queue "orders-hold-90s" is left out of the ladder, because it is not as the convention has it: x-message-ttl: want 90000, live absent`,
-		`hold queue "mails.retry.2" is left out of the ladder, because it is not as the convention has it: x-dead-letter-routing-key: want "mails", live "orders"`,
+		`topic "orders": hold queue "orders-hold-30s" is omitted from the ladder, because it differs from the convention: x-message-ttl: want 30000, live 45000`,
+		`hold queue "orders-hold-60s" is omitted from the ladder, because it differs from the convention: x-dead-letter-routing-key: want "orders", live "elsewhere"`,
+		`hold queue "orders-hold-90s" is omitted from the ladder, because it differs from the convention: x-message-ttl: want 90000, live absent`,
+		`hold queue "mails.retry.2" is omitted from the ladder, because it differs from the convention: x-dead-letter-routing-key: want "mails", live "orders"`,
 		`x-message-ttl: want the delay in milliseconds, live absent`,
-		`topic "mails": hold queues that a gap in the ladder leaves out: mails.retry.3`,
+		`topic "mails": these hold queues are skipped because the ladder has a gap: mails.retry.3`,
 	} {
 		if !strings.Contains(r.out, "# ") || !strings.Contains(r.out, want) || !strings.Contains(r.err, want) {
 			t.Errorf("%q is not said twice:\n%s\n%s", want, r.out, r.err)
@@ -216,7 +216,7 @@ func TestImportConfigOfNothing(t *testing.T) {
 	if _, err := ch.QueueDeclare("alone", true, false, false, false, nil); err != nil {
 		t.Fatal(err)
 	}
-	b.run("import-config", "--vhost", b.vhost, "--convention", "shove").exits(1).says("no topic was recognised", `queue "alone" is left out`)
+	b.run("import-config", "--vhost", b.vhost, "--convention", "shove").exits(1).says("no topic was recognised", `queue "alone" is skipped`)
 	b.run("import-config", "--vhost", "no-such-vhost").exits(2)
 	b.run("import-config").exits(2).says("vhost")
 	b.run("import-config", "--vhost", b.vhost, "--convention", "none").exits(2)

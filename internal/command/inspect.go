@@ -28,18 +28,27 @@ func (a *app) inspectCommand(s failedQueue) *cobra.Command {
 	var limit int
 	var full, acceptLoss, others bool
 	cmd := &cobra.Command{
-		Use: "inspect MANIFEST", Short: "Show the messages of the " + s.noun,
-		Long: "Inspect shows messages and leaves them where they are, in their order: why each was set aside, when, after how many attempts, where it failed,\n" +
-			"its headers and its body. AMQP cannot look at a message without taking it, so that nobody else sees the messages while they are looked at;\n" +
-			"what the broker cannot promise (a look that counts as a delivery, an order that may change) is said below them. Where a look could lose a\n" +
-			"message it is refused: so it is of RabbitMQ where the management API, which alone knows, cannot be asked about the queue. Amazon SQS has no other way either: messages are received and given back, and nobody else receives them meanwhile, for\n" +
-			"five minutes at most where this command is killed.\n\n" + filterHelp,
-		Example: fmt.Sprintf("  redeliver %[1]s inspect orders.json\n  redeliver %[1]s inspect orders.json --reason delivery_limit --older-than 1h --full\n"+
-			"  redeliver %[1]s inspect orders.json --where 'body.customer == \"c-17\" && attempts > 3' --output json", s.use),
+		Use: "inspect MANIFEST", Short: "Show the messages in the " + s.noun,
+		Long: `Inspect shows messages and leaves them in the queue. For each message it prints why, when and where
+it failed, the number of attempts, the headers and the body.
+
+Neither broker has a peek operation, so inspect receives the messages and then requeues them. Other
+consumers cannot receive them in the meantime. On Amazon SQS, they stay invisible for up to five
+minutes if the command is killed. Notes below the result report side effects, such as a higher
+delivery count or a changed order.
+
+Inspect refuses to run if requeueing could lose a message, unless you pass --accept-loss. On
+RabbitMQ, it needs the management API to check the delivery limit.
+
+` + filterHelp,
+		Example: fmt.Sprintf("  redeliver %[1]s inspect orders.json\n"+
+			"  redeliver %[1]s inspect orders.json --reason delivery_limit --older-than 1h --full\n"+
+			"  redeliver %[1]s inspect orders.json \\\n"+
+			"    --where 'body.customer == \"c-17\" && attempts > 3' --output json", s.use),
 		Args: manifestArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if limit < 0 {
-				return usagef("--limit %d: it is not negative; 0 is all", limit)
+				return usagef("--limit %d is negative: use a positive number, or 0 for all messages", limit)
 			}
 			m, q, topic, err := a.open(cmd.Context(), s, args[0])
 			if err != nil {
@@ -68,8 +77,8 @@ func (a *app) inspectCommand(s failedQueue) *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().IntVar(&limit, "limit", defaultInspected, "how many messages are shown at most; 0 is all")
-	cmd.Flags().BoolVar(&full, "full", false, fmt.Sprintf("show whole bodies, and not only the first %d bytes", ops.BodyShown))
+	cmd.Flags().IntVar(&limit, "limit", defaultInspected, "maximum number of messages to show; 0 shows all")
+	cmd.Flags().BoolVar(&full, "full", false, fmt.Sprintf("show whole bodies instead of the first %d bytes", ops.BodyShown))
 	addAcceptLoss(cmd, &acceptLoss)
 	addOtherTopics(cmd, &others)
 	addFilters(cmd, &filters)
@@ -77,18 +86,18 @@ func (a *app) inspectCommand(s failedQueue) *cobra.Command {
 }
 
 func addAcceptLoss(cmd *cobra.Command, accept *bool) {
-	cmd.Flags().BoolVar(accept, "accept-loss", false, "go on even where the broker may drop a message that was delivered too often, or where nobody can be asked whether it does")
+	cmd.Flags().BoolVar(accept, "accept-loss", false, "continue even if the broker may drop messages, or if the delivery limit cannot be checked")
 }
 
 func addOtherTopics(cmd *cobra.Command, others *bool) {
-	cmd.Flags().BoolVar(others, "other-topics", false, "include messages that failed in queues of other topics, which share this one")
+	cmd.Flags().BoolVar(others, "other-topics", false, "include messages from other topics that share this queue")
 }
 
 func (a *app) printMessages(m topology.Manifest, v ops.PeekView, got ops.Peeked, full bool) error {
 	if a.json() {
 		return a.printJSON(v)
 	}
-	a.printf("queue %s of topic %s %s: %s, %d looked at, %d shown\n", a.styled(bold, shown(v.Queue)), shown(m.Topic), shown(brokers.All.Location(m)), ops.MessageCount(v.Found), v.Scanned, len(v.Messages))
+	a.printf("queue %s of topic %s %s: %s, %d scanned, %d shown\n", a.styled(bold, shown(v.Queue)), shown(m.Topic), shown(brokers.All.Location(m)), ops.MessageCount(v.Found), v.Scanned, len(v.Messages))
 	for i := range v.Messages {
 		a.printMessage(i+1, &v.Messages[i], got.Messages[i].Body, full)
 	}
@@ -123,7 +132,7 @@ func (a *app) printMessage(n int, v *ops.MessageView, body []byte, full bool) {
 	}
 	line("failed in", v.OriginalQueue)
 	if v.OriginalExchange != "" || v.OriginalRoutingKey != "" {
-		line("came by", fmt.Sprintf("exchange %q, routing key %q", v.OriginalExchange, v.OriginalRoutingKey))
+		line("published to", fmt.Sprintf("exchange %q, routing key %q", v.OriginalExchange, v.OriginalRoutingKey))
 	}
 	line("group", v.Group)
 	at := func(name string, t *time.Time) {
@@ -131,9 +140,9 @@ func (a *app) printMessage(n int, v *ops.MessageView, body []byte, full bool) {
 			line(name, t.Format(time.RFC3339)+" ("+age(*t)+" ago)")
 		}
 	}
-	at("set aside", v.SetAsideAt)
+	at("failed at", v.SetAsideAt)
 	at("first seen", v.FirstSeen)
-	at("made", v.Timestamp)
+	at("timestamp", v.Timestamp)
 	line("type", v.Type)
 	line("correlation", v.CorrelationID)
 	line("app", v.AppID)

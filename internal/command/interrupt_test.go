@@ -99,7 +99,7 @@ func TestInterruptedReplay(t *testing.T) {
 		return cmd, out.String()
 	}
 	cmd, out := replay(1000, os.Interrupt)
-	if code := cmd.ProcessState.ExitCode(); code != 2 || !strings.Contains(out, "interrupted") || !strings.Contains(out, "nothing is lost") {
+	if code := cmd.ProcessState.ExitCode(); code != 2 || !strings.Contains(out, "interrupted") || !strings.Contains(out, "no messages were lost") {
 		t.Errorf("after Ctrl-C: exit code %d, %s", code, out)
 	}
 	// Nothing was on its way any more: what is not here is there.

@@ -76,11 +76,11 @@ func (a *app) printManifest(m topology.Manifest) {
 	if m.Retry.GiveUpAfter > 0 {
 		line("give up after", m.Retry.GiveUpAfter.String())
 	}
-	line("failed for good", map[topology.FinalMode]string{topology.FinalBroker: "rejected", topology.FinalPublish: "published to the dead-letter queue"}[m.Final])
+	line("final failure", map[topology.FinalMode]string{topology.FinalBroker: "rejected", topology.FinalPublish: "published to the dead-letter queue"}[m.Final])
 	line("unreadable", map[topology.ParkMode]string{topology.ParkReject: "rejected", topology.ParkPublish: "published to the parked queue"}[m.Park])
 	line("fingerprint", m.Fingerprint)
 	a.printf("%s\n", about.render(a))
-	t := table{indent: "  ", head: []string{"KIND", "NAME", "WHAT"}}
+	t := table{indent: "  ", head: []string{"KIND", "NAME", "DETAILS"}}
 	objects := rmqtopology.ObjectsOf(m)
 	if len(objects.Queues) == 0 { // they have attributes, and no arguments
 		for _, q := range ops.QueuesOf(m) {
@@ -352,7 +352,7 @@ func union(a, b map[string]string) map[string]string {
 
 func (a *app) printChanges(changes []change) {
 	if len(changes) == 0 {
-		a.printf("the manifests say the same\n")
+		a.printf("the manifests are equivalent\n")
 		return
 	}
 	for _, c := range changes {

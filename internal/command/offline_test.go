@@ -47,7 +47,7 @@ func TestManifest(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.write("after.json", after.Encode())
-	b.run("manifest", "diff", "orders.json", "orders.json").exits(0).says("the manifests say the same")
+	b.run("manifest", "diff", "orders.json", "orders.json").exits(0).says("the manifests are equivalent")
 	b.golden("manifest_diff", b.run("manifest", "diff", "orders.json", "after.json").exits(1))
 	b.run("manifest", "diff", "-o", "json", "orders.json", "after.json").exits(1).says(`"what": "redeploy"`, `"new": "stop_first"`)
 }
@@ -67,9 +67,9 @@ func TestPlanSchedule(t *testing.T) {
 	b.golden("schedule_exponential", b.run("plan-schedule", "--exponential", "1s,1m", "--max-retries", "8").exits(0))
 	b.golden("schedule_broker_delayed", b.run("plan-schedule", "--strategy", "broker_delayed", "--delay-min", "5s", "--delay-max", "12s", "--max-retries", "4").exits(0))
 	b.run("plan-schedule", "--max-retries", "0").exits(0).says("no retries")
-	b.run("plan-schedule", "orders.json", "--delays", "5s").exits(2).says("--delays and a manifest both say the policy")
+	b.run("plan-schedule", "orders.json", "--delays", "5s").exits(2).says("--delays cannot be combined with a manifest")
 	b.run("plan-schedule", "--delays", "often").exits(2).says(`"often"`)
-	b.run("plan-schedule", "--delays", "5h").exits(2).says("the policy:")
+	b.run("plan-schedule", "--delays", "5h").exits(2).says("invalid retry policy:")
 }
 
 func TestGraph(t *testing.T) {
@@ -93,7 +93,7 @@ func TestCommandLine(t *testing.T) {
 	b.manifest(b.spec())
 	b.run("version").exits(0).says("redeliver dev (go")
 	b.run().exits(0).says("Usage:", "import-config")
-	b.run("verify").exits(2).says("no manifest is named", "See: redeliver verify --help")
+	b.run("verify").exits(2).says("no manifest was given", "See: redeliver verify --help")
 	b.run("dlq", "look").exits(2).says(`"look"`)
 	b.run("nonsense").exits(2).says(`"nonsense"`)
 	b.run("verify", "--no-such-flag").exits(2).says("--no-such-flag")
@@ -199,9 +199,9 @@ func TestSecrets(t *testing.T) {
 	b.manifest(b.spec())
 	const secret = "hunter2"
 	for _, flag := range []string{"--management-url=http://me:" + secret + "@localhost:1", "--amqp-url=amqp://me:" + secret + "@localhost:1"} {
-		b.run("verify", flag, "orders.json").exits(2).says("every user of the machine can see", config.EnvName("password")).lacks(secret)
+		b.run("verify", flag, "orders.json").exits(2).says("other users can see in the process list", config.EnvName("password")).lacks(secret)
 	}
-	b.run("verify", "--management-url=http://localhost:1", "--username=me", "orders.json").exits(2).says(`no password for user "me"`, "--password-file")
+	b.run("verify", "--management-url=http://localhost:1", "--username=me", "orders.json").exits(2).says(`no password is set for user "me"`, "--password-file")
 	b.run("dlq", "inspect", "orders.json").exits(2).says("--amqp-url")
 	b.write("password", []byte(secret+"\n"))
 	b.setenv("max_retries", "0")

@@ -19,15 +19,18 @@ func (a *app) permissionsCommand() *cobra.Command {
 		roles[i] = string(r)
 	}
 	cmd := &cobra.Command{
-		Use: "permissions --role ROLE MANIFEST...", Short: "Say the least permissions that a role needs on topics",
-		Long: `Permissions computes the three regular expressions of RabbitMQ's permissions, anchored and escaped, for who consumes a topic, publishes
-to it, or operates it, and the command that grants them; of a topic on Amazon SQS, the IAM policy. It asks no broker.`,
+		Use: "permissions --role ROLE MANIFEST...", Short: "Print the minimum permissions that a role needs",
+		Long: `Permissions prints the minimum permissions that a consumer, publisher or operator needs on a topic.
+It does not connect to a broker.
+
+For RabbitMQ, it prints the configure, write and read patterns, anchored and escaped, and the
+command that grants them. For Amazon SQS, it prints an IAM policy.`,
 		Example: `  redeliver permissions --role consumer orders.json
   redeliver permissions --role operator --user oncall orders.json`,
 		Args: manifestArgs(1, 0),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains(roles, role) {
-				return usagef("--role %q is none of %s", role, strings.Join(roles, ", "))
+				return usagef("--role %q is not valid: use one of %s", role, strings.Join(roles, ", "))
 			}
 			manifests, err := a.manifests(cmd.Context(), args)
 			if err != nil {
@@ -51,8 +54,8 @@ to it, or operates it, and the command that grants them; of a topic on Amazon SQ
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&role, "role", "", strings.Join(roles, ", "))
-	cmd.Flags().StringVar(&user, "user", "USER", "the user's name in the command that is printed")
+	cmd.Flags().StringVar(&role, "role", "", "role to print permissions for: "+strings.Join(roles, ", "))
+	cmd.Flags().StringVar(&user, "user", "USER", "username for the printed rabbitmqctl command")
 	_ = cmd.MarkFlagRequired("role")
 	_ = cmd.RegisterFlagCompletionFunc("role", cobra.FixedCompletions(roles, cobra.ShellCompDirectiveNoFileComp))
 	return cmd

@@ -67,7 +67,7 @@ func failures(r transfer.Report) string {
 	if r.Failed+r.Doubtful == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (%s failed, %s doubtful)", ops.Count(r.Failed), ops.Count(r.Doubtful))
+	return fmt.Sprintf(" (%s failed, %s unconfirmed)", ops.Count(r.Failed), ops.Count(r.Doubtful))
 }
 
 // end takes the bar away.

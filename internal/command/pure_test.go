@@ -25,7 +25,7 @@ func TestFit(t *testing.T) {
 		width, height int
 	}{
 		{"one\ntwo\n", "one\ntwo\n", 80, 3},
-		{"one\ntwo\nthree\n", "one\n… 2 more lines: the terminal is too low\n", 80, 3},
+		{"one\ntwo\nthree\n", "one\n… 2 more lines: enlarge the terminal\n", 80, 3},
 		{"one\ntwo\nthree\n", "… 3 more…\n", 9, 1},
 		{"├─ 5s  ▇▇▇\n", "├─ 5s  ▇▇▇\n", 10, 3},
 		{"├─ 5s  ▇▇▇\n", "├─ 5s  ▇…\n", 9, 3},

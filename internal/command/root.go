@@ -25,7 +25,7 @@ const (
 )
 
 // ErrInterrupted is why a command ended that was told to.
-var ErrInterrupted = errors.New("Ctrl-C, or a signal to end")
+var ErrInterrupted = errors.New("interrupted by Ctrl-C or a signal")
 
 // errFindings ends a command that has printed what is not as it should be.
 var errFindings = errors.New("findings")
@@ -38,7 +38,7 @@ func Run(ctx context.Context, version string, args []string, std Streams) int {
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
 	if lost := a.unwritten.err; lost != nil && (err == nil || errors.Is(err, errFindings)) {
-		err = fmt.Errorf("the result cannot be written: %w", lost)
+		err = fmt.Errorf("cannot write the result: %w", lost)
 	}
 	switch {
 	case err == nil:
@@ -89,21 +89,33 @@ func usagef(format string, args ...any) error { return ops.Invalidf(format, args
 // Root is the command line, for its documentation.
 func Root() *cobra.Command { return newApp("", Streams{}).root() }
 
-const rootLong = `redeliver shows and repairs what stands behind a topic's retries: its work queue, hold queues, dead-letter
-queue and parked queue. It reads the manifest that Terraform computes (terraform output -raw orders_manifest) and asks the live broker.
+// helpWidth is the number of columns that all help fits in.
+const helpWidth = 100
 
-Exit codes: 0 fine, 1 findings (something is not as it should be), 2 it could not be done, and standard error says why. With --output json
-its last line is then an object, {"error": TEXT, "exit_code": 2}, with "help": COMMAND where the command line is wrong.
+const rootLong = `redeliver inspects and repairs a topic's retry topology: its work queue, hold queues, dead-letter
+queue and parked queue. It reads the topic's manifest from Terraform and queries the broker.
 
-Connections are configured by flags or by the provider's environment variables, REDELIVER_RABBITMQ_ENDPOINTS and so on; those for HTTP
-headers, a proxy, timeouts, retries, tokens and the SASL mechanism have no flag. For Amazon SQS they are those of the AWS SDK: its
-environment variables (AWS_PROFILE, AWS_ACCESS_KEY_ID and so on), its files, or the role of the machine; the region is the manifest's.
-Secrets come from the environment, from files or from
-a prompt, never from the command line. NO_COLOR turns colours off, which are used on terminals only.`
+Configure RabbitMQ connections with flags or with the provider's environment variables, such as
+REDELIVER_RABBITMQ_ENDPOINTS. HTTP headers, the proxy, timeouts, retries, tokens and the SASL
+mechanism have environment variables only. Amazon SQS uses the AWS SDK's configuration: environment
+variables (such as AWS_PROFILE or AWS_ACCESS_KEY_ID), shared files or the machine's IAM role. The
+region defaults to the one in the manifest.
+
+Secrets come from the environment, a file or a prompt, never from the command line. Output is
+coloured only on a terminal; set NO_COLOR to turn colours off.
+
+Exit codes:
+
+    0  Success.
+    1  The command ran and found problems.
+    2  The command failed, and stderr has the reason.
+
+With --output json, the last stderr line of a failed command is {"error": TEXT, "exit_code": 2}. A
+usage error adds "help": COMMAND.`
 
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
-		Use: "redeliver", Short: "Look after topics, their retries and their dead letters", Long: rootLong,
+		Use: "redeliver", Short: "Inspect and repair retry topology and dead-letter queues", Long: rootLong,
 		Example: `  terraform output -raw orders_manifest >orders.json
   redeliver verify orders.json
   redeliver status --watch orders.json
@@ -112,7 +124,7 @@ func (a *app) root() *cobra.Command {
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: false},
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if !slices.Contains(outputs, a.output) {
-				return usagef("--output %q is neither of %s", a.output, strings.Join(outputs, ", "))
+				return usagef("--output %q is not valid: use one of %s", a.output, strings.Join(outputs, ", "))
 			}
 			err := cmd.ValidateRequiredFlags()
 			a.understood = err == nil
@@ -120,11 +132,12 @@ func (a *app) root() *cobra.Command {
 			return err
 		},
 	}
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", helpWidth)))
 	root.SetIn(a.std.In)
 	root.SetOut(a.out)
 	root.SetErr(a.err)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usagef("%w", err) })
-	root.PersistentFlags().StringVarP(&a.output, "output", "o", outputTable, "what to print: "+strings.Join(outputs, " or "))
+	root.PersistentFlags().StringVarP(&a.output, "output", "o", outputTable, "output format: "+strings.Join(outputs, " or "))
 	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(outputs, cobra.ShellCompDirectiveNoFileComp))
 	root.AddCommand(
 		a.auditCommand(), a.verifyCommand(), a.statusCommand(), a.failedQueueCommand(deadLetters), a.failedQueueCommand(parked), a.graphCommand(), a.manifestCommand(),
@@ -139,9 +152,9 @@ func manifestArgs(least, most int) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		switch {
 		case len(args) < least:
-			return usagef("no manifest is named: give the file that has the topic's manifest, or - for standard input")
+			return usagef("no manifest was given: pass a manifest file, or - for standard input")
 		case most > 0 && len(args) > most:
-			return usagef("%d arguments are given and at most %d are expected", len(args), most)
+			return usagef("too many arguments: got %d, expected at most %d", len(args), most)
 		}
 		return nil
 	}
@@ -149,7 +162,7 @@ func manifestArgs(least, most int) cobra.PositionalArgs {
 
 func (a *app) versionCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "version", Short: "Say which version this is", Example: "  redeliver version", Args: cobra.NoArgs,
+		Use: "version", Short: "Print the version", Example: "  redeliver version", Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if a.json() {
 				return a.printJSON(map[string]string{"version": a.version, "go": runtime.Version(), "platform": runtime.GOOS + "/" + runtime.GOARCH})

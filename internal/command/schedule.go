@@ -31,16 +31,19 @@ func (a *app) scheduleCommand() *cobra.Command {
 		strategies[i] = string(s)
 	}
 	cmd := &cobra.Command{
-		Use: "plan-schedule [MANIFEST]", Short: "Say when each retry of a policy would happen",
-		Long: `Plan-schedule lists when each retry of a message that always fails would happen, for a manifest or for a policy that flags say: at the
-earliest, without jitter, and at the latest. Waits in the consumer vary by the jitter both ways, waits in the broker do not, but for
-those in hold queues that are split. What handling takes comes on top: --handler says how long.`,
+		Use: "plan-schedule [MANIFEST]", Short: "Show when each retry would happen",
+		Long: `Plan-schedule lists the retries of a message that always fails. It takes the retry policy from a
+manifest or from flags. For each retry it shows the earliest time, the time without jitter, and the
+latest time.
+
+Jitter shortens or lengthens delays in the consumer. Delays in the broker are fixed, except in split
+hold queues. Use --handler to add the time that the handler takes.`,
 		Example: `  redeliver plan-schedule orders.json
   redeliver plan-schedule --strategy in_place --max-retries 5 --delays 5s,30s,2m
   redeliver plan-schedule --exponential 1s,5m --max-retries 8 --handler 2s`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return usagef("%d arguments are given and at most 1 is expected", len(args))
+				return usagef("too many arguments: got %d, expected at most 1", len(args))
 			}
 			return nil
 		},
@@ -50,7 +53,7 @@ those in hold queues that are split. What handling takes comes on top: --handler
 			if len(args) == 1 {
 				for _, name := range []string{"strategy", "max-retries", "delays", "exponential", "delay-min", "delay-max", "hold-from", "give-up-after", "jitter"} {
 					if cmd.Flags().Changed(name) {
-						return usagef("--%s and a manifest both say the policy: give one of them", name)
+						return usagef("--%s cannot be combined with a manifest, which has its own retry policy: pass only one", name)
 					}
 				}
 				m, err = a.manifest(cmd.Context(), args[0])
@@ -68,16 +71,16 @@ those in hold queues that are split. What handling takes comes on top: --handler
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&p.strategy, "strategy", string(topology.InPlace), strings.Join(strategies, ", "))
-	f.IntVar(&p.maxRetries, "max-retries", topology.DefaultMaxRetries, "how many retries are honoured")
-	f.StringSliceVar(&p.delays, "delays", nil, "the delays, shortest first; the last one repeats")
-	f.StringVar(&p.exponent, "exponential", "", "the shortest and the longest of delays that double, such as 1s,5m, instead of --delays")
-	f.StringVar(&p.delayMin, "delay-min", "", "of broker_delayed: the wait before the first retry, and what each further one waits longer")
-	f.StringVar(&p.delayMax, "delay-max", "", "of broker_delayed: the longest wait")
-	f.StringVar(&p.holdFrom, "hold-from", "", "of hybrid: the shortest delay that is waited in a hold queue (default "+topology.FormatDuration(topology.DefaultHoldFrom)+")")
-	f.StringVar(&p.giveUp, "give-up-after", "", "the age at which a message is retried no more")
-	f.Float64Var(&p.jitter, "jitter", topology.DefaultJitter, "the factor by which waits in the consumer vary")
-	f.StringVar(&handler, "handler", "", "how long the handler takes each time")
+	f.StringVar(&p.strategy, "strategy", string(topology.InPlace), "retry strategy: "+strings.Join(strategies, ", "))
+	f.IntVar(&p.maxRetries, "max-retries", topology.DefaultMaxRetries, "maximum number of retries")
+	f.StringSliceVar(&p.delays, "delays", nil, "retry delays, shortest first; the last one repeats")
+	f.StringVar(&p.exponent, "exponential", "", "shortest and longest delay of an exponential backoff that doubles, such as 1s,5m; replaces --delays")
+	f.StringVar(&p.delayMin, "delay-min", "", "for broker_delayed: the first delay, and the increase for each further retry")
+	f.StringVar(&p.delayMax, "delay-max", "", "for broker_delayed: the longest delay")
+	f.StringVar(&p.holdFrom, "hold-from", "", "for hybrid: the shortest delay that uses a hold queue (default "+topology.FormatDuration(topology.DefaultHoldFrom)+")")
+	f.StringVar(&p.giveUp, "give-up-after", "", "stop retrying a message at this age")
+	f.Float64Var(&p.jitter, "jitter", topology.DefaultJitter, "jitter factor for delays in the consumer")
+	f.StringVar(&handler, "handler", "", "time that the handler takes per attempt")
 	_ = cmd.RegisterFlagCompletionFunc("strategy", cobra.FixedCompletions(strategies, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
@@ -119,7 +122,7 @@ func (p *policyFlags) manifest() (topology.Manifest, error) {
 	}
 	if p.exponent != "" {
 		if len(delays) > 0 {
-			return topology.Manifest{}, usagef("--exponential and --delays both say the delays: give one of them")
+			return topology.Manifest{}, usagef("--exponential and --delays cannot be combined: pass only one")
 		}
 		var err error
 		if delays, err = exponential(p.maxRetries+1, p.exponent); err != nil {
@@ -137,7 +140,7 @@ func (p *policyFlags) manifest() (topology.Manifest, error) {
 	}
 	m, err := s.Manifest()
 	if err != nil {
-		return m, fmt.Errorf("the policy: %w", err)
+		return m, fmt.Errorf("invalid retry policy: %w", err)
 	}
 	return m, nil
 }
@@ -239,7 +242,7 @@ func (a *app) printSchedule(m topology.Manifest, retries []retry, handling time.
 	}
 	a.printf("%s\n", ops.PolicyText(m))
 	if len(retries) == 0 {
-		a.printf("a message that fails once has failed for good\n")
+		a.printf("the first failure is final\n")
 		return nil
 	}
 	t := table{head: []string{"RETRY", "WAITS IN", "DELAY", "EARLIEST", "AT", "LATEST", ""}, right: map[int]bool{0: true, 2: true, 3: true, 4: true, 5: true}}
@@ -263,7 +266,7 @@ func (a *app) printSchedule(m topology.Manifest, retries []retry, handling time.
 		last = happen[len(happen)-1]
 	}
 	handled := topology.Duration(handling)
-	a.printf("a message that always fails is handled %d times, and has failed for good after %s at the latest (%s without jitter)\n", len(happen)+1, exact(last.Latest+handled), exact(last.At+handled))
+	a.printf("a message that always fails is handled %d times, and fails permanently after at most %s (%s without jitter)\n", len(happen)+1, exact(last.Latest+handled), exact(last.At+handled))
 	return nil
 }
 

@@ -19,8 +19,8 @@ type failedQueue struct {
 }
 
 var (
-	deadLetters = failedQueue{"dlq", "dead-letter queue", "Look into dead-letter queues, replay, move and purge them", topology.RoleDeadLetter}
-	parked      = failedQueue{"parked", "parked queue", "Look into parked queues, replay, move and purge them", topology.RoleParked}
+	deadLetters = failedQueue{"dlq", "dead-letter queue", "List, inspect, replay, move and purge dead-letter queues", topology.RoleDeadLetter}
+	parked      = failedQueue{"parked", "parked queue", "List, inspect, replay, move and purge parked queues", topology.RoleParked}
 )
 
 func (a *app) failedQueueCommand(s failedQueue) *cobra.Command {
@@ -29,7 +29,7 @@ func (a *app) failedQueueCommand(s failedQueue) *cobra.Command {
 		Example: fmt.Sprintf("  redeliver %[1]s list manifests/*.json\n  redeliver %[1]s inspect orders.json\n  redeliver %[1]s replay orders.json --dry-run", s.use),
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return usagef("there is no command %q of %s", args[0], s.use)
+				return usagef("unknown command %q for %s", args[0], s.use)
 			}
 			return nil
 		},
@@ -55,11 +55,13 @@ func (a *app) open(ctx context.Context, s failedQueue, name string) (topology.Ma
 
 func (a *app) listCommand(s failedQueue) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list MANIFEST...", Short: "List the " + s.noun + "s and how many messages they hold",
-		Long: "List shows the " + s.noun + " of each topic: how many messages it holds, how many of them somebody has been handed, who consumes it, and how\n" +
-			"old the oldest is where the broker tells. The counts are the broker's statistics, up to 10 seconds late; those of Amazon SQS are approximate.\n" +
-			"What is not known is shown as ?, with the reason on standard error, and as \"unseen\" in JSON. The exit code is 1 where a queue is\n" +
-			"missing, and 0 however many messages there are: for redeliver status they are findings.",
+		Use: "list MANIFEST...", Short: "List the " + s.noun + "s and their message counts",
+		Long: "List shows the " + s.noun + " of each topic with its message, unacked and consumer counts,\n" +
+			"and the age of its oldest message if the broker reports it. RabbitMQ's counts can be up to 10\n" +
+			"seconds old. Amazon SQS counts are approximate.\n\n" +
+			"An unknown value is shown as ?, with the reason on stderr, or in \"unseen\" in JSON.\n\n" +
+			"The exit code is 1 if a queue is missing. Messages do not affect it; use redeliver status to get\n" +
+			"exit code 1 for them.",
 		Example: "  redeliver " + s.use + " list manifests/*.json",
 		Args:    manifestArgs(1, 0),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -102,7 +104,7 @@ func (a *app) printList(rows []ops.QueueRow, notes []string) error {
 	if a.json() {
 		return a.printJSON(rows)
 	}
-	t := table{dense: true, head: []string{"VHOST", "TOPIC", "QUEUE", "MESSAGES", "HANDED OUT", "CONSUMERS", "OLDEST"}, right: map[int]bool{3: true, 4: true, 5: true}}
+	t := table{dense: true, head: []string{"VHOST", "TOPIC", "QUEUE", "MESSAGES", "UNACKED", "CONSUMERS", "OLDEST"}, right: map[int]bool{3: true, 4: true, 5: true}}
 	for _, r := range rows {
 		if r.Missing {
 			t.add(cell{text: shown(r.VHost)}, cell{text: shown(r.Topic)}, cell{text: shown(r.Name)}, cell{"missing", bad})
@@ -121,7 +123,7 @@ func (a *app) printList(rows []ops.QueueRow, notes []string) error {
 	a.printf("%s%s", t.render(a), a.notes(notes))
 	for _, r := range rows {
 		if r.Unseen != "" {
-			a.say("not seen: %s", shown(r.Unseen))
+			a.say("not checked: %s", shown(r.Unseen))
 		}
 	}
 	return nil
@@ -155,10 +157,12 @@ func (a *app) purgeCommand(s failedQueue) *cobra.Command {
 	var yes bool
 	var o ops.PurgeOptions
 	cmd := &cobra.Command{
-		Use: "purge MANIFEST", Short: "Discard all messages of the " + s.noun,
-		Long: "Purge discards the messages of the topic that are ready in the " + s.noun + ". They are gone for good. It says how many messages the queue has\n" +
-			"and asks, unless --yes is given. Messages that a consumer has been handed stay, and so do those of other topics that share the queue.\n" +
-			"With --other-topics everything is discarded at once. On Amazon SQS that includes what a consumer has been handed, and works once in 60 seconds.",
+		Use: "purge MANIFEST", Short: "Delete all messages in the " + s.noun,
+		Long: "Purge permanently deletes the topic's ready messages from the " + s.noun + ".\n" +
+			"It shows the message count and asks for confirmation, unless you pass --yes. Unacked messages stay,\n" +
+			"and so do messages from other topics that share the queue.\n\n" +
+			"With --other-topics, it purges the whole queue in one operation. On Amazon SQS, that also deletes\n" +
+			"in-flight messages, and is allowed once every 60 seconds.",
 		Example: "  redeliver " + s.use + " purge orders.json",
 		Args:    manifestArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -170,14 +174,14 @@ func (a *app) purgeCommand(s failedQueue) *cobra.Command {
 				if p.Kept == 0 {
 					return ""
 				}
-				return fmt.Sprintf("; %s that somebody has been handed %s", ops.MessageCount(p.Kept), ops.Plural(p.Kept, "stays", "stay"))
+				return fmt.Sprintf("; %s that another client has not acked %s", ops.MessageCount(p.Kept), ops.Plural(p.Kept, "stays", "stay"))
 			}
 			if !yes {
 				o.Confirm = func(p ops.Purged) error {
-					ok, err := a.confirm(cmd.Context(), fmt.Sprintf("Discard %s of queue %q (%s of topic %q %s) for good%s?", held(p), q.Name, s.noun, m.Topic, shown(brokers.All.Location(m)), stay(p)),
-						fmt.Sprintf("queue %q has %s; say --yes to discard %s%s", q.Name, held(p), ops.Plural(p.Messages, "it", "them"), stay(p)))
+					ok, err := a.confirm(cmd.Context(), fmt.Sprintf("Permanently delete %s from queue %q (%s of topic %q %s)%s?", held(p), q.Name, s.noun, m.Topic, shown(brokers.All.Location(m)), stay(p)),
+						fmt.Sprintf("queue %q has %s; pass --yes to delete %s%s", q.Name, held(p), ops.Plural(p.Messages, "it", "them"), stay(p)))
 					if err == nil && !ok {
-						a.say("Nothing was discarded.")
+						a.say("Nothing was deleted.")
 						return errFindings
 					}
 					return err
@@ -190,11 +194,11 @@ func (a *app) purgeCommand(s failedQueue) *cobra.Command {
 			if a.json() {
 				return a.printJSON(ops.PurgeView{VHost: m.VHost, Topic: m.Topic, Queue: q.Name, Purged: purged.Messages, Unacked: purged.Unacked})
 			}
-			a.printf("queue %s: %s discarded%s\n%s", shown(q.Name), held(purged), stay(purged), a.notes(ops.OthersNote(purged.Others)))
+			a.printf("queue %s: %s deleted%s\n%s", shown(q.Name), held(purged), stay(purged), a.notes(ops.OthersNote(purged.Others)))
 			return nil
 		},
 	}
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "skip the confirmation prompt")
 	addOtherTopics(cmd, &o.OtherTopics)
 	return a.connects(cmd)
 }

@@ -94,7 +94,7 @@ func TestInspect(t *testing.T) {
 		}
 	}
 	b.run("dlq", "inspect", "orders.json", "--where", "body.").exits(2).says("--where")
-	b.run("dlq", "inspect", "orders.json", "--where", "body.amount > 100").exits(1).says("could not be evaluated on 3 messages, which count as not wanted", "1 shown")
+	b.run("dlq", "inspect", "orders.json", "--where", "body.amount > 100").exits(1).says("could not be evaluated on 3 messages, which count as not matching", "1 shown")
 	b.run("dlq", "replay", "orders.json", "--dry-run", "--where", "body.amount > 100").exits(1).says("could not be evaluated on 3 messages", "1 would be replayed")
 	b.run("dlq", "replay", "orders.json", "--dry-run", "--where", "body.amount > 100", "-o", "json").exits(1).says(`"where_failed": 3`, `"where_error": "`).lacks("could not be evaluated")
 	b.run("dlq", "inspect", "orders.json", "--filter", "tenant").exits(2).says("NAME=VALUE")
@@ -121,7 +121,7 @@ func TestInspectKeepsTheOrder(t *testing.T) {
 			for _, limit := range []string{"20", "5", "0", "100", "1"} {
 				r := b.run("dlq", "inspect", "orders.json", "--limit", limit).exits(0).says("300 messages", "m00000")
 				if name == "quorum" && !brokertest.HasVersion(b.broker, "4.3") {
-					r.says("counts a look as a delivery")
+					r.says("counts a scan as a delivery")
 				} else {
 					r.lacks("note:")
 				}
@@ -139,10 +139,10 @@ func TestInspectADeepQueue(t *testing.T) {
 	b := setup(t)
 	b.provision(b.spec())
 	b.publish("orders-dlq", numbered("m", 10_001)...)
-	b.run("dlq", "inspect", "orders.json", "--limit", "3").exits(0).says("10,001 messages, 3 looked at, 3 shown", "not all messages were looked at")
+	b.run("dlq", "inspect", "orders.json", "--limit", "3").exits(0).says("10,001 messages, 3 scanned, 3 shown", "only part of the quorum queue was scanned")
 	b.waitDepth("orders-dlq", 10_001)
 	brokertest.Get(t, b.broker, b.vhost, "orders-dlq")
-	b.run("dlq", "inspect", "orders.json", "--limit", "3").exits(0).says("10,000 messages, 10000 looked at, 3 shown").lacks("not all")
+	b.run("dlq", "inspect", "orders.json", "--limit", "3").exits(0).says("10,000 messages, 10000 scanned, 3 shown").lacks("only part")
 }
 
 // TestInspectRefuses what could lose a message: on a queue with RabbitMQ's own delivery limit.
@@ -154,7 +154,7 @@ func TestInspectRefuses(t *testing.T) {
 	}))
 	b.publish("orders.dlq", "one")
 	if !brokertest.HasVersion(b.broker, "4.0") { // it has none
-		b.run("dlq", "inspect", "orders.json").exits(0).says("which has no limit")
+		b.run("dlq", "inspect", "orders.json").exits(0).says("the queue has no delivery limit")
 		return
 	}
 	b.run("dlq", "inspect", "orders.json").exits(2).says("may lose messages", "after 20 deliveries", "--accept-loss")
@@ -194,7 +194,7 @@ func TestInspectUnasked(t *testing.T) {
 			for range 5 {
 				for _, args := range [][]string{{"inspect"}, {"replay", "--dry-run"}, {"replay", "--filter", "a=b"}, {"move", "--to", "orders", "--filter", "a=b"}} {
 					args = append([]string{"dlq", args[0], "orders.json"}, args[1:]...)
-					other.run(args...).exits(2).says(append(c.want, "may lose messages", "could not be asked", "the tag management", "--accept-loss")...).lacks("1,000,000", "found")
+					other.run(args...).exits(2).says(append(c.want, "may lose messages", "needs the management API, which failed", "the management tag", "--accept-loss")...).lacks("1,000,000", "found")
 				}
 			}
 		})
@@ -202,7 +202,7 @@ func TestInspectUnasked(t *testing.T) {
 	b.setenv("endpoints", "")
 	r := b.run("dlq", "inspect", "orders.json", "--accept-loss").exits(0).says("one")
 	if !brokertest.HasVersion(b.broker, "4.3") {
-		r.says("1,000,000", "is assumed to allow")
+		r.says("1,000,000", "the manifest's delivery limit is")
 	}
 	if ids := b.drained("orders-dlq"); !slices.Equal(ids, []string{"one"}) {
 		t.Errorf("%q", ids)
@@ -214,7 +214,7 @@ func TestFilterNotes(t *testing.T) {
 	b := setup(t)
 	b.provision(b.spec())
 	b.publish("orders-dlq", numbered("m", 3)...)
-	counts := "counts a look as a delivery: "
+	counts := "counts a scan as a delivery: "
 	for args, looked := range map[string]string{"replay orders.json --dry-run": "3 messages", "move orders.json --to orders --filter a=b": "3 messages", "replay orders.json --where id!='m00000' --dry-run": "3 messages"} {
 		r := b.run(append([]string{"dlq"}, strings.Fields(args)...)...).exits(0)
 		if brokertest.HasVersion(b.broker, "4.3") {
@@ -246,12 +246,12 @@ func TestReplay(t *testing.T) {
 	b.provision(b.spec())
 	b.deadOrders()
 	b.run("dlq", "replay", "orders.json", "--dry-run").exits(0).says("4 found, 4 would be replayed, 4 left")
-	b.run("dlq", "replay", "orders.json", "--filter", "tenant=acme").exits(0).says("4 found, 1 replayed, 3 not wanted by the filter, 3 left")
+	b.run("dlq", "replay", "orders.json", "--filter", "tenant=acme").exits(0).says("4 found, 1 replayed, 3 skipped by the filter, 3 left")
 	got := brokertest.Drain(t, b.broker, b.vhost, "orders")
 	if len(got) != 1 || got[0].MessageId != "json" || got[0].Headers["x-redeliver-retry-count"] != nil || got[0].Headers["tenant"] != "acme" {
 		t.Errorf("%+v", got)
 	}
-	b.run("dlq", "replay", "orders.json", "--to", "orders-nowhere").exits(2).says("there is no such queue", "apply the Terraform configuration")
+	b.run("dlq", "replay", "orders.json", "--to", "orders-nowhere").exits(2).says("the queue does not exist", "apply the Terraform configuration")
 	b.run("dlq", "replay", "orders.json", "--limit", "2", "-o", "json").exits(0).says(`"moved": 2`, `"left": 1`)
 	b.run("dlq", "replay", "orders.json").exits(0).says("1 found, 1 replayed, 0 left")
 	b.run("dlq", "replay", "orders.json").exits(0).says("0 found, 0 replayed")
@@ -287,7 +287,7 @@ func TestMove(t *testing.T) {
 	// One that no queue takes stays, and is counted.
 	b.request("PUT", "exchanges", "loose", map[string]any{"type": "direct", "durable": true})
 	b.publish("orders-dlq", "one")
-	b.run("dlq", "move", "orders.json", "--to-exchange", "loose").exits(1).says("1 failed and stay", "which routing key")
+	b.run("dlq", "move", "orders.json", "--to-exchange", "loose").exits(1).says("1 failed and stay", "do not record its routing key")
 	b.drained("orders-dlq")
 	b.publish("orders", "one")
 	b.reject("orders", "orders-dlq", 1)
@@ -299,13 +299,13 @@ func TestPurge(t *testing.T) {
 	b := setup(t)
 	b.provision(b.spec())
 	b.publish("orders-dlq", "one", "two")
-	b.run("dlq", "purge", "orders.json").exits(2).says("has 2 messages; say --yes")
+	b.run("dlq", "purge", "orders.json").exits(2).says("has 2 messages; pass --yes")
 	b.waitDepth("orders-dlq", 2)
 	b.run("dlq", "purge", "orders.json", "--yes").exits(0).says("2 messages discarded")
 	b.waitDepth("orders-dlq", 0)
 	b.run("dlq", "purge", "orders.json", "-o", "json").exits(0).says(`"purged": 0`)
 	b.request("DELETE", "queues", "orders-parked", nil)
-	b.run("parked", "purge", "orders.json").exits(2).says("orders-parked", "NOT_FOUND", "redeliver verify says what else")
+	b.run("parked", "purge", "orders.json").exits(2).says("orders-parked", "NOT_FOUND", "run redeliver verify to list the missing objects")
 }
 
 // TestHandedOut: what somebody has been handed is counted, and neither shown nor replayed nor purged.
@@ -322,12 +322,12 @@ func TestHandedOut(t *testing.T) {
 	}
 	brokertest.WaitFor(t, func() (bool, string) { // a quorum queue's counts are late
 		r := b.run("dlq", "inspect", "orders.json").exits(0)
-		return contains(r.out, "2 messages that somebody has been handed, a consumer or another look, were not seen"), r.out
+		return contains(r.out, "2 messages were unacked by another client and not scanned"), r.out
 	})
 	b.run("dlq", "inspect", "orders.json", "-o", "json").exits(0).says(`"handed_out": 2`, `"found": 1`)
-	b.run("dlq", "replay", "orders.json", "--dry-run").exits(0).says("1 would be replayed", "2 more that somebody had been handed were not looked at")
+	b.run("dlq", "replay", "orders.json", "--dry-run").exits(0).says("1 would be replayed", "2 more were unacked by another client and not scanned")
 	b.run("dlq", "replay", "orders.json", "--dry-run", "-o", "json").exits(0).says(`"handed_out": 2`)
-	b.run("dlq", "purge", "orders.json").exits(2).says("has 1 message; say --yes to discard it; 2 messages that somebody has been handed stay")
+	b.run("dlq", "purge", "orders.json").exits(2).says("has 1 message; pass --yes to delete it; 2 messages that another client has not acked stay")
 	b.run("dlq", "purge", "orders.json", "--yes", "-o", "json").exits(0).says(`"purged": 1`, `"handed_out": 2`)
 }
 
@@ -410,7 +410,7 @@ func TestMoveToAShortQueue(t *testing.T) {
 	}
 	move().exits(2).says("would drop the oldest", "--accept-loss")
 	move("--limit", "2").exits(0).says("2 moved")
-	move("--dry-run").exits(2).says("it holds 2")
+	move("--dry-run").exits(2).says("it has 2")
 	b.waitDepth("orders-dlq", 1)
 	move("--accept-loss").exits(0).says("1 moved")
 }
@@ -422,10 +422,10 @@ func TestSharedDeadLetterQueue(t *testing.T) {
 	b.send("orders-dlq", amqp091.Publishing{MessageId: "mail-1", Headers: amqp091.Table{topology.HeaderFailedIn: "mail"}})
 	b.publish("orders-dlq", "one", "two", "three")
 	b.waitDepth("orders-dlq", 4)
-	const note = "1 message of other topics or of unknown origin was left alone; --other-topics includes it"
+	const note = "1 message from other topics or of unknown origin was skipped; --other-topics includes it"
 	b.run("dlq", "inspect", "orders.json").exits(0).says("3 shown", note).lacks("mail-1")
 	b.run("dlq", "inspect", "orders.json", "--other-topics").exits(0).says("4 shown", "mail-1").lacks("share the queue")
-	b.run("dlq", "replay", "orders.json", "--limit", "1").exits(0).says("1 replayed, 1 of other topics, 3 left", note)
+	b.run("dlq", "replay", "orders.json", "--limit", "1").exits(0).says("1 replayed, 1 from other topics, 3 left", note)
 	b.run("dlq", "move", "orders.json", "--to", "orders-parked", "--limit", "1").exits(0).says("1 moved", "2 left")
 	b.run("dlq", "purge", "orders.json", "--yes").exits(0).says("1 message discarded", note)
 	if ids := b.drained("orders-dlq"); !slices.Equal(ids, []string{"mail-1"}) {

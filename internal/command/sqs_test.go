@@ -181,7 +181,7 @@ func TestSQSVerify(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	b.drop(b.m.DeadLetter.URL)
-	b.run("verify", "orders.json").exits(1).says("redrive_target", "the dead-letter queue is not there", "retention of 4d ends")
+	b.run("verify", "orders.json").exits(1).says("redrive_target", "the dead-letter queue does not exist", "retention of 4d ends")
 	b.drop(b.m.WorkQueue.URL)
 	b.run("verify", "orders.json").exits(1).says("3 missing").lacks("redrive_target")
 }
@@ -204,8 +204,8 @@ func TestSQSDenied(t *testing.T) {
 	}))
 	t.Cleanup(gate.Close)
 	args := []string{"orders.json", "--endpoint", gate.URL}
-	b.run(append([]string{"verify"}, args...)...).exits(1).says("unknown", "not seen:", b.m.Parked.Name, "sqs:GetQueueAttributes", "--role operator").lacks("missing", "Terraform")
-	b.run(append([]string{"status"}, args...)...).exits(1).says("not seen:", "sqs:GetQueueAttributes").lacks("missing")
+	b.run(append([]string{"verify"}, args...)...).exits(1).says("unknown", "not checked:", b.m.Parked.Name, "sqs:GetQueueAttributes", "--role operator").lacks("missing", "Terraform")
+	b.run(append([]string{"status"}, args...)...).exits(1).says("not checked:", "sqs:GetQueueAttributes").lacks("missing")
 	b.run("verify", "orders.json", "--endpoint", "http://127.0.0.1:1").exits(2).says("connection refused", "--endpoint")
 	b.run("verify", "orders.json", "--profile", "nobody").exits(2).says("nobody")
 }
@@ -220,7 +220,7 @@ func TestRabbitMQNeedsNoAWS(t *testing.T) {
 
 func TestSQSStatus(t *testing.T) {
 	b := setupSQS(t, sqstest.Faux(t))
-	b.run("status", "orders.json").exits(0).says("nothing needs a human")
+	b.run("status", "orders.json").exits(0).says("no problems found")
 	b.put(b.m.WorkQueue.URL, "a", "b", "c")
 	must(b.client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &b.m.WorkQueue.URL, VisibilityTimeout: 600}))(t)
 	must(b.client.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: &b.m.WorkQueue.URL, MessageBody: aws.String("late"), DelaySeconds: 900}))(t)
@@ -242,7 +242,7 @@ func TestSQSInspect(t *testing.T) {
 	b.golden("sqs_inspect", r)
 	for filter, want := range map[string]string{
 		"--filter tenant=acme":                              "1 shown",
-		"--where headers.tenant==\"acme\"&&body.amount>100": "1 shown", "--reason declined": "1 shown", "--newer-than 1h": "2 shown", "--older-than 1h": "0 shown", "--limit 1": "1 looked at, 1 shown",
+		"--where headers.tenant==\"acme\"&&body.amount>100": "1 shown", "--reason declined": "1 shown", "--newer-than 1h": "2 shown", "--older-than 1h": "0 shown", "--limit 1": "1 scanned, 1 shown",
 	} {
 		b.run(append([]string{"dlq", "inspect", "orders.json"}, strings.Split(filter, " ")...)...).exits(0).says("2 messages", want)
 	}
@@ -262,8 +262,8 @@ func TestSQSInspectInOrder(t *testing.T) {
 	b := setupSQS(t, sqstest.Faux(t), func(s *sqstopology.Spec) { s.FIFO = true })
 	ids := numbered("m", 8)
 	b.put(b.m.DeadLetter.URL, ids...)
-	b.run("dlq", "inspect", "orders.json", "--limit", "5").exits(0).says("group  ", "8 messages", "nobody received others of its group")
-	b.run("dlq", "replay", "orders.json", "--filter", "tenant=none").exits(1).says("not seen", "behind a message that stays")
+	b.run("dlq", "inspect", "orders.json", "--limit", "5").exits(0).says("group  ", "8 messages", "blocks each message group for other consumers")
+	b.run("dlq", "replay", "orders.json", "--filter", "tenant=none").exits(1).says("not scanned", "a message that stays blocks the rest of its group")
 	b.run("dlq", "replay", "orders.json", "--limit", "8").exits(0).says("8 replayed")
 	if got := b.taken(b.m.WorkQueue.URL); !slices.Equal(got, ids) {
 		t.Errorf("%q", got)
@@ -298,7 +298,7 @@ func TestSQSReplaySome(t *testing.T) {
 	}
 	b.run("dlq", "replay", "orders.json", "--keep-count").exits(2).says("--keep-count", "--help").lacks("found")
 	b.run("dlq", "move", "orders.json", "--to-exchange", "x").exits(2).says("no exchanges")
-	b.run("dlq", "replay", "orders.json", "--dry-run", "--filter", "tenant=acme").exits(0).says("3 would be replayed", "2 not wanted")
+	b.run("dlq", "replay", "orders.json", "--dry-run", "--filter", "tenant=acme").exits(0).says("3 would be replayed", "2 skipped by the filter")
 	b.run("dlq", "replay", "orders.json", "--to", "nobody", "--limit", "1").exits(2).says("nobody", "NonExistentQueue").lacks("1 failed")
 	if n := b.visible(b.m.DeadLetter.URL); n != 5 {
 		t.Fatalf("%d messages can be received", n)
@@ -354,7 +354,7 @@ func TestSQSInterrupted(t *testing.T) {
 	}
 	for _, least := range []int{100, 500} {
 		out := interrupted(func() bool { return b.visible(b.m.WorkQueue.URL) >= least }, "dlq", "replay", "orders.json", "--rate", "400")
-		if !strings.Contains(out, "nothing is lost") || strings.Contains(out, "context canceled") {
+		if !strings.Contains(out, "no messages were lost") || strings.Contains(out, "context canceled") {
 			t.Error(out)
 		}
 		if there := b.visible(b.m.WorkQueue.URL) + b.visible(b.m.DeadLetter.URL); there != n {

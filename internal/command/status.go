@@ -17,16 +17,20 @@ func (a *app) statusCommand() *cobra.Command {
 	var watch bool
 	interval := defaultInterval
 	cmd := &cobra.Command{
-		Use: "status MANIFEST...", Short: "Show the ladder of topics: depths, rates, consumers, and what needs a human",
-		Long: `Status draws each topic: its work queue, its hold queues by tier, the dead-letter queue and the parked queue, with their messages, rates
-and consumers, the age of the oldest message where the broker tells (classic queues, of messages that have a timestamp), and what needs
-a human. With --watch it is drawn again in place, on a terminal, until Ctrl-C; elsewhere each state is printed after the other.
+		Use: "status MANIFEST...", Short: "Show the queue depths, rates, consumers and problems of topics",
+		Long: `Status shows each topic's work queue, hold queues, dead-letter queue and parked queue, with their
+message counts, rates and consumers, and lists problems that need attention. For classic queues it
+also shows the age of the oldest message, if that message has a timestamp.
 
-Counts and rates are the broker's statistics, up to 10 seconds late. Amazon SQS tells approximate counts of what waits, is in flight
-and is delayed, and nothing else.
+With --watch, it refreshes until you press Ctrl-C. It redraws in place on a terminal, and otherwise
+prints one update after another.
 
-The exit code is 1 where something needs a human or could not be seen, and 0 where nothing does; a watch that was ended has 0. Messages
-in a dead-letter or parked queue need a human (redeliver dlq list counts them, and has 0), and so does a migration that is not finished.`,
+RabbitMQ's counts and rates can be up to 10 seconds old. Amazon SQS reports only approximate counts
+of available, in-flight and delayed messages.
+
+The exit code is 1 if something needs attention or could not be checked, and otherwise 0. Stopping
+--watch exits with 0. An unfinished migration needs attention, and so do messages in a dead-letter
+or parked queue. To count those messages with exit code 0, use redeliver dlq list.`,
 		Example: `  redeliver status orders.json
   redeliver status --watch manifests/*.json`,
 		Args: manifestArgs(1, 0),
@@ -56,8 +60,8 @@ in a dead-letter or parked queue need a human (redeliver dlq list counts them, a
 			return nil
 		},
 	}
-	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "draw it again and again, in place")
-	cmd.Flags().Var((*durationFlag)(&interval), "interval", "how often, with --watch")
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh until interrupted")
+	cmd.Flags().Var((*durationFlag)(&interval), "interval", "refresh interval for --watch")
 	return a.connects(cmd)
 }
 

@@ -56,7 +56,7 @@ func (a *app) notes(texts []string) string {
 func (a *app) drawStatus(v ops.Status) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "topic %s %s: %s\n", a.styled(bold, shown(v.Topic)), shown(v.Location), v.Policy)
-	t := table{indent: "  ", head: []string{"", "QUEUE", "MESSAGES", "", "HANDED OUT", "CONSUMERS", "IN/S", "OUT/S", "OLDEST"}, right: map[int]bool{2: true, 4: true, 5: true, 6: true, 7: true}}
+	t := table{indent: "  ", head: []string{"", "QUEUE", "MESSAGES", "", "UNACKED", "CONSUMERS", "IN/S", "OUT/S", "OLDEST"}, right: map[int]bool{2: true, 4: true, 5: true, 6: true, 7: true}}
 	if v.CountsDelayed {
 		t.head = []string{"", "QUEUE", "MESSAGES", "", "IN FLIGHT", "DELAYED"}
 	}
@@ -105,10 +105,10 @@ func (a *app) drawStatus(v ops.Status) string {
 		fmt.Fprintf(&b, "  %s %s\n", a.styled(bad, "!"), shown(text))
 	}
 	if len(v.Needs) == 0 && len(v.Unseen) == 0 {
-		fmt.Fprintf(&b, "  %s\n", a.styled(good, "nothing needs a human"))
+		fmt.Fprintf(&b, "  %s\n", a.styled(good, "no problems found"))
 	}
 	for _, text := range v.Unseen {
-		fmt.Fprintf(&b, "  %s %s\n", a.styled(warned, "not seen:"), shown(text))
+		fmt.Fprintf(&b, "  %s %s\n", a.styled(warned, "not checked:"), shown(text))
 	}
 	return b.String()
 }
@@ -148,9 +148,9 @@ func (a *app) watch(ctx context.Context, manifests []topology.Manifest, interval
 		case err != nil && first:
 			return err
 		case inPlace && err != nil:
-			a.printf("%s", screenHome+a.styled(bad, "not answered: "+shown(err.Error()))+lineRest+"\r\n")
+			a.printf("%s", screenHome+a.styled(bad, "refresh failed: "+shown(err.Error()))+lineRest+"\r\n")
 		case inPlace:
-			drawing := time.Now().Format(time.TimeOnly) + "  Ctrl-C ends\n\n" + a.drawStatuses(views)
+			drawing := time.Now().Format(time.TimeOnly) + "  Ctrl-C to quit\n\n" + a.drawStatuses(views)
 			if width, height, err := term.GetSize(int(a.std.Out.Fd())); err == nil && width > 1 && height > 0 {
 				drawing = fit(drawing, width-1, height) // behind a full line, lineRest would take its last character away
 			}
@@ -178,7 +178,7 @@ func fit(drawing string, width, height int) string {
 	lines := strings.Split(strings.TrimSuffix(drawing, "\n"), "\n")
 	if hidden := len(lines) - max(1, height-1); hidden > 0 {
 		hidden++ // the line that says so takes one
-		lines = append(lines[:len(lines)-hidden], fmt.Sprintf("… %d more %s: the terminal is too low", hidden, ops.Plural(hidden, "line", "lines")))
+		lines = append(lines[:len(lines)-hidden], fmt.Sprintf("… %d more %s: enlarge the terminal", hidden, ops.Plural(hidden, "line", "lines")))
 	}
 	for i := range lines {
 		lines[i] = cut(lines[i], width)

@@ -67,7 +67,7 @@ func TestSQSDoubtful(t *testing.T) {
 // TestSQSDoubtfulSaid is the same for people.
 func TestSQSDoubtfulSaid(t *testing.T) {
 	b := stubbedSQS(t, map[string]http.HandlerFunc{"SendMessageBatch": func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }}, "one")
-	b.run("dlq", "replay", "orders.json", "--limit", "5").exits(2).says("1 doubtful, which may be there twice", "doubtful: 1 message stays and may have been copied too").lacks("failed and")
+	b.run("dlq", "replay", "orders.json", "--limit", "5").exits(2).says("1 unconfirmed (possibly duplicated)", "unconfirmed: 1 message stays and may also have been copied").lacks("failed and")
 }
 
 // TestSecondInterrupt: the first Ctrl-C waits for a request whose answer does not come, and says so; the second one does not.
@@ -91,7 +91,7 @@ func TestSecondInterrupt(t *testing.T) {
 		}
 	}
 	interrupt()
-	brokertest.WaitFor(t, func() (bool, string) { return contains(out.String(), "Ctrl-C again ends at once"), out.String() })
+	brokertest.WaitFor(t, func() (bool, string) { return contains(out.String(), "Ctrl-C again to exit immediately"), out.String() })
 	interrupt()
 	_ = cmd.Wait() // its exit code says it
 	if code := cmd.ProcessState.ExitCode(); code != 2 || contains(out.String(), "found") || contains(out.String(), "interrupted") {
@@ -106,8 +106,8 @@ func TestSQSTaskInterrupted(t *testing.T) {
 		answer string
 		want   []string
 	}{
-		"cancelled": {http.StatusOK, `{"ApproximateNumberOfMessagesMoved":45}`, []string{"100 found, 45 replayed", "Ctrl-C", "nothing is lost"}},
-		"refused":   {http.StatusForbidden, `{"__type":"AccessDeniedException","message":"not yours"}`, []string{"100 found, 40 replayed", "Ctrl-C", "may go on"}},
+		"cancelled": {http.StatusOK, `{"ApproximateNumberOfMessagesMoved":45}`, []string{"100 found, 45 replayed", "Ctrl-C", "no messages were lost"}},
+		"refused":   {http.StatusForbidden, `{"__type":"AccessDeniedException","message":"not yours"}`, []string{"100 found, 40 replayed", "Ctrl-C", "may still be running"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var mu sync.Mutex
@@ -206,5 +206,5 @@ func TestRefusedByTheMachine(t *testing.T) {
 		return strings.HasPrefix(variable, "AWS_") && !strings.HasPrefix(variable, "AWS_ENDPOINT")
 	})
 	b.env = append(b.env, "AWS_EC2_METADATA_SERVICE_ENDPOINT="+machine.URL, "HOME="+b.dir)
-	b.run("verify", "orders.json").exits(2).says("403", "are there credentials").lacks("not one of SQS")
+	b.run("verify", "orders.json").exits(2).says("403", "check the credentials").lacks("not one of SQS")
 }

@@ -17,12 +17,12 @@ func renderSVG(ctx context.Context, dot string) (svg string, err error) {
 	defer g.Close()
 	picture, err := graphviz.ParseBytes([]byte(dot))
 	if err != nil {
-		return "", fmt.Errorf("reading the picture: %w", err)
+		return "", fmt.Errorf("parsing the diagram: %w", err)
 	}
 	defer picture.Close()
 	var out bytes.Buffer
 	if err := g.Render(ctx, picture, graphviz.SVG, &out); err != nil {
-		return "", fmt.Errorf("drawing the picture: %w", err)
+		return "", fmt.Errorf("rendering the diagram: %w", err)
 	}
 	return out.String(), nil
 }

@@ -158,7 +158,7 @@ func TestPrompts(t *testing.T) {
 	term := b.terminal("dlq", "purge", "orders.json")
 	term.waitFor("Discard 2 messages", 1)
 	term.types("n\r")
-	if out := term.exits(1); !strings.Contains(out, "Nothing was discarded") {
+	if out := term.exits(1); !strings.Contains(out, "Nothing was deleted") {
 		t.Error(out)
 	}
 	b.waitDepth("orders-dlq", 2)
@@ -184,11 +184,11 @@ func TestPrompts(t *testing.T) {
 	}
 	b.env = env
 	term = b.terminal("dlq", "list", "orders.json")
-	term.waitFor("Password of user", 1)
+	term.waitFor("Password for user", 1)
 	term.types(ctrlC)
 	term.exits(2)
 	term = b.terminal("dlq", "list", "orders.json")
-	term.waitFor("Password of user", 1)
+	term.waitFor("Password for user", 1)
 	term.types(b.broker.Password() + "\r")
 	if out := term.exits(0); strings.Contains(out, b.broker.Password()) {
 		t.Error("the password was shown")

@@ -15,18 +15,24 @@ import (
 func (a *app) verifyCommand() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
-		Use: "verify MANIFEST...", Short: "Hold manifests against the live broker",
-		Long: `Verify holds every object that a manifest needs (queues, exchanges, bindings) against the live broker: what is missing, which argument
-drifted and what that means for messages, what a policy overrides, hold queues that somebody consumes, and messages that wait for a
-dead-letter target that is not there. Of a topic on Amazon SQS: queues that are missing, attributes that drifted, dead ends that keep
-messages out or delete them early.
+		Use: "verify MANIFEST...", Short: "Check the broker for drift from the manifests",
+		Long: `Verify compares the queues, exchanges and bindings in each manifest with the broker. It changes
+nothing.
 
-Verify warns about a dead-letter or parked queue that drops messages at its delivery limit.
-A warning does not change the exit code.
+On RabbitMQ, it reports missing objects, drifted arguments and their effect on messages, policy
+overrides, hold queues with consumers, and messages that wait for a missing dead-letter target. It
+needs the user tag "management" and any permission in the vhost.
 
-It changes nothing and needs the user tag "management" and any permission in the vhost; on Amazon SQS, sqs:GetQueueAttributes. What the user may not see is unknown, never
-missing, and is listed with the reason. The exit code is 0 where everything was seen to be in order and 1 where not, so that it can
-be a step in CI or gate a deployment.`,
+On Amazon SQS, it reports missing queues, drifted attributes, and dead-letter or parked queues that
+refuse messages or delete them early. It needs sqs:GetQueueAttributes.
+
+An object that the user cannot read is reported as unknown, with the reason, and never as missing.
+
+Verify warns about a dead-letter or parked queue that drops messages at its delivery limit. A
+warning does not change the exit code.
+
+The exit code is 0 if every object was checked and matches, and 1 if not. Use it in CI or to gate a
+deployment.`,
 		Example: `  terraform output -raw orders_manifest | redeliver verify -
   redeliver verify --output json manifests/*.json`,
 		Args: manifestArgs(1, 0),
@@ -48,7 +54,7 @@ be a step in CI or gate a deployment.`,
 			return a.printReports(manifests, reports, all)
 		},
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "list what is in order too")
+	cmd.Flags().BoolVar(&all, "all", false, "also list objects that match")
 	return a.connects(cmd)
 }
 
@@ -95,9 +101,9 @@ func (a *app) printReport(location string, r verify.Report, all bool) {
 		t.add(cell{string(o.Status), statusStyles[o.Status]}, cell{text: string(o.Kind)}, cell{text: shown(o.Name)}, cell{ops.RoleName(o.Role), dim})
 		lines = append(lines, details(o))
 	}
-	verdict := cell{"in order", good}
+	verdict := cell{"OK", good}
 	if !r.InOrder() {
-		verdict = cell{"not in order", bad}
+		verdict = cell{"failed verification", bad}
 	}
 	a.printf("topic %s %s: %s (%s)\n", a.styled(bold, shown(r.Topic)), shown(location), a.styled(verdict.style, verdict.text), tally(counts))
 	for i, line := range strings.SplitAfter(t.render(a), "\n") {
@@ -110,7 +116,7 @@ func (a *app) printReport(location string, r verify.Report, all bool) {
 		a.printf("  %s %s\n", a.styled(warned, "warning:"), shown(text))
 	}
 	for _, text := range r.Unseen {
-		a.printf("  %s %s\n", a.styled(warned, "not seen:"), shown(text))
+		a.printf("  %s %s\n", a.styled(warned, "not checked:"), shown(text))
 	}
 }
 

@@ -27,7 +27,7 @@ func (b *bundle) request(method, kind, name string, body any) {
 func TestVerify(t *testing.T) {
 	b := setup(t)
 	b.manifest(b.spec())
-	b.run("verify", "orders.json").exits(1).says("not in order", "missing", "work queue")
+	b.run("verify", "orders.json").exits(1).says("failed verification", "missing", "work queue")
 	b.provision(b.spec())
 	b.golden("verify_in_order", b.run("verify", "orders.json").exits(0))
 
@@ -67,11 +67,11 @@ func TestVerifyWithoutPermission(t *testing.T) {
 	b.provision(b.spec())
 	user, password := brokertest.User(t, b.broker, b.vhost, "^$", "^$", "^orders$", "management")
 	b.as(user, password)
-	b.run("verify", "orders.json").exits(0).says("in order")
+	b.run("verify", "orders.json").exits(0).says(": OK (")
 	user, password = brokertest.User(t, b.broker, "/", "^$", "^$", "^$", "management")
 	b.as(user, password)
-	b.run("verify", "orders.json").exits(1).says("unknown", "not seen:").lacks("missing")
-	if r := b.run("dlq", "list", "orders.json").exits(0); !contains(r.err, "not seen: ") || contains(r.out, "OLDEST") {
+	b.run("verify", "orders.json").exits(1).says("unknown", "not checked:").lacks("missing")
+	if r := b.run("dlq", "list", "orders.json").exits(0); !contains(r.err, "not checked: ") || contains(r.out, "OLDEST") {
 		t.Errorf("%s\n%s", r.out, r.err)
 	}
 	b.run("dlq", "list", "orders.json", "-o", "json").exits(0).says(`"messages": null`, `"unseen": "`)
@@ -93,7 +93,7 @@ func TestOperator(t *testing.T) {
 	b.run("verify", "orders.json").exits(0)
 	brokertest.WaitFor(t, func() (bool, string) { // counts are late
 		r := b.run("status", "orders.json")
-		return r.code == 1 && contains(r.out, `dead-letter queue "orders-dlq" holds 4 messages`) && !contains(r.out, "not seen"), r.out
+		return r.code == 1 && contains(r.out, `dead-letter queue "orders-dlq" holds 4 messages`) && !contains(r.out, "not checked"), r.out
 	})
 	b.run("dlq", "list", "orders.json").exits(0)
 	b.run("dlq", "inspect", "orders.json").exits(0).says("card declined")

@@ -61,7 +61,7 @@ func (o Options) Chosen(possible []topology.Convention) ([]topology.Convention, 
 			return nil, ops.Invalidf("--convention: %w", err)
 		}
 		if !slices.Contains(possible, c) {
-			return nil, ops.Invalidf("--convention: names on SQS have no dots, and those of convention %q do", c)
+			return nil, ops.Invalidf("--convention %q does not work on SQS: its queue names contain dots, which SQS does not allow", c)
 		}
 		chosen = append(chosen, c)
 	}

@@ -137,7 +137,7 @@ func (f *Filters) expression(ctx context.Context, end context.CancelCauseFunc, n
 		value, err := Await(limited, func() (any, error) { return machine.Run(program, of) })
 		switch {
 		case errors.Is(err, errTooLong):
-			end(fmt.Errorf("--where %q cannot be evaluated on message %q: %w; nothing was done with the message", f.Where, msg.ID, err))
+			end(fmt.Errorf("--where %q cannot be evaluated on message %q: %w; the message stays in the queue", f.Where, msg.ID, err))
 			return false
 		case ctx.Err() != nil:
 			return false

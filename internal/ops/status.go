@@ -91,8 +91,8 @@ func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 			s.Unseen = append(s.Unseen, q.Unseen)
 		}
 		if q.Role == topology.RoleWork && hasBacklog(*q) && !isAtBound(*q) && q.Acked != nil && *q.Acked == 0 {
-			s.Notes = append(s.Notes, fmt.Sprintf("work queue %q has a backlog, and its consumers acked nothing in the last seconds. "+
-				"If their health says that they are full: %s", q.Name, fullRemedy))
+			s.Notes = append(s.Notes, fmt.Sprintf("work queue %q has a backlog, and its consumers acked nothing in the last few "+
+				"seconds. If their health check reports that they are full: %s", q.Name, fullRemedy))
 		}
 		if !q.Oldest.IsZero() {
 			seconds := int64(time.Since(q.Oldest) / time.Second)
@@ -113,18 +113,18 @@ func needs(queues []Queue) []string {
 		}
 		switch {
 		case q.Missing:
-			say("%s %q is missing: redeliver verify says what else is, and terraform apply makes it", RoleName(q.Role), q.Name)
+			say("%s %q is missing: run redeliver verify to list all missing objects, and terraform apply to create them", RoleName(q.Role), q.Name)
 			continue
 		case q.State != "":
-			say("queue %q is %s: its messages may be out of reach", q.Name, q.State)
+			say("queue %q is %s: its messages may be unavailable", q.Name, q.State)
 		}
 		switch q.Role {
 		case topology.RoleWork:
 			if held && q.Consumers != nil && *q.Consumers == 0 {
-				say("work queue %q holds %s and nobody consumes it", q.Name, MessageCount(*q.Messages))
+				say("work queue %q has %s and no consumers", q.Name, MessageCount(*q.Messages))
 			}
 			if isAtBound(q) {
-				say("the consumers of work queue %q are full of messages that wait for a retry (%s unacked), so others wait too: %s",
+				say("the consumers of work queue %q are full of messages that wait for a retry (%s unacked), which blocks other messages: %s",
 					q.Name, Count(*q.Unacked), fullRemedy)
 			}
 			if q.NearLimit != "" {
@@ -132,19 +132,19 @@ func needs(queues []Queue) []string {
 			}
 		case topology.RoleHold:
 			if q.Consumers != nil && *q.Consumers > 0 {
-				say("hold queue %q is consumed: what is taken out of it does not wait its delay", q.Name)
+				say("hold queue %q has consumers: the messages that they receive skip the delay", q.Name)
 			}
 		case topology.RoleDeadLetter:
 			if held {
-				say("dead-letter queue %q holds %s: redeliver dlq inspect shows them", q.Name, MessageCount(*q.Messages))
+				say("dead-letter queue %q has %s: run redeliver dlq inspect", q.Name, MessageCount(*q.Messages))
 			}
 		case topology.RoleParked:
 			if held {
-				say("parked queue %q holds %s that nobody could read: redeliver parked inspect shows them", q.Name, MessageCount(*q.Messages))
+				say("parked queue %q has %s that consumers could not read: run redeliver parked inspect", q.Name, MessageCount(*q.Messages))
 			}
 		}
 		if n := waiting(q); n > 0 && !q.DelaysRetries && q.Role != topology.RoleDeadLetter && q.Role != topology.RoleParked {
-			say("%s of queue %q %s to be dead-lettered: the target may be missing, which redeliver verify says; else see the troubleshooting guide", MessageCount(n), q.Name, Plural(n, "waits", "wait"))
+			say("%s of queue %q %s to be dead-lettered: run redeliver verify to check for a missing target, or see the troubleshooting guide", MessageCount(n), q.Name, Plural(n, "waits", "wait"))
 		}
 	}
 	return out
@@ -162,7 +162,7 @@ func waiting(q Queue) int64 {
 	return max(0, n)
 }
 
-const fullRemedy = `fix what makes messages fail, shorten the delays, or use the strategy "hybrid"`
+const fullRemedy = `fix the cause of the failures, shorten the delays, or use the strategy "hybrid"`
 
 // hasBacklog reports whether messages are ready although consumers have some.
 func hasBacklog(q Queue) bool {

@@ -39,7 +39,7 @@ func FailedQueue(m topology.Manifest, role topology.Role) (topology.ManifestQueu
 		target = m.Parked
 	}
 	if target == nil {
-		return topology.ManifestQueue{}, fmt.Errorf("topic %q has no %s: its manifest says so", m.Topic, RoleName(role))
+		return topology.ManifestQueue{}, fmt.Errorf("topic %q has no %s in its manifest", m.Topic, RoleName(role))
 	}
 	return target.ManifestQueue, nil
 }
@@ -144,7 +144,7 @@ func OthersNote(n int) []string {
 	if n == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s of other topics or of unknown origin %s left alone; --other-topics includes %s.", MessageCount(n), Plural(n, "was", "were"), Plural(n, "it", "them"))}
+	return []string{fmt.Sprintf("%s from other topics or of unknown origin %s skipped; --other-topics includes %s.", MessageCount(n), Plural(n, "was", "were"), Plural(n, "it", "them"))}
 }
 
 // Purge asks before it discards by purge, unless the queue is empty. purge says how many messages it discarded, and how many

@@ -51,7 +51,9 @@ func picture(page string) error {
 	if err != nil {
 		return err
 	}
-	text = append(text, "\n### What it draws\n\nA topic of the `hybrid` strategy, as SVG:\n\n![the topology of a topic](redeliver_graph.svg)\n"...)
+	text = append(text, "### Example diagram\n\n"+
+		"A topic with the `hybrid` strategy, as SVG:\n\n"+
+		"![the topology of a topic](redeliver_graph.svg)\n"...)
 	return os.WriteFile(page+".md", text, 0o644)
 }
 

@@ -87,7 +87,8 @@ func (w *configWriter) customTopic(body *hclwrite.Body, t adopt.Topic) {
 		w.Note(t.Topic, "its retry loop has no dead-letter queue, so this library's consumers discard a message after retry.max_retries; add one")
 	case loops || !routed:
 	case w.custom.Cycles(t.Topic):
-		w.Note(t.Topic, "its dead letters can return to it, and not through one queue with a message TTL; no retry strategy describes that, so review retry")
+		w.Note(t.Topic, "its dead letters can return to it by a route other than one queue with a "+
+			"message TTL; no retry strategy describes that, so review retry")
 	case t.DeadLetterQueue == "" || t.DeadLetterVia != "":
 		w.Note(t.Topic, "it dead-letters to %s, and no dead-letter queue was found there; see redeliver audit", route)
 	}
@@ -99,7 +100,7 @@ func (w *configWriter) customTopic(body *hclwrite.Body, t adopt.Topic) {
 	}
 	if t.DeadLetterVia != "" {
 		body.SetAttributeValue("dead_letter_via", importconfig.Text(string(t.DeadLetterVia)))
-		w.Note(t.Topic, "queue %q is taken as its dead-letter queue by name alone; check that", t.DeadLetterQueue)
+		w.Note(t.Topic, "queue %q was chosen as its dead-letter queue by name alone; check that this is correct", t.DeadLetterQueue)
 	}
 	if t.ParkedQueue != "" {
 		body.SetAttributeRaw("parked_queue", w.sideQueue(t.ParkedQueue))

@@ -44,7 +44,7 @@ func (v *vhostState) leftOfLadder(r rmqtopology.Recognised, refs []rmqtopology.H
 			missed = append(missed, q.Name)
 			continue
 		}
-		drifted = append(drifted, fmt.Sprintf("hold queue %q is left out of the ladder, because it is not as the convention has it: %s", q.Name, strings.Join(why, "; ")))
+		drifted = append(drifted, fmt.Sprintf("hold queue %q is omitted from the ladder, because it differs from the convention: %s", q.Name, strings.Join(why, "; ")))
 	}
 	return drifted, missed
 }

@@ -41,7 +41,7 @@ func (w *configWriter) exchanges(queues []string) {
 		switch at := (destination{e.Name, true}); {
 		case !used[e.Name] || w.owned[at] || strings.HasPrefix(e.Name, "amq."):
 		case !e.Durable || e.AutoDelete:
-			w.Notes = append(w.Notes, fmt.Sprintf("exchange %q is left out: it is transient or auto-delete, so the broker deletes it by itself", e.Name))
+			w.Notes = append(w.Notes, fmt.Sprintf("exchange %q is skipped: it is transient or auto-delete, so the broker deletes it automatically", e.Name))
 		default:
 			w.addresses[at] = address{typeExchange, w.LabelOf("exchange", e.Name)}
 			body := w.Import(typeExchange, w.addresses[at].label, importconfig.Encoded(w.v.VHost)+"/"+importconfig.Encoded(e.Name))

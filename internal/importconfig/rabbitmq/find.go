@@ -240,7 +240,7 @@ func (v *vhostState) extra(queues []rmqtopology.Queue) (extra topology.Arguments
 		extra = own
 	}
 	if !same {
-		return nil, append(left, "its queues have different arguments beyond the contract")
+		return nil, append(left, "its queues differ in arguments that the convention does not set")
 	}
 	return extra, left
 }
@@ -272,12 +272,12 @@ func (v *vhostState) imported(r rmqtopology.Recognised) importedTopic {
 	if r.Ladder {
 		t.refs, t.sequenceShards = refs, shards
 		if _, err := t.ladder().BuildLadder(); err != nil {
-			t.notes = append(t.notes, "the hold queues are left out: "+err.Error())
+			t.notes = append(t.notes, "the hold queues are skipped: "+err.Error())
 			t.Ladder, t.refs, t.sequenceShards = false, nil, 0
 		}
 	}
 	if len(missed) > 0 {
-		t.notes = append(t.notes, fmt.Sprintf("hold queues that a gap in the ladder leaves out: %s; say all delays in the ladder's import id (&delays=5s,30s)", strings.Join(missed, ", ")))
+		t.notes = append(t.notes, fmt.Sprintf("these hold queues are skipped because the ladder has a gap: %s; list all delays in the ladder's import ID (&delays=5s,30s)", strings.Join(missed, ", ")))
 	}
 	if r.WorkQueue {
 		v.recogniseWork(&t)
@@ -337,7 +337,7 @@ func (v *vhostState) recogniseWork(t *importedTopic) {
 	}
 	objects, err := s.BuildWorkQueue()
 	if err != nil {
-		t.notes = append(t.notes, "the work queue is left out: "+err.Error())
+		t.notes = append(t.notes, "the work queue is skipped: "+err.Error())
 		t.WorkQueue = false
 		return
 	}
@@ -365,7 +365,7 @@ func (v *vhostState) recogniseWork(t *importedTopic) {
 func (t *importedTopic) recogniseRetry() {
 	withHolds, err := t.spec.WithHoldQueues(t.refs)
 	if err != nil {
-		t.notes = append(t.notes, "the ladder is not handed over to the topic: "+err.Error())
+		t.notes = append(t.notes, "the topic does not use the ladder: "+err.Error())
 		withHolds = t.spec
 	}
 	t.spec = withHolds

@@ -88,7 +88,7 @@ func (v *vhostState) misfit(t importedTopic) string {
 			live := v.exchanges[e.Name]
 			return live.Type != e.Type || !live.Durable || live.AutoDelete || live.Internal
 		}); at >= 0 {
-			return fmt.Sprintf("exchange %q is missing or of another kind", objects.Exchanges[at].Name)
+			return fmt.Sprintf("exchange %q is missing or has a different type", objects.Exchanges[at].Name)
 		}
 		for _, b := range objects.Bindings {
 			if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{b}, v.inbound[destinationOf(b)]); len(missing) > 0 {

@@ -95,6 +95,6 @@ func (w *configWriter) vhost(chosen []topology.Convention, group string) {
 	}
 	w.customQueues(rest)
 	for _, b := range w.v.Dangling {
-		w.Notes = append(w.Notes, fmt.Sprintf("the binding of %q to %q with the key %q is left out: the file does not define both of them", b.Source, b.Destination, b.RoutingKey))
+		w.Notes = append(w.Notes, fmt.Sprintf("the binding of %q to %q with the key %q is skipped: the file does not define both of them", b.Source, b.Destination, b.RoutingKey))
 	}
 }

@@ -163,7 +163,7 @@ func (w *configWriter) beyond(body *hclwrite.Body, t importedTopic, queues []rmq
 		body.SetAttributeValue("merge_policy", cty.True)
 	}
 	for _, text := range left {
-		w.Note(t.Topic, "it differs from its convention, and the plan will say so: %s", text)
+		w.Note(t.Topic, "it differs from its convention, and the plan will show this: %s", text)
 	}
 }
 

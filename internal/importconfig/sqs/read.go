@@ -104,7 +104,7 @@ func (v *regionState) read(ctx context.Context, names []string) error {
 			switch {
 			case errors.Is(err, sqsadmin.ErrNotFound):
 			case denied:
-				v.unread[name] = fmt.Sprintf("the credentials may not read it; allow %s and %s on %s", sqstopology.ActionGetAttributes, sqstopology.ActionListTags, address.ARN)
+				v.unread[name] = fmt.Sprintf("the credentials cannot read it; allow %s and %s on %s", sqstopology.ActionGetAttributes, sqstopology.ActionListTags, address.ARN)
 			case err != nil:
 				return err
 			default:

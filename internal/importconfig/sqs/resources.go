@@ -137,7 +137,7 @@ func (v *regionState) workQueue(id sqstopology.Identity) resource {
 func (v *regionState) mismatch(name string, compute func() (sqstopology.Attributes, error)) error {
 	want, err := compute()
 	if err != nil {
-		return fmt.Errorf("a plan would refuse it: %w", err)
+		return fmt.Errorf("a plan would reject it: %w", err)
 	}
 	if want[sqstopology.AttrPolicy] == "" {
 		delete(want, sqstopology.AttrPolicy) // the provider leaves a policy alone that is not configured

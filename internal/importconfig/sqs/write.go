@@ -142,9 +142,9 @@ func (w *configWriter) topic(body *hclwrite.Body, s sqstopology.Spec) {
 	case s.DeadLetterQueue == "":
 		body.SetAttributeValue("allow_message_loss", cty.True)
 	case target == nil:
-		w.Note(s.Topic, "it redrives to queue %q, which is not there or cannot be read", s.DeadLetterQueue)
+		w.Note(s.Topic, "it redrives to queue %q, which does not exist or cannot be read", s.DeadLetterQueue)
 	case !target.Allows(s.ARN(s.WorkQueueName())):
-		w.Note(s.Topic, "it redrives to queue %q, whose redrive allow policy excludes it; allow it there, or its manifest does not verify", s.DeadLetterQueue)
+		w.Note(s.Topic, "it redrives to queue %q, whose redrive allow policy excludes it; add it to that policy, or redeliver verify will fail", s.DeadLetterQueue)
 	}
 	retry := map[string]cty.Value{"max_retries": cty.NumberIntVal(int64(s.Retry.MaxRetries))}
 	if len(s.Retry.Delays) > 0 {

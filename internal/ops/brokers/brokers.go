@@ -35,7 +35,8 @@ func (b Brokers) table() map[string]broker {
 func (b Brokers) Open(ctx context.Context, m topology.Manifest) (ops.Topic, error) {
 	of, known := b.table()[m.Broker]
 	if !known {
-		return nil, fmt.Errorf("the manifest of topic %q is for broker %q, which this version of redeliver cannot talk to: use one that is as new as what wrote the manifest", m.Topic, m.Broker)
+		return nil, fmt.Errorf("the manifest of topic %q is for broker %q, which this version of redeliver does not "+
+			"support: upgrade redeliver to the version that wrote the manifest", m.Topic, m.Broker)
 	}
 	return of.Open(ctx, m)
 }

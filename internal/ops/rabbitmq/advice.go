@@ -18,7 +18,7 @@ import (
 const envAMQPURL = "AMQP_URL"
 
 // elseAs is what to do without a permission.
-const elseAs = "redeliver permissions --role operator prints what an operator needs, and --username works as another user"
+const elseAs = `grant the permissions from "redeliver permissions --role operator", or choose another user with --username`
 
 // advised is an error of AMQP with what to do about it, in the command's words.
 func advised(m topology.Manifest, queue topology.ManifestQueue, err error) error {
@@ -33,19 +33,19 @@ func advised(m topology.Manifest, queue topology.ManifestQueue, err error) error
 	case errors.Is(err, amqp.ErrForbidden):
 		advice = `the user lacks write permission on that exchange ("amq.default" is the name of the default one): ` + elseAs
 	case errors.As(err, &dialled) && amqp.AtLimit(err):
-		advice = "the broker allows no more connections of this node, vhost or user: close some, or raise the limit"
+		advice = "the connection limit of the node, vhost or user is reached: close some connections, or raise the limit"
 	case errors.As(err, &dialled) && code == amqp091.NotAllowed:
-		advice = fmt.Sprintf("it has no vhost %[1]q, or the user has no permission in it. Is the address right (--amqp-url, %[2]s)? Else: rabbitmqctl add_vhost %[3]s, "+
-			"or the permissions that redeliver permissions --role operator prints", m.VHost, config.EnvName("amqp_endpoints"), ops.ShellQuote(m.VHost))
+		advice = fmt.Sprintf("vhost %[1]q does not exist, or the user has no permission in it. Check the address (--amqp-url, %[2]s). Then run "+
+			"rabbitmqctl add_vhost %[3]s, or grant the permissions from \"redeliver permissions --role operator\"", m.VHost, config.EnvName("amqp_endpoints"), ops.ShellQuote(m.VHost))
 	case errors.As(err, &dialled) && code == amqp091.AccessRefused:
-		advice = fmt.Sprintf("are user and password, or the token, right for AMQP too (--username, %s, --password-file, --token-file, or %s)?",
+		advice = fmt.Sprintf("check that the username and password, or the token, are valid for AMQP (--username, %s, --password-file, --token-file, or %s)",
 			config.EnvName("password"), envAMQPURL)
 	case code == amqp091.AccessRefused:
 		advice = fmt.Sprintf("the user lacks that permission on queue %q in vhost %q: %s", queue.Name, m.VHost, elseAs)
 	case code == amqp091.NotFound:
-		advice = fmt.Sprintf("redeliver verify says what else of topic %q is missing in vhost %q, and terraform apply makes it", m.Topic, m.VHost)
+		advice = fmt.Sprintf("run redeliver verify to list the missing objects of topic %q in vhost %q, and terraform apply to create them", m.Topic, m.VHost)
 	case code == amqp091.ResourceLocked:
-		advice = "another connection has the queue for itself: it goes when that closes"
+		advice = "the queue is exclusive to another connection, and is deleted when that connection closes"
 	}
 	if advice == "" {
 		return err

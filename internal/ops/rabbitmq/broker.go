@@ -95,9 +95,9 @@ func (b *Broker) shared(cfg rabbitmqadmin.Config) (*rabbitmqadmin.Client, error)
 	}
 	switch {
 	case len(cfg.Endpoints) == 0:
-		return nil, fmt.Errorf("no address of RabbitMQ's management API is known: set --management-url or %s, such as http://localhost:15672", config.EnvName("endpoints"))
+		return nil, fmt.Errorf("no RabbitMQ management API URL is set: set --management-url or %s, such as http://localhost:15672", config.EnvName("endpoints"))
 	case cfg.Anonymous():
-		return nil, fmt.Errorf("no user is named: set --username, %s, or a token", config.EnvName("username"))
+		return nil, fmt.Errorf("no username is set: set --username, %s, or a token", config.EnvName("username"))
 	}
 	cfg.AMQPEndpoints = nil // nothing is deleted here
 	cfg.External = false

@@ -66,10 +66,10 @@ func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions)
 	out.Found, out.Scanned, out.Unacked = report.Found, report.Moved+report.Skipped, unacked
 	out.Notes = append(ops.OthersNote(report.Others), peek.notes(out.Scanned, out.Scanned >= out.Found)...)
 	if err != nil {
-		return out, fmt.Errorf("looking at queue %q: %w", queue.Name, advised(t.m, queue, err))
+		return out, fmt.Errorf("scanning queue %q: %w", queue.Name, advised(t.m, queue, err))
 	}
 	if n := held(unacked); n > 0 {
-		out.Notes = append(out.Notes, fmt.Sprintf("%s that somebody has been handed, a consumer or another look, %s not seen.", ops.MessageCount(n), ops.Plural(n, "was", "were")))
+		out.Notes = append(out.Notes, fmt.Sprintf("%s %s unacked by another client and not scanned.", ops.MessageCount(n), ops.Plural(n, "was", "were")))
 	}
 	return out, nil
 }
@@ -139,7 +139,7 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 	out.Report = r
 	if err == nil {
 		out.Missed(o, func(n int) string {
-			return fmt.Sprintf("%s %s not seen: somebody else had %s, another replay, inspect or a consumer; run it again", ops.MessageCount(n), ops.Plural(n, "was", "were"), ops.Plural(n, "it", "them"))
+			return fmt.Sprintf("%s %s not scanned: a consumer, replay or inspect had received %s; run the command again", ops.MessageCount(n), ops.Plural(n, "was", "were"), ops.Plural(n, "it", "them"))
 		})
 	}
 	return out, advised(t.m, queue, err)
@@ -158,7 +158,7 @@ func (t *topic) guard(ctx context.Context, queue topology.ManifestQueue, options
 	}
 	if options.Exchange == "" {
 		if text := t.migration(ctx, options.RoutingKey); text != "" {
-			return options, notes, fmt.Errorf("what is moved to a queue may be deleted with it, and %s; wait for that, %s", text, elseAccept)
+			return options, notes, fmt.Errorf("moved messages may be deleted with the target queue: %s; wait for the migration to finish, %s", text, elseAccept)
 		}
 	}
 	if client, err := t.Admin(ctx); err == nil {
@@ -232,7 +232,7 @@ func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOption
 			Dial: dial, Source: queue.Name, Discard: true, Own: rabbitmqtransfer.Own(t.m),
 		}, t.known(ctx)))
 		if errors.Is(err, rmqtopology.ErrMayLose) { // what is another topic's is requeued
-			return 0, 0, fmt.Errorf("%w; or discard all messages, those of other topics too, with --other-topics", err)
+			return 0, 0, fmt.Errorf("%w; or pass --other-topics to delete all messages, including those from other topics", err)
 		}
 		return r.Moved, r.Others, advised(t.m, queue, err)
 	})

@@ -34,7 +34,7 @@ type peek struct {
 // peek asks what is known before messages are read.
 func (t *topic) peek(ctx context.Context, dial rabbitmqtransfer.Dial, queue topology.ManifestQueue) (peek, error) {
 	p := peek{}
-	conn, err := dial(ctx, " (look)")
+	conn, err := dial(ctx, " (scan)")
 	if err != nil {
 		return p, err
 	}
@@ -70,9 +70,9 @@ func (p peek) refuse(accepted bool) error {
 		return nil
 	}
 	if p.unknown != nil { // what the manifest says may have drifted, its type and its limit too
-		return fmt.Errorf("looking at queue %q may lose messages: a quorum queue drops a message that was delivered too often, a message that is looked at and given back was delivered, "+
-			"and how many deliveries the live queue and its policies allow only RabbitMQ's management API says, which could not be asked: %w. "+
-			"Let it be asked (--management-url or %s, by a user with the tag management), or accept the loss with --accept-loss",
+		return fmt.Errorf("scanning queue %q may lose messages: a scan can count as a delivery, and a quorum queue drops messages at its "+
+			"delivery limit. Checking that limit needs the management API, which failed: %w. Set --management-url or %s and "+
+			"use a user with the management tag, or accept the loss with --accept-loss",
 			p.deliveries.Queue.Name, p.unknown, config.EnvName("endpoints"))
 	}
 	if err := p.deliveries.Check(p.version); err != nil {
@@ -98,23 +98,24 @@ func (p peek) notes(given int, all bool) []string {
 	var out []string
 	limit, limited := p.deliveries.Limit(p.version)
 	if p.counts() {
-		of := "which has no limit of them"
+		of := "the queue has no delivery limit"
 		switch {
 		case p.unknown != nil && limited:
-			of = "of the " + ops.Count(limit) + " that the queue is assumed to allow: so its manifest says, and the live queue was not asked"
+			of = "the manifest's delivery limit is " + ops.Count(limit) + ", but the live queue was not checked"
 		case p.unknown != nil:
-			of = "and how many the queue allows was not asked"
+			of = "the queue's delivery limit was not checked"
 		case limited:
-			of = "of the " + ops.Count(limit) + " that the queue allows"
+			of = "the queue's delivery limit is " + ops.Count(limit)
 		}
-		out = append(out, fmt.Sprintf("RabbitMQ %s counts a look as a delivery: %s %s spent one, %s.", p.version, ops.MessageCount(given), ops.Plural(given, "has", "have each"), of))
+		out = append(out, fmt.Sprintf("RabbitMQ %s counts a scan as a delivery: %s %s used one; %s.", p.version, ops.MessageCount(given), ops.Plural(given, "has", "have each"), of))
 	}
 	switch {
 	case all:
 	case !rmqtopology.AtLeast(p.version, "4") && !limited:
-		out = append(out, fmt.Sprintf("RabbitMQ %s puts what is given back to a quorum queue without a delivery limit behind everything else: these messages are now the last ones.", p.version))
+		out = append(out, fmt.Sprintf("RabbitMQ %s requeues to the back of a quorum queue that has no delivery limit: these messages are now last.", p.version))
 	default:
-		out = append(out, "RabbitMQ puts what is given back to a quorum queue behind what was given back before, and not all messages were looked at: if some had been given back earlier, these are now behind them.")
+		out = append(out, "The order may have changed, because only part of the quorum queue was scanned: "+
+			"RabbitMQ puts these messages behind any that were requeued earlier.")
 	}
 	return out
 }

@@ -55,7 +55,7 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 			}
 		}
 		if q.Messages == nil {
-			q.Unseen = fmt.Sprintf("how many messages queue %q holds: the broker has no count, which takes some seconds on a new queue", q.Name)
+			q.Unseen = fmt.Sprintf("the message count of queue %q: the broker has no statistics yet, which is normal for a few seconds on a new queue", q.Name)
 		}
 	}
 	return ops.NewStatus(t.m, queues), nil

@@ -86,10 +86,10 @@ func (b *Broker) Region(ctx context.Context, name string) (*Region, error) {
 	access, retries := b.access, maxRetries
 	settings, err := awsconfig.LoadDefaultConfig(ctx, awsconfig.WithRegion(name), awsconfig.WithSharedConfigProfile(access.Profile))
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the configuration of the AWS SDK: %w", err)
+		return nil, fmt.Errorf("cannot load the AWS configuration: %w", err)
 	}
 	if settings.Region == "" {
-		return nil, errors.New("no region is said: give --region, or set AWS_REGION, or name a profile that has one")
+		return nil, errors.New("no AWS region is set: pass --region, set AWS_REGION, or use a profile that has a region")
 	}
 	cfg := sqsadmin.Config{Region: settings.Region, Profile: access.Profile, Endpoint: access.Endpoint, MaxRetries: &retries, UserAgentVersion: access.Version}
 	admin, err := sqsadmin.New(ctx, cfg)
@@ -131,9 +131,9 @@ func Advice(ctx context.Context, arn string, err error) string {
 	case denied:
 		return fmt.Sprintf("the credentials lack %s on %s, or a policy denies it; redeliver permissions --role operator prints what an operator needs", sqstopology.ActionGetAttributes, arn)
 	case sqsapi.BadCredentials(err):
-		return "the credentials are not valid here: see --profile, AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+		return "the credentials are not valid: check --profile, AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
 	case sqsapi.Unanswered(err) && ctx.Err() == nil:
-		return "are there credentials (--profile, AWS_PROFILE, AWS_ACCESS_KEY_ID), are --region and --endpoint right, and can this machine reach them?"
+		return "check the credentials (--profile, AWS_PROFILE, AWS_ACCESS_KEY_ID), --region, --endpoint and the network connection"
 	}
 	return ""
 }

@@ -76,7 +76,7 @@ func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions)
 		},
 	})
 	if err != nil {
-		return ops.Peeked{}, fmt.Errorf("looking at queue %q: %w", queue.Name, caused(ctx, err))
+		return ops.Peeked{}, fmt.Errorf("scanning queue %q: %w", queue.Name, caused(ctx, err))
 	}
 	out.Found, out.Scanned = max(0, report.Found, report.Moved+report.Skipped), report.Moved+report.Skipped
 	out.Notes = append(ops.OthersNote(report.Others), peekNotes(queue, live.Depth(), out.Scanned)...)
@@ -90,24 +90,24 @@ func mayPeek(queue topology.ManifestQueue, live sqstopology.Attributes, accepted
 	if !redrives || accepted {
 		return nil
 	}
-	return fmt.Errorf("looking at queue %q may move messages away: its own redrive policy has SQS move a message to %s after %d receives, and a look is one. "+
-		"Take that policy from the queue, or accept it with --accept-loss", queue.Name, target, receives)
+	return fmt.Errorf("scanning queue %q may move messages out of it: its redrive policy moves a message to %s after %d "+
+		"receives, and a scan counts as a receive. Remove that policy, or pass --accept-loss", queue.Name, target, receives)
 }
 
 // peekNotes say what SQS cannot promise.
 func peekNotes(queue topology.ManifestQueue, depth sqsadmin.Depth, looked int) []string {
 	var out []string
 	if n := depth.InFlight + depth.Delayed; n > 0 {
-		out = append(out, fmt.Sprintf("about %s in flight or delayed %s not seen: SQS gives %s to nobody.", ops.MessageCount(n), ops.Plural(n, "was", "were"), ops.Plural(n, "it", "them")))
+		out = append(out, fmt.Sprintf("about %s in flight or delayed %s not scanned: SQS does not return %s.", ops.MessageCount(n), ops.Plural(n, "was", "were"), ops.Plural(n, "it", "them")))
 	}
 	if looked == 0 {
 		return out
 	}
-	out = append(out, fmt.Sprintf("SQS counts a look as a receive: the receive count of the %s has grown by one%s.", ops.MessageCount(looked), ops.Plural(looked, "", " each")))
+	out = append(out, fmt.Sprintf("SQS counts a scan as a receive: the receive count of the %s increased by one%s.", ops.MessageCount(looked), ops.Plural(looked, "", " each")))
 	if queue.Type == sqstopology.FIFO {
-		return append(out, "while a message of a group was looked at, nobody received others of its group; of a group with more messages than a receive returns (10), the rest was not seen.")
+		return append(out, "a scan blocks each message group for other consumers while it runs, and reads at most the first 10 messages of a group.")
 	}
-	return append(out, "a standard queue has no order: another look may show other messages, or the same ones in another order.")
+	return append(out, "a standard queue is unordered: another scan may show different messages, or a different order.")
 }
 
 // Move moves messages: the whole of a dead-letter queue by the service's own message-move task, anything else by sending
@@ -153,7 +153,7 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 	out.Notes = append(ops.OthersNote(out.Others), peekNotes(queue, sqsadmin.Depth{}, o.Requeued(out.Report))...) // what is in flight the report counts
 	if err == nil && queue.Type == sqstopology.FIFO && (o.DryRun || out.Skipped+out.Failed > 0) {
 		out.Missed(o, func(n int) string {
-			return fmt.Sprintf("about %s %s not seen: a FIFO queue gives out nothing of a group behind a message that stays; move that one elsewhere first", ops.MessageCount(n), ops.Plural(n, "was", "were"))
+			return fmt.Sprintf("about %s %s not scanned: in a FIFO queue, a message that stays blocks the rest of its group; move that message first", ops.MessageCount(n), ops.Plural(n, "was", "were"))
 		})
 	}
 	return out, caused(ctx, err)
@@ -165,7 +165,7 @@ func targetOf(m topology.Manifest, o ops.MoveOptions) (sqstransfer.Queue, error)
 	case o.Exchange != "":
 		return sqstransfer.Queue{}, ops.Invalidf("--to-exchange %q: Amazon SQS has no exchanges; name a queue with --to", o.Exchange)
 	case o.KeepCount:
-		return sqstransfer.Queue{}, ops.Invalidf("--keep-count: Amazon SQS counts a message's receives itself, and what is replayed is a new message, which was never received; leave it out")
+		return sqstransfer.Queue{}, ops.Invalidf("--keep-count does not work on Amazon SQS: a replayed message is a new message with a new receive count; remove the flag")
 	}
 	work := transferred(m.WorkQueue)
 	name := cmp.Or(o.Queue, work.Name)
@@ -251,10 +251,10 @@ func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOption
 func purgeAdvice(err error) string {
 	var again *types.PurgeQueueInProgress
 	if errors.As(err, &again) {
-		return "; SQS purges a queue once in 60 seconds: try again in a minute"
+		return "; SQS allows one purge per queue every 60 seconds: try again in a minute"
 	}
 	if denied, _ := sqsapi.Denied(err); denied {
-		return "; it takes sqs:PurgeQueue on the queue"
+		return "; this needs sqs:PurgeQueue on the queue"
 	}
 	return ""
 }

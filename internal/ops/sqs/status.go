@@ -41,12 +41,14 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 		total, visible, inFlight, delayed := int64(depth.Total()), int64(depth.Visible), int64(depth.InFlight), int64(depth.Delayed)
 		q.Messages, q.Ready, q.Unacked, q.Delayed = &total, &visible, &inFlight, &delayed
 		if q.Role == topology.RoleWork && inFlight >= nearlyMaxInFlight {
-			q.NearLimit = fmt.Sprintf("work queue %q has %s in flight, of %s that SQS allows: then it gives out no more until some are settled", q.Name, ops.MessageCount(inFlight), ops.Count(sqstopology.MaxInFlight))
+			q.NearLimit = fmt.Sprintf("work queue %q has %s in flight, and the SQS quota is %s: at the quota, SQS "+
+				"delivers no more until some are deleted or released", q.Name, ops.MessageCount(inFlight), ops.Count(sqstopology.MaxInFlight))
 		}
 	}
 	s := ops.NewStatus(t.m, queues,
-		"SQS counts approximately, and a minute late at times; what waits for its retry is in flight.",
-		"SQS does not tell rates, consumers and the age of the oldest message: CloudWatch has the latter (ApproximateAgeOfOldestMessage).",
+		"SQS counts are approximate and can be a minute old; messages that wait for a retry count as in flight.",
+		"SQS does not report rates, consumers or the age of the oldest message; for the "+
+			"age, see ApproximateAgeOfOldestMessage in CloudWatch.",
 	)
 	s.CountsDelayed = true
 	return s, nil

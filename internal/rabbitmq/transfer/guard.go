@@ -53,10 +53,11 @@ func (m *mover) checkGuard() error {
 	target, err := m.source.find(m.o.RoutingKey)
 	m.o.Target, m.o.Capacity = m.o.RoutingKey, g.target.Messages
 	if err != nil {
-		return fmt.Errorf("moving to queue %q %w: it has a length limit, and does not say how much room: %w", m.o.RoutingKey, rmqtopology.ErrMayLose, err)
+		return fmt.Errorf("moving to queue %q %w: it has a length limit, and its message count cannot be read: %w", m.o.RoutingKey, rmqtopology.ErrMayLose, err)
 	}
 	if why := g.target.Shortfall(rmqtopology.Boundless(), int64(target.Messages+coming)); why != "" {
-		return fmt.Errorf("moving to queue %q %w: it holds %d, up to %d would come, and %s. Move fewer at a time, or have the queue refuse what is too much",
+		return fmt.Errorf("moving to queue %q %w: it has %d, up to %d would be added, and %s. Move fewer "+
+			"at a time, or set the queue's overflow to reject-publish",
 			m.o.RoutingKey, rmqtopology.ErrMayLose, target.Messages, coming, why)
 	}
 	return nil

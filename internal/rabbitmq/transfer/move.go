@@ -92,7 +92,7 @@ func interrupted(ctx context.Context) error { return fmt.Errorf("interrupted: %w
 func (m *mover) attempt(ctx context.Context) (err error) {
 	defer func() {
 		if value := recover(); value != nil {
-			err = fmt.Errorf("a function that was passed in the options panicked: %v", value)
+			err = fmt.Errorf("a callback in the options panicked: %v", value)
 		}
 	}()
 	if err := m.prepare(ctx); err != nil {
@@ -142,7 +142,7 @@ func (m *mover) probe(ctx context.Context) error {
 		err = nil
 	}
 	if err == nil && m.o.Exchange == "" && m.o.Route == nil && m.source.lacks(m.o.RoutingKey) {
-		err = fmt.Errorf("%w: there is no such queue", amqp.ErrUnroutable)
+		err = fmt.Errorf("%w: the queue does not exist", amqp.ErrUnroutable)
 	}
 	if err != nil {
 		return m.targetError(err)

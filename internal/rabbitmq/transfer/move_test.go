@@ -425,7 +425,7 @@ func TestUnconfirmed(t *testing.T) {
 	if r.Doubtful != 2 || r.Failed != 1 || len(r.Failures) != 2 || !r.Failures[0].Unknown || r.Failures[0].Count != 2 || r.Failures[1].Unknown || len(m.source.held) != 3 {
 		t.Errorf("%+v", r)
 	}
-	if text := r.String(); !strings.Contains(text, "1 failed, 2 doubtful (they may be there twice)") {
+	if text := r.String(); !strings.Contains(text, "1 failed, 2 unconfirmed (possibly duplicated)") {
 		t.Error(text)
 	}
 }

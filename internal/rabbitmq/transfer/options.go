@@ -128,15 +128,15 @@ const slowest = 1.0 / (24 * 60 * 60)
 func (o Options) withDefaults() (Options, error) {
 	switch {
 	case o.Source == "":
-		return o, errors.New("there is no source queue")
+		return o, errors.New("no source queue is set")
 	case !o.hasTarget() && !o.DryRun && !o.Discard:
-		return o, errors.New("there is neither a target exchange nor a target queue")
+		return o, errors.New("no target exchange or queue is set")
 	case max(len(o.Exchange), len(o.RoutingKey)) > rmqtopology.MaxNameBytes:
 		return o, fmt.Errorf("the target's name or routing key is longer than the %d bytes that AMQP allows", rmqtopology.MaxNameBytes)
 	case math.IsNaN(o.Rate), o.Rate > 0 && o.Rate < slowest:
-		return o, fmt.Errorf("rate %v: use a number of messages in a second, at least %g (one a day), or 0 for no limit", o.Rate, slowest)
+		return o, fmt.Errorf("invalid rate %v: use at least %g messages per second (one a day), or 0 for no limit", o.Rate, slowest)
 	case o.Limit < 0, o.Rate < 0, o.Prefetch < 0, o.Prefetch > 65535:
-		return o, fmt.Errorf("limit %d, rate %v, prefetch %d: they are not negative, and prefetch is at most 65535", o.Limit, o.Rate, o.Prefetch)
+		return o, fmt.Errorf("limit %d, rate %v, prefetch %d: they must not be negative, and prefetch must be at most 65535", o.Limit, o.Rate, o.Prefetch)
 	}
 	if o.Prefetch == 0 {
 		o.Prefetch = DefaultPrefetch

@@ -38,7 +38,8 @@ func Replay(m topology.Manifest, o Options, keepCount bool) Options {
 	return o
 }
 
-var errNoKey = errors.New("no header says which routing key the message had: name an exchange together with a routing key, or a queue (the command's --to-exchange with --routing-key, or --to)")
+var errNoKey = errors.New("the message's headers do not record its routing key: set a target exchange and routing " +
+	"key (--to-exchange with --routing-key), or a target queue (--to)")
 
 // ByOriginalKey has each copy published with the routing key that dead-lettering
 // has replaced. A message that does not say which that was fails.
@@ -81,10 +82,10 @@ func startAgain(m topology.Manifest, made *amqp091.Publishing, now time.Time) {
 func Advise(err error) error {
 	switch {
 	case errors.Is(err, amqp.ErrForbidden):
-		return fmt.Errorf("%w; grant the user write permission on that exchange (\"amq.default\" is the name of the default one), "+
-			"or replay as another user (the provider function build_permissions gives the expressions for the role operator)", err)
+		return fmt.Errorf("%w; grant the user write permission on that exchange (\"amq.default\" is the name of the default one), or replay as "+
+			"another user (the provider function build_permissions returns the patterns for the operator role)", err)
 	case errors.Is(err, amqp.ErrNoExchange), errors.Is(err, amqp.ErrUnroutable):
-		return fmt.Errorf("%w; apply the Terraform configuration that has the target, or correct the exchange and the routing key", err)
+		return fmt.Errorf("%w; apply the Terraform configuration that creates the target, or correct the exchange and the routing key", err)
 	default:
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrFull ends a run whose target has no room for another message. The others stay.
-var ErrFull = errors.New("the target has no room for more")
+var ErrFull = errors.New("the target queue is full")
 
 // countEvery is how long a count of the target is believed: others publish to it too.
 const countEvery = 200 * time.Millisecond
@@ -39,7 +39,7 @@ func (m *mover) hasRoom() (bool, error) {
 	}
 	target, err := m.source.find(m.o.Target)
 	if err != nil {
-		return false, fmt.Errorf("asking for queue %q: %w", m.o.Target, err)
+		return false, fmt.Errorf("checking queue %q: %w", m.o.Target, err)
 	}
 	free := m.o.Capacity - int64(target.Messages)
 	r.full, r.messages, r.counted = free <= 0, max(0, free-int64(m.flying)+1)/2, time.Now()
@@ -64,6 +64,7 @@ func (m *mover) fullError() error {
 	if m.o.guard == nil {
 		return ErrFull
 	}
-	return fmt.Errorf("moving on to queue %q %w: others have filled it meanwhile, and with %s = %d the broker would drop the oldest messages. Go on when there is room, or have the queue refuse what is too much",
+	return fmt.Errorf("moving more to queue %q %w: other publishers have filled it, and with %s = %d the broker would drop the "+
+		"oldest messages. Resume when the queue has capacity, or set its overflow to reject-publish",
 		m.o.Target, rmqtopology.ErrMayLose, rmqtopology.ArgMaxLength, m.o.Capacity)
 }

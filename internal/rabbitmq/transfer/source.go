@@ -100,7 +100,7 @@ func (s *source) inspect() (q amqp091.Queue, err error) {
 		return err
 	})
 	if err != nil {
-		return amqp091.Queue{}, fmt.Errorf("asking for queue %q: %w", s.queue, err)
+		return amqp091.Queue{}, fmt.Errorf("checking queue %q: %w", s.queue, err)
 	}
 	return q, nil
 }
@@ -231,7 +231,8 @@ func (s *source) whyCancelled() error {
 	if err := s.conn.AfterCancel(s.queue); err != nil {
 		return fmt.Errorf("the broker cancelled the consumer of queue %q: %w", s.queue, err)
 	}
-	return fmt.Errorf("the broker cancelled the consumer of queue %q, which is still there: was a message held longer than the consumer timeout?", s.queue)
+	return fmt.Errorf("the broker cancelled the consumer of queue %q, which still exists: a message "+
+		"may have been unacked for longer than the consumer timeout", s.queue)
 }
 
 // giveBack gives back what is held and what was sent and not looked at, in
@@ -250,7 +251,7 @@ func (s *source) giveBack() error {
 			some = left[:1]
 		}
 		if nackErr := s.ch.Nack(some[len(some)-1], true, true); nackErr != nil {
-			return fmt.Errorf("giving messages back to queue %q: %w", s.queue, nackErr)
+			return fmt.Errorf("requeueing messages to queue %q: %w", s.queue, nackErr)
 		}
 		want, left = want+len(some), left[len(some):]
 		if err == nil && n%commands == 0 {
@@ -269,7 +270,7 @@ func (s *source) await(want int) error {
 			return err
 		}
 	}
-	return errors.New("the messages that were given back are not there")
+	return errors.New("the requeued messages have not reappeared in the queue")
 }
 
 // close ends the connection, before ctx does. It returns how many messages are
@@ -303,4 +304,5 @@ func (s *source) linger(ctx context.Context) int {
 }
 
 // errStarved is why a run ended whose queue has messages and delivers none.
-var errStarved = errors.New("it has messages and delivers none to this consumer: has it a leader, or another consumer that is its single active one?")
+var errStarved = errors.New("the queue has messages but delivers none to this consumer: check that it has a " +
+	"leader, and that no other client is its single active consumer")

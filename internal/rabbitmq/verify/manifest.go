@@ -93,7 +93,7 @@ func exchangeDifferences(want rmqtopology.Exchange, live rabbitmqadmin.LiveExcha
 			out = append(out, topology.Difference{Key: key, Want: want, Live: live, Meaning: topology.ChangesBehaviour, Explanation: meaning})
 		}
 	}
-	differ(verify.KeyType, topology.CanonicalJSON(want.Type), topology.CanonicalJSON(live.Type), "messages are routed by other rules, and may reach other queues or none")
+	differ(verify.KeyType, topology.CanonicalJSON(want.Type), topology.CanonicalJSON(live.Type), "the exchange routes by different rules, so messages may reach other queues or none")
 	differ(rmqtopology.KeyDurable, "true", strconv.FormatBool(live.Durable), "the exchange and its bindings do not survive a restart of the broker")
 	differ(rmqtopology.KeyAutoDelete, "false", strconv.FormatBool(live.AutoDelete), "RabbitMQ deletes the exchange with its last binding")
 	differ(verify.KeyInternal, "false", strconv.FormatBool(live.Internal), "clients cannot publish to the exchange")
@@ -103,7 +103,7 @@ func exchangeDifferences(want rmqtopology.Exchange, live rabbitmqadmin.LiveExcha
 // queues looks at all queues, whose policies, consumers and depths are read together.
 func (v *verification) queues(want []rmqtopology.Queue) error {
 	policies, err := v.view.Policies(v.ctx, v.vhost)
-	if _, err := v.refused("policies, so that what they override is not known", err); err != nil {
+	if _, err := v.refused("policies and their overrides", err); err != nil {
 		return err
 	}
 	names := make([]string, len(want))
@@ -154,7 +154,7 @@ func (v *verification) queue(o *verify.Object, want rmqtopology.Queue, policies 
 	if o.Role == topology.RoleHold && len(consumers) > 0 {
 		o.Differences = append(o.Differences, topology.Difference{
 			Key: verify.KeyConsumers, Want: "0", Live: strconv.Itoa(len(consumers)), Meaning: topology.ChangesBehaviour,
-			Explanation: "what is taken out of a hold queue does not wait its delay, and what is acknowledged never comes home to the topic",
+			Explanation: "consumed messages skip the delay, and acknowledged ones never return to the work queue",
 		})
 	}
 	if topology.Breaking(o.Differences) || len(o.OverriddenBy) > 0 {

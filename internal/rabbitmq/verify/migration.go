@@ -20,7 +20,8 @@ func Migration(ctx context.Context, at rabbitmqadmin.ExchangeReader, vhost, queu
 		return "", err
 	}
 	m := rmqtopology.Queue{Name: queue}.Migrating()
-	return fmt.Sprintf("the migration of queue %q is not finished, and messages may wait in queue %q: unless one is running, terraform apply finishes it", queue, m.Queue.Name), nil
+	return fmt.Sprintf("the migration of queue %q is not finished, and messages may be waiting in queue "+
+		"%q: if no apply is running, run terraform apply to finish it", queue, m.Queue.Name), nil
 }
 
 func (v *verification) migration(o *verify.Object) error {

@@ -30,7 +30,7 @@ func (v *verification) routes(m topology.Manifest) error {
 		return nil
 	}
 	if route, routed := routes.RouteOf(settings(m.WorkQueue.Name)); routed && rmqtopology.RejectsTo(m) == "" && vhost.DeadLetters(m.WorkQueue.Name, route).Nowhere() {
-		v.report.Warnings = append(v.report.Warnings, fmt.Sprintf("Queue %q dead-letters to %s, which leads to no queue. Its dead letters are lost.", m.WorkQueue.Name, route))
+		v.report.Warnings = append(v.report.Warnings, fmt.Sprintf("Queue %q dead-letters to %s, which routes to no queue. Its dead letters are lost.", m.WorkQueue.Name, route))
 	}
 	for _, b := range vhost.Breaks(m, settings) {
 		switch from := queue(b.From); {

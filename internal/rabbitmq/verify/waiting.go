@@ -31,7 +31,8 @@ func (v *verification) waiting(objects rmqtopology.Objects) {
 		o.Status = verify.Drifted
 		o.Differences = append(o.Differences, topology.Difference{
 			Key: verify.KeyWaiting, Want: "0", Live: strconv.FormatInt(n, 10), Meaning: topology.ChangesBehaviour,
-			Explanation: fmt.Sprintf("these messages have left the queue for %s, which is not there: nobody receives them, and RabbitMQ tries again every few minutes until it is", missing),
+			Explanation: fmt.Sprintf("these messages are being dead-lettered to %s, which does not exist: no consumer "+
+				"receives them, and RabbitMQ retries every few minutes until it exists", missing),
 		})
 	}
 }

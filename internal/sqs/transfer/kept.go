@@ -36,7 +36,7 @@ func (k *kept) extend(ctx context.Context, now time.Time) error {
 	}
 	k.extended = now
 	if err := k.change(ctx, k.handles, lease); err != nil {
-		return fmt.Errorf("keeping messages of queue %q from being received again: %w", k.options.Source.Name, sqsapi.Said(err))
+		return fmt.Errorf("extending the visibility timeout in queue %q: %w", k.options.Source.Name, sqsapi.Said(err))
 	}
 	return nil
 }

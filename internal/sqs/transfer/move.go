@@ -94,7 +94,8 @@ func (r *run) all(ctx context.Context) error {
 		case len(r.seen) > seen && r.looked != counted: // older ones may be behind these
 			empty = 0
 			if newer++; newer == newerPolls {
-				return fmt.Errorf("queue %q keeps giving out messages that came after the run began, and older ones may be unseen: run it again", r.Source.Name)
+				return fmt.Errorf("queue %q keeps returning messages that arrived after the run started, so "+
+					"older ones may have been missed: run the command again", r.Source.Name)
 			}
 		default:
 			empty++
@@ -194,7 +195,7 @@ func (r *run) moveAll(ctx context.Context, messages []types.Message) error {
 			received = time.Now()
 			if err := r.kept.change(ctx, handlesOf(messages), lease); err != nil {
 				r.keep(messages)
-				return fmt.Errorf("keeping messages of queue %q from being received again: %w", r.Source.Name, sqsapi.Said(err))
+				return fmt.Errorf("extending the visibility timeout in queue %q: %w", r.Source.Name, sqsapi.Said(err))
 			}
 		}
 		batch, rest := r.batch(messages)
@@ -236,7 +237,7 @@ func (r *run) batch(messages []types.Message) (batch, rest []types.Message) {
 }
 
 // errBehind is why a message stays whose turn has not come.
-var errBehind = errors.New("an earlier message of its group could not be moved, and the group keeps its order")
+var errBehind = errors.New("an earlier message in its group could not be moved, so it stays to keep the group in order")
 
 // unblocked are the messages whose groups have none that failed. The others fail with it.
 func (r *run) unblocked(messages []types.Message) (free []types.Message) {

@@ -54,11 +54,11 @@ const slowest = 1.0 / (24 * 60 * 60)
 func (o Options) validate() error {
 	switch {
 	case math.IsNaN(o.Rate), o.Rate > 0 && o.Rate < slowest:
-		return fmt.Errorf("rate %v: use a number of messages in a second, at least %g (one a day), or 0 for no limit", o.Rate, slowest)
+		return fmt.Errorf("invalid rate %v: use at least %g messages per second (one a day), or 0 for no limit", o.Rate, slowest)
 	case o.Limit < 0, o.Rate < 0:
-		return fmt.Errorf("limit %d, rate %v: they are not negative", o.Limit, o.Rate)
+		return fmt.Errorf("limit %d, rate %v: they must not be negative", o.Limit, o.Rate)
 	case !o.Discard && o.Source == o.Target:
-		return errors.New("the messages are in that queue already")
+		return errors.New("the target is the source queue")
 	default:
 		return nil
 	}

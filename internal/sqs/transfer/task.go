@@ -37,7 +37,7 @@ const (
 )
 
 // errStopped is why a task came to an end before the queue was empty, which nobody asked for.
-var errStopped = errors.New("the service stopped its message-move task")
+var errStopped = errors.New("SQS stopped the message move task")
 
 // Replay moves all dead letters of a topic back to its queue. The service does it if no other queue dead-letters to the
 // source. What it then cannot move, such as messages that were sent there, is moved by send.
@@ -101,9 +101,10 @@ func Task(ctx context.Context, o Options) (transfer.Report, error) {
 	cancel()
 	if err != nil {
 		r.Left = left(ctx, o)
-		err = fmt.Errorf("starting a message-move task from queue %q to queue %q: %w", o.Source.Name, o.Target.Name, sqsapi.Said(err))
+		err = fmt.Errorf("starting a message move task from queue %q to queue %q: %w", o.Source.Name, o.Target.Name, sqsapi.Said(err))
 		if other := newestTask(ctx, o); !ended(other) {
-			err = fmt.Errorf("%w; a queue has one task at a time, and the one to %s has moved %d of about %d messages: wait until it has ended and run the replay again, or cancel it first (CancelMessageMoveTask)",
+			err = fmt.Errorf("%w; a queue can have only one active task, and the task to %s has moved %d of about %d messages: wait "+
+				"for it to finish and replay again, or cancel it first (CancelMessageMoveTask)",
 				err, aws.ToString(other.DestinationArn), other.ApproximateNumberOfMessagesMoved, aws.ToInt64(other.ApproximateNumberOfMessagesToMove))
 		}
 		return r, err
@@ -125,14 +126,14 @@ func follow(ctx context.Context, o Options, r *transfer.Report, handle *string, 
 			continue
 		}
 		if err != nil {
-			return fmt.Errorf("looking at the message-move task of queue %q, which goes on: %w", o.Source.Name, sqsapi.Said(err))
+			return fmt.Errorf("checking the message move task of queue %q, which is still running: %w", o.Source.Name, sqsapi.Said(err))
 		}
 		task, found := taskOf(out.Results, handle, before)
 		if !found && time.Since(begun) < listedWithin {
 			continue
 		}
 		if !found {
-			return fmt.Errorf("the message-move task of queue %q was started, and the service does not list it: look at the queue", o.Source.Name)
+			return fmt.Errorf("the message move task of queue %q was started, but SQS does not list it: check the queue's message count", o.Source.Name)
 		}
 		r.Found = max(r.Found, int(aws.ToInt64(task.ApproximateNumberOfMessagesToMove)))
 		r.Moved = int(task.ApproximateNumberOfMessagesMoved)
@@ -144,7 +145,7 @@ func follow(ctx context.Context, o Options, r *transfer.Report, handle *string, 
 		case taskCompleted:
 			return nil
 		case taskCancelled:
-			return errors.New("somebody cancelled the message-move task; run the replay again to go on")
+			return errors.New("another client cancelled the message move task; replay again to resume")
 		default:
 			return fmt.Errorf("%w from queue %q to queue %q, which is %s: %s", errStopped, o.Source.Name, o.Target.Name, status, aws.ToString(task.FailureReason))
 		}
@@ -194,7 +195,7 @@ func cancelTask(o Options, r *transfer.Report, handle *string) error {
 	defer cancel()
 	out, err := o.Client.CancelMessageMoveTask(ctx, &sqs.CancelMessageMoveTaskInput{TaskHandle: handle}, sqsapi.Once)
 	if err != nil {
-		return fmt.Errorf("cancelling the message-move task of queue %q, which may go on: %w", o.Source.Name, sqsapi.Said(err))
+		return fmt.Errorf("cancelling the message move task of queue %q, which may still be running: %w", o.Source.Name, sqsapi.Said(err))
 	}
 	r.Moved = max(r.Moved, int(out.ApproximateNumberOfMessagesMoved))
 	return nil

@@ -21,7 +21,7 @@ type Read func(ctx context.Context, q topology.ManifestQueue) (sqsadmin.LiveQueu
 // Manifest holds a manifest of a topic on Amazon SQS against the account. What the caller may not see is unknown, and no error;
 // an error is that nobody answered, or that the caller is not known.
 func Manifest(ctx context.Context, read Read, m topology.Manifest) (verify.Report, error) {
-	report := verify.Report{Topic: m.Topic, Notes: []string{"SQS tells nobody who receives from a queue, and counts messages approximately."}}
+	report := verify.Report{Topic: m.Topic, Notes: []string{"SQS does not report a queue's consumers, and its message counts are approximate."}}
 	queues := []sqsQueue{{m.WorkQueue, topology.RoleWork}}
 	for _, end := range []struct {
 		target *topology.ManifestTarget
@@ -115,17 +115,18 @@ func (q sqsQueue) failureQueueDifferences(have sqstopology.Attributes, m topolog
 		out = append(out, topology.Difference{Key: key, Want: want, Live: live, Meaning: topology.ChangesBehaviour, Explanation: meaning})
 	}
 	if want := q.Type == sqstopology.FIFO; want != have.FIFO() {
-		differ(sqstopology.AttrFIFO, strconv.FormatBool(want), strconv.FormatBool(have.FIFO()), "SQS moves messages between queues of one type only, and a queue's type cannot be changed")
+		differ(sqstopology.AttrFIFO, strconv.FormatBool(want), strconv.FormatBool(have.FIFO()), "SQS moves messages only between queues of the same type, and a queue's type cannot be changed")
 	}
 	if q.role == topology.RoleDeadLetter && !have.Allows(m.WorkQueue.ARN) {
 		want := topology.CanonicalJSON(map[string]any{"redrivePermission": "byQueue", "sourceQueueArns": []any{m.WorkQueue.ARN}})
 		differ(sqstopology.AttrRedriveAllowPolicy, want, have[sqstopology.AttrRedriveAllowPolicy],
-			"it does not let the work queue in: messages that fail stay in the work queue, and are received again until their retention ends")
+			"the policy excludes the work queue: failed messages stay in the work queue, "+
+				"and are redelivered until their retention period ends")
 	}
 	if work := sqstopology.Attributes(m.WorkQueue.Attributes).Retention(); have.Retention() < work {
-		meaning := fmt.Sprintf("a message is kept for %s only, which is shorter than in the work queue", topology.FormatDuration(have.Retention()))
+		meaning := fmt.Sprintf("the retention period is only %s, which is shorter than the work queue's", topology.FormatDuration(have.Retention()))
 		if q.role == topology.RoleDeadLetter && q.Type == sqstopology.Standard {
-			meaning = "SQS counts a dead letter's age from when it was sent first: one that failed late is deleted as it arrives, silently"
+			meaning = "SQS measures retention from the original send time, so a message that fails late is silently deleted on arrival"
 		}
 		differ(sqstopology.AttrRetention, fmt.Sprintf("at least %d", int64(work.Seconds())), strconv.FormatInt(int64(have.Retention().Seconds()), 10), meaning)
 	}
@@ -141,7 +142,8 @@ func checkRedriveTarget(r *verify.Report, m topology.Manifest) {
 	work.Status = verify.Drifted
 	work.Differences = append(work.Differences, topology.Difference{
 		Key: verify.KeyRedriveTarget, Want: m.DeadLetter.ARN, Meaning: topology.ChangesBehaviour,
-		Explanation: fmt.Sprintf("the dead-letter queue is not there: messages that fail stay in the work queue, and are received again until their retention of %s ends",
+		Explanation: fmt.Sprintf("the dead-letter queue does not exist: failed messages stay in the work queue, "+
+			"and are redelivered until their retention period of %s ends",
 			topology.FormatDuration(sqstopology.Attributes(m.WorkQueue.Attributes).Retention())),
 	})
 }
