@@ -301,7 +301,7 @@ func TestPurge(t *testing.T) {
 	b.publish("orders-dlq", "one", "two")
 	b.run("dlq", "purge", "orders.json").exits(2).says("has 2 messages; pass --yes")
 	b.waitDepth("orders-dlq", 2)
-	b.run("dlq", "purge", "orders.json", "--yes").exits(0).says("2 messages discarded")
+	b.run("dlq", "purge", "orders.json", "--yes").exits(0).says("2 messages deleted")
 	b.waitDepth("orders-dlq", 0)
 	b.run("dlq", "purge", "orders.json", "-o", "json").exits(0).says(`"purged": 0`)
 	b.request("DELETE", "queues", "orders-parked", nil)
@@ -427,12 +427,12 @@ func TestSharedDeadLetterQueue(t *testing.T) {
 	b.run("dlq", "inspect", "orders.json", "--other-topics").exits(0).says("4 shown", "mail-1").lacks("share the queue")
 	b.run("dlq", "replay", "orders.json", "--limit", "1").exits(0).says("1 replayed, 1 from other topics, 3 left", note)
 	b.run("dlq", "move", "orders.json", "--to", "orders-parked", "--limit", "1").exits(0).says("1 moved", "2 left")
-	b.run("dlq", "purge", "orders.json", "--yes").exits(0).says("1 message discarded", note)
+	b.run("dlq", "purge", "orders.json", "--yes").exits(0).says("1 message deleted", note)
 	if ids := b.drained("orders-dlq"); !slices.Equal(ids, []string{"mail-1"}) {
 		t.Errorf("left: %q", ids)
 	}
 	b.send("orders-dlq", amqp091.Publishing{MessageId: "mail-1", Headers: amqp091.Table{topology.HeaderFailedIn: "mail"}})
 	b.waitDepth("orders-dlq", 1)
-	b.run("dlq", "purge", "orders.json", "--yes", "--other-topics").exits(0).says("1 message discarded")
+	b.run("dlq", "purge", "orders.json", "--yes", "--other-topics").exits(0).says("1 message deleted")
 	b.waitDepth("orders-dlq", 0)
 }

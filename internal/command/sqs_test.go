@@ -181,7 +181,7 @@ func TestSQSVerify(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	b.drop(b.m.DeadLetter.URL)
-	b.run("verify", "orders.json").exits(1).says("redrive_target", "the dead-letter queue does not exist", "retention of 4d ends")
+	b.run("verify", "orders.json").exits(1).says("redrive_target", "the dead-letter queue does not exist", "retention period of 4d ends")
 	b.drop(b.m.WorkQueue.URL)
 	b.run("verify", "orders.json").exits(1).says("3 missing").lacks("redrive_target")
 }
@@ -317,7 +317,7 @@ func TestSQSPurge(t *testing.T) {
 	b := setupSQS(t, sqstest.Faux(t))
 	b.put(b.m.DeadLetter.URL, numbered("d", 12)...)
 	b.run("dlq", "purge", "orders.json").exits(2).says("about 12 messages", "--yes")
-	b.run("dlq", "purge", "orders.json", "--yes").exits(0).says("about 12 messages discarded")
+	b.run("dlq", "purge", "orders.json", "--yes").exits(0).says("about 12 messages deleted")
 	if n := b.visible(b.m.DeadLetter.URL); n != 0 {
 		t.Errorf("%d messages can be received", n)
 	}

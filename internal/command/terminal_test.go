@@ -97,7 +97,7 @@ func TestWatch(t *testing.T) {
 	term.waitFor("\x1b[H", 3)
 	term.waitFor("orders-hold-120s", 2)
 	b.publish("orders-dlq", "one")
-	term.waitFor("holds 1 message", 1)
+	term.waitFor("has 1 message", 1)
 	// screen is what is seen after the last drawing.
 	screen := func(out string) string {
 		drawings := strings.Split(out, "\x1b[H")
@@ -156,7 +156,7 @@ func TestPrompts(t *testing.T) {
 	b.provision(b.spec())
 	b.publish("orders-dlq", "one", "two")
 	term := b.terminal("dlq", "purge", "orders.json")
-	term.waitFor("Discard 2 messages", 1)
+	term.waitFor("Permanently delete 2 messages", 1)
 	term.types("n\r")
 	if out := term.exits(1); !strings.Contains(out, "Nothing was deleted") {
 		t.Error(out)

@@ -93,13 +93,13 @@ func TestOperator(t *testing.T) {
 	b.run("verify", "orders.json").exits(0)
 	brokertest.WaitFor(t, func() (bool, string) { // counts are late
 		r := b.run("status", "orders.json")
-		return r.code == 1 && contains(r.out, `dead-letter queue "orders-dlq" holds 4 messages`) && !contains(r.out, "not checked"), r.out
+		return r.code == 1 && contains(r.out, `dead-letter queue "orders-dlq" has 4 messages`) && !contains(r.out, "not checked"), r.out
 	})
 	b.run("dlq", "list", "orders.json").exits(0)
 	b.run("dlq", "inspect", "orders.json").exits(0).says("card declined")
 	b.run("dlq", "replay", "orders.json", "--limit", "1").exits(0).says("1 replayed")
 	b.run("dlq", "move", "orders.json", "--to", "orders-parked", "--limit", "1").exits(0).says("1 moved")
-	b.run("dlq", "purge", "orders.json", "--yes").exits(0).says("2 messages discarded")
+	b.run("dlq", "purge", "orders.json", "--yes").exits(0).says("2 messages deleted")
 	b.run("import-config", "--vhost", b.vhost).exits(0)
 	// And what it lacks is said.
 	user, password = brokertest.User(t, b.broker, b.vhost, "^$", "^$", "^orders-parked$", "management")
