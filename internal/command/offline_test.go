@@ -157,7 +157,7 @@ func TestInterruptedInput(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = cmd.Wait() // its exit code says it
-	if code := cmd.ProcessState.ExitCode(); code != 2 || !strings.Contains(out.String(), "reading standard input: Ctrl-C") {
+	if code := cmd.ProcessState.ExitCode(); code != 2 || !strings.Contains(out.String(), "reading standard input: interrupted by Ctrl-C") {
 		t.Errorf("exit code %d: %s", code, out.String())
 	}
 }

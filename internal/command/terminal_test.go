@@ -107,8 +107,8 @@ func TestWatch(t *testing.T) {
 	if err := pty.Setsize(term.file, &pty.Winsize{Rows: 6, Cols: 30}); err != nil {
 		t.Fatal(err)
 	}
-	term.waitFor("more lines: the terminal", 1)
-	large, _, _ := strings.Cut(term.text(), "more lines: the terminal")
+	term.waitFor("more lines: enlarge the", 1)
+	large, _, _ := strings.Cut(term.text(), "more lines: enlarge the")
 	large = screen(large[:strings.LastIndex(large, "\x1b[H")])
 	large = regexp.MustCompile(`^\d\d:\d\d:\d\d`).ReplaceAllString(large, "HH:MM:SS")
 	large = regexp.MustCompile(`(?m) +(\d+\.\d +)*(\d+\.\d)?$`).ReplaceAllString(large, "") // the rates
