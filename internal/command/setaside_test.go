@@ -291,7 +291,7 @@ func TestMove(t *testing.T) {
 	b.drained("orders-dlq")
 	b.publish("orders", "one")
 	b.reject("orders", "orders-dlq", 1)
-	b.run("dlq", "move", "orders.json", "--to-exchange", "loose").exits(1).says("1 failed and stay", "no queue took it")
+	b.run("dlq", "move", "orders.json", "--to-exchange", "loose").exits(1).says("1 failed and stay", "no queue received it")
 	b.waitDepth("orders-dlq", 1)
 }
 

@@ -206,5 +206,5 @@ func TestRefusedByTheMachine(t *testing.T) {
 		return strings.HasPrefix(variable, "AWS_") && !strings.HasPrefix(variable, "AWS_ENDPOINT")
 	})
 	b.env = append(b.env, "AWS_EC2_METADATA_SERVICE_ENDPOINT="+machine.URL, "HOME="+b.dir)
-	b.run("verify", "orders.json").exits(2).says("403", "check the credentials").lacks("not one of SQS")
+	b.run("verify", "orders.json").exits(2).says("403", "check the credentials").lacks("did not come from SQS")
 }

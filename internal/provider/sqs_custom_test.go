@@ -39,7 +39,7 @@ func TestSQSCustom(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsCustom))
-	expect(t, c.apply(), "Warning: A dead letter may be deleted as it arrives", "4 added")
+	expect(t, c.apply(), "Warning: A dead letter may be silently deleted on arrival", "4 added")
 	for _, suffix := range []string{"_errors", "_unreadable"} {
 		if policy := b.live(b.name(suffix))["RedriveAllowPolicy"]; policy != "" {
 			t.Errorf("%s has the redrive allow policy %s", suffix, policy)

@@ -1,0 +1,52 @@
+package command
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// failedQueue is one of the two queues that messages which failed are in.
+type failedQueue struct {
+	use, noun, short string
+	role             topology.Role
+}
+
+var (
+	deadLetters = failedQueue{"dlq", "dead-letter queue", "List, inspect, replay, move and purge dead-letter queues", topology.RoleDeadLetter}
+	parked      = failedQueue{"parked", "parked queue", "List, inspect, replay, move and purge parked queues", topology.RoleParked}
+)
+
+func (a *app) failedQueueCommand(s failedQueue) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: s.use, Short: s.short,
+		Example: fmt.Sprintf("  redeliver %[1]s list manifests/*.json\n  redeliver %[1]s inspect orders.json\n  redeliver %[1]s replay orders.json --dry-run", s.use),
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return usagef("unknown command %q for %s", args[0], s.use)
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(a.listCommand(s), a.inspectCommand(s), a.replayCommand(s), a.moveCommand(s), a.purgeCommand(s))
+	return cmd
+}
+
+// open is the topic of a manifest, and its queue that a command is about.
+func (a *app) open(ctx context.Context, s failedQueue, name string) (topology.Manifest, topology.ManifestQueue, ops.Topic, error) {
+	m, err := a.manifest(ctx, name)
+	if err != nil {
+		return m, topology.ManifestQueue{}, nil, err
+	}
+	q, err := ops.FailedQueue(m, s.role)
+	if err != nil {
+		return m, q, nil, err
+	}
+	topic, err := a.brokers.Open(ctx, m)
+	return m, q, topic, err
+}
