@@ -20,7 +20,7 @@ func attach(t *testing.T, getenv func(string) string) (variable string, end func
 	served := &redeliverProvider{version: "test", getenv: getenv}
 	inner, ok := providerserver.NewProtocol6(served)().(frameworkServer)
 	if !ok {
-		t.Fatal("the plugin framework's server has no lists or no actions")
+		t.Fatal("the plugin framework does not support lists or actions")
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	attached, closed := make(chan *plugin.ReattachConfig), make(chan struct{})

@@ -35,17 +35,17 @@ func TestAuthenticationThatCannotWorkNamesTheAttribute(t *testing.T) {
 		attribute string
 		says      string
 	}{
-		"nobody":                         {with(nil), "username", "set username and password, or token, or token_file"},
+		"nobody":                         {with(nil), "username", "set username and password, token, or token_file"},
 		"another mechanism":              {with(map[string]string{"AUTH_MECHANISM": "external"}), "auth_mechanism", `"external" is not one of PLAIN, EXTERNAL`},
-		"EXTERNAL without a certificate": {with(map[string]string{"AUTH_MECHANISM": "EXTERNAL", "AMQP_ENDPOINTS": "amqps://127.0.0.1"}), "auth_mechanism", "by a client certificate, and none is given"},
+		"EXTERNAL without a certificate": {with(map[string]string{"AUTH_MECHANISM": "EXTERNAL", "AMQP_ENDPOINTS": "amqps://127.0.0.1"}), "auth_mechanism", "EXTERNAL needs a client certificate: set one"},
 		"EXTERNAL without TLS": {
 			with(map[string]string{"AUTH_MECHANISM": "EXTERNAL", "CLIENT_CERT": cert, "CLIENT_KEY": key, "AMQP_ENDPOINTS": "amqp://127.0.0.1"}),
-			"auth_mechanism", "it has to begin with amqps://",
+			"auth_mechanism", "endpoint must begin with amqps://",
 		},
 		"a token file that is not there": {with(map[string]string{"TOKEN_FILE": "/nowhere/topsecret"}), "token_file", "the file cannot be read: no such file"},
-		"a token file with a text":       {with(map[string]string{"TOKEN_FILE": file(t, "token", "topsecret is no token")}), "token_file", "it is not one token"},
+		"a token file with a text":       {with(map[string]string{"TOKEN_FILE": file(t, "token", "topsecret is no token")}), "token_file", "it contains spaces or line breaks"},
 		"an empty token file":            {with(map[string]string{"TOKEN_FILE": file(t, "token", "\n")}), "token_file", "it is empty"},
-		"a proxy that is no URL":         {with(map[string]string{"USERNAME": "u", "HTTP_PROXY": "http://user:top%secret@host"}), "http_proxy", "percent-encoded"},
+		"a proxy that is no URL":         {with(map[string]string{"USERNAME": "u", "HTTP_PROXY": "http://user:top%secret@host"}), "http_proxy", "percent-encode special characters"},
 		"a proxy without a scheme":       {with(map[string]string{"USERNAME": "u", "HTTP_PROXY": "user:topsecret@host:3128"}), "http_proxy", "http://HOST:PORT"},
 	} {
 		_, diags := configuredWith(t, nil, test.env)
@@ -131,7 +131,7 @@ provider "redeliver" {
 	}
 	b.run(
 		resource.TestStep{Config: config("terraform"), Check: b.there("exchanges/%s/shop")},
-		resource.TestStep{Config: config("somebody"), ExpectError: regexp.MustCompile(`(?s)Invalid RabbitMQ configuration.*no\s+client\s+certificate`)},
+		resource.TestStep{Config: config("somebody"), ExpectError: regexp.MustCompile(`(?s)Invalid RabbitMQ configuration.*not\s+accept\s+a\s+client\s+certificate`)},
 		resource.TestStep{Config: config("terraform")},
 	)
 }

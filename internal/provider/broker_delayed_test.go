@@ -28,8 +28,8 @@ func TestBrokerDelayed(t *testing.T) {
 	c := b.commandLine(config("1s", "1m"))
 	if !brokertest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
 		// An older broker would take the arguments and do nothing.
-		expect(t, c.planFails(), "Error: The broker cannot carry the topic", "redeliver_rabbitmq_topic.orders",
-			`Retry strategy "broker_delayed" of topic "orders" needs RabbitMQ 4.3 or later and this broker is `+b.broker.Version(), `use "in_place"`, `"republish" or "hybrid" with hold queues`)
+		expect(t, c.planFails(), "Error: The broker does not support the topic", "redeliver_rabbitmq_topic.orders",
+			`Retry strategy "broker_delayed" of topic "orders" needs RabbitMQ 4.3 or later, but this broker is `+b.broker.Version(), `use "in_place"`, `"republish" or "hybrid" with hold queues`)
 		b.mustHave()
 		return
 	}
@@ -82,7 +82,7 @@ resource "redeliver_rabbitmq_topic" "first" {
 		return
 	}
 	out := c.applyFails()
-	expect(t, out, "Plan: 4 to add", "Error: The broker cannot carry the topic", "needs RabbitMQ 4.3 or later")
+	expect(t, out, "Plan: 4 to add", "Error: The broker does not support the topic", "needs RabbitMQ 4.3 or later")
 	b.mustBeGone("queues/%s/orders", "queues/%s/first")
 }
 

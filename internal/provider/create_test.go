@@ -34,20 +34,20 @@ resource "redeliver_rabbitmq_binding" "orders" {
 `)
 	out := c.applyFails()
 	// Equal: the import command, and what may have caused it.
-	expect(t, out, "Could not create the topic", `Queue "orders" in vhost`, "exists already, so it was not created", "Its arguments are those of the configuration",
-		"made by hand, by an application, or by an earlier apply that was killed; or create_before_destroy, which a resource also inherits", "import { to = redeliver_rabbitmq_topic.NAME",
+	expect(t, out, "Could not create the topic", `Queue "orders" in vhost`, "already exists, so it was not created", "Its arguments match the configuration",
+		"An operator, an application or an interrupted apply may have created it. If the resource has create_before_destroy, or inherits it", "import { to = redeliver_rabbitmq_topic.NAME",
 		fmt.Sprintf(`id = "%s/orders?convention=shove"`, b.vhost), "or set adopt_existing = true")
 	// Different: what differs as well, and no tier is made.
-	expect(t, out, "Could not create the hold ladder", `Queue "orders-hold-30s"`, "exists already", "Its arguments differ from the configuration",
+	expect(t, out, "Could not create the hold ladder", `Queue "orders-hold-30s"`, "already exists", "Its arguments differ from the configuration",
 		"x-dead-letter-routing-key: want \"orders\", live absent", "x-message-ttl: want 30000, live 31000", "import { to = redeliver_rabbitmq_hold_ladder.NAME")
 	b.mustBeGone("queues/%s/orders-hold-5s")
-	expect(t, out, "Could not create the exchange", `Exchange "shop"`, "exists already as direct, durable", "import { to = redeliver_rabbitmq_exchange.NAME")
-	expect(t, out, "Could not create the binding", "exists already", "import { to = redeliver_rabbitmq_binding.NAME",
+	expect(t, out, "Could not create the exchange", `Exchange "shop"`, "already exists as direct, durable", "import { to = redeliver_rabbitmq_exchange.NAME")
+	expect(t, out, "Could not create the binding", "already exists", "import { to = redeliver_rabbitmq_binding.NAME",
 		fmt.Sprintf(`id = "%s/amq.topic/queue/orders?routing_key=a"`, b.vhost))
 	if state := c.state(); len(state) != 1 {
 		t.Errorf("the state has %v, want the dead-letter queue alone", state)
 	}
-	expectNot(t, out, "This very apply made it")
+	expectNot(t, out, "This apply created it")
 }
 
 func TestTwoResourcesWithOneNameInOneApply(t *testing.T) {
@@ -57,7 +57,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "one" { topic = "orders" }
 resource "redeliver_rabbitmq_dead_letter_queue" "two" { topic = "orders" }
 `)
 	out := c.applyFails()
-	expect(t, out, `Error: Two resources have "orders-dlq"`, "give one of them another name")
+	expect(t, out, `Error: Two resources have "orders-dlq"`, "rename one of them")
 	if n := strings.Count(out, "Error:"); n != 1 {
 		t.Errorf("%d errors, want one:\n%s", n, out)
 	}
@@ -71,8 +71,8 @@ func TestReplaceUnderAnInheritedCreateBeforeDestroy(t *testing.T) {
 	c.apply()
 	// The dead-letter queue inherits it from the topic that depends on it.
 	out := c.applyFails("-replace=redeliver_rabbitmq_dead_letter_queue.orders")
-	expect(t, out, "+/- create replacement and then destroy", `Queue "orders-dlq"`, "exists already, so it was not created",
-		"create_before_destroy, which a resource also inherits from one that depends on it")
+	expect(t, out, "+/- create replacement and then destroy", `Queue "orders-dlq"`, "already exists, so it was not created",
+		"create_before_destroy, or inherits it from a dependent resource")
 	b.mustHave("queue orders", "queue orders-dlq")
 	expect(t, c.plan(), "No changes")
 	// Not inherited, the queue is replaced.
@@ -159,7 +159,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	c := b.commandLine(config(""))
 	out := c.applyFails()
 	expect(t, out, "Could not create the topic", `no exchange 'nowhere'`)
-	expectNot(t, out, "was not removed again")
+	expectNot(t, out, "could not be removed")
 	// An exchange that other topics share stays.
 	b.mustHave("exchange acemq.retry")
 	if state := c.state(); len(state) > 0 {
@@ -198,7 +198,7 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 }
 `)
 	out := c.applyFails()
-	expect(t, out, "Could not create the hold ladder", "lacks a permission", "what this apply had made was not removed again", `queue "orders-hold-600s" holds 1 message`)
+	expect(t, out, "Could not create the hold ladder", "lacks a permission", "the objects that this apply created could not be removed", `queue "orders-hold-600s" holds 1 message`)
 	b.mustHave("queue orders-hold-300s", "queue orders-hold-600s")
 	if r, ok := c.state()["redeliver_rabbitmq_hold_ladder.orders"]; !ok || !r.Tainted {
 		t.Errorf("the ladder is not in state, or not tainted: %v", c.state())
@@ -286,7 +286,7 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 `
 	c := b.commandLine(b.blockAt(b.broker.ManagementURL(), user, password, fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint())) + ladder)
 	out := c.applyFails()
-	expect(t, out, `Cannot create queue "orders-hold-120s"`, fmt.Sprintf("user %q lacks a permission", user), "creating a queue takes configure on it")
+	expect(t, out, `Cannot create queue "orders-hold-120s"`, fmt.Sprintf("user %q lacks a permission", user), "creating a queue needs configure permission on it")
 	b.mustHave()
 	if state := c.state(); len(state) > 0 {
 		t.Errorf("the state has %v", state)
@@ -321,7 +321,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
   retry             = { delays = ["5s"] }
 }
 `))
-	expect(t, c.applyFails(), `Queue "all-failures" in vhost`, `not bound to exchange "orders-retry"`, "would be stranded", "redeliver_rabbitmq_binding")
+	expect(t, c.applyFails(), `Queue "all-failures" in vhost`, `not bound to exchange "orders-retry"`, "would not reach it", "redeliver_rabbitmq_binding")
 	b.mustBeGone("queues/%s/orders", "exchanges/%s/orders-retry")
 	// Bound to this topic's route as well, it is reached.
 	b.request("PUT", "exchanges/%s/orders-retry", map[string]any{"type": "direct", "durable": true})

@@ -168,7 +168,7 @@ func TestCustomRefusals(t *testing.T) {
 		old, new string
 		says     []string
 	}{
-		{`routing_key = "plain" }]`, `routing_key = "other" }]`, []string{`Dead letters of queue "plain-dlq" are lost`, "leads to no queue"}},
+		{`routing_key = "plain" }]`, `routing_key = "other" }]`, []string{`Dead letters of queue "plain-dlq" are lost`, "routes to no queue"}},
 		{`routing_key = "loop" }]`, `routing_key = "other" }]`, []string{`Dead letters of queue "loop" are lost`}},
 		{`{ exchange = "amq.direct", routing_key = "copies" }),`, `{ exchange = "amq.direct" }),`, []string{`Retries do not reach hold queue "second"`}},
 		{`, { exchange = "amq.direct", routing_key = "copies" }),`, `),`, []string{`Dead letters of queue "second" are lost`}},

@@ -70,7 +70,7 @@ func TestQueueDataSource(t *testing.T) {
 	p := newProtocol(t)
 	p.configure(map[string]any{})
 	_, diagnostics = p.data("redeliver_rabbitmq_queue", map[string]any{"name": "x"})
-	p.fails(diagnostics, "Could not read from RabbitMQ", "No RabbitMQ is configured")
+	p.fails(diagnostics, "Could not read from RabbitMQ", "RabbitMQ is not configured: set rabbitmq")
 }
 
 // TestTopologyDataSource verifies a manifest in the configuration that owns the topic and, from a file, in one that does not.

@@ -70,7 +70,7 @@ func TestDeadLettersThatReachNoQueueAreRefused(t *testing.T) {
 		b.request("PUT", "policies/%s/jobs", map[string]any{"pattern": "^jobs$", "apply-to": "queues", "definition": definition})
 	}
 	policy()
-	expect(t, c.planFails(), "are lost", `exchange "dead" with the routing key "gone"`, "leads to no queue")
+	expect(t, c.planFails(), "are lost", `exchange "dead" with the routing key "gone"`, "routes to no queue")
 	b.request("PUT", "exchanges/%s/dead", map[string]any{"type": "x-consistent-hash", "durable": true})
 	b.request("POST", "bindings/%s/e/dead/q/jobs_error", map[string]any{"routing_key": "1"})
 	expect(t, c.plan(), `Warning: Dead letters of queue "jobs" may be lost`, `exchange "dead" is of type "x-consistent-hash"`, `"dead_letter_route"`)
@@ -90,7 +90,7 @@ func TestDeadLettersThroughAFanoutExchange(t *testing.T) {
 	b.request("PUT", "queues/%s/jobs", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "quorum", "x-dead-letter-exchange": "dead"}})
 	b.request("PUT", "queues/%s/jobs_error", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "quorum"}})
 	c := b.commandLine(b.provider + jobs(b.vhost, ""))
-	expect(t, c.planFails(), "are lost", `exchange "dead" with the routing keys that messages came with`, "leads to no queue")
+	expect(t, c.planFails(), "are lost", `exchange "dead" with the messages' original routing keys`, "routes to no queue")
 	// A binding that this very run makes counts as soon as it is planned first.
 	binding := `
 resource "redeliver_rabbitmq_binding" "dead" {

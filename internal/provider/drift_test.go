@@ -58,7 +58,7 @@ func TestDriftOfAWorkQueueShowsEveryArgumentAndIsRepaired(t *testing.T) {
 		`~ bindings = [ + { + exchange = "amq.topic" + routing_key = "order.*" }`,
 		"Plan: 1 to add, 0 to change, 1 to destroy",
 		`Warning: Queue "orders" differs from the configuration`, "RabbitMQ cannot change a queue's arguments",
-		`x-delivery-limit: want 50, live 20: the broker takes a message away after 20 redeliveries instead of 50`)
+		`x-delivery-limit: want 50, live 20: the broker dead-letters or drops a message after 20 redeliveries instead of 50`)
 	c.apply()
 	if got := b.argumentsOf("orders"); !reflect.DeepEqual(got, want) {
 		t.Errorf("repaired to %v, want %v", got, want)
@@ -75,7 +75,7 @@ func TestDriftOfADeadLetterQueueIsRepaired(t *testing.T) {
 	b.remake("orders-dlq", map[string]any{"x-queue-type": "quorum", "x-message-ttl": 60000})
 	out := c.apply()
 	expect(t, out, `+ "x-delivery-limit" = "1000000" # forces replacement`, `- "x-message-ttl" = "60000" -> null # forces replacement`,
-		`+ exchange = "orders-retry"`, "messages that wait here for 1m leave the queue")
+		`+ exchange = "orders-retry"`, "messages expire after 1m: they are dead-lettered, or dropped")
 	b.mustExist("bindings/%s/e/orders-retry/q/orders-dlq")
 	expect(t, c.plan(), "No changes")
 }
@@ -87,13 +87,13 @@ func TestDeadLetterQueueThatIsPointedAtIsReplacedOnlyWhenToldTo(t *testing.T) {
 	c.apply()
 	b.remake("orders-dlq", map[string]any{"x-queue-type": "quorum"})
 	b.request("POST", "bindings/%s/e/orders-retry/q/orders-dlq", map[string]any{"routing_key": "orders-dlq"})
-	expect(t, c.plan(), `Warning: Queue "orders-dlq" is still pointed at`, `to which these queues dead-letter: "orders"`)
+	expect(t, c.plan(), `Warning: Queue "orders-dlq" is still a dead-letter target`, `but these queues dead-letter to it: "orders"`)
 	out := c.applyFails()
 	expect(t, out, "Could not delete the dead-letter queue", `Refusing to delete queue "orders-dlq"`, `"orders" dead-letters to it`)
 	b.mustExist("queues/%s/orders-dlq")
 	c.configure(b.provider + strings.Replace(pair(""), `{ topic = "orders" }`, "{\n  topic = \"orders\"\n  delete_non_empty = true\n}", 1))
 	out = c.apply()
-	expectNot(t, out, "still pointed at")
+	expectNot(t, out, "still a dead-letter target")
 	expect(t, out, "1 added, 0 changed, 1 destroyed")
 	expect(t, c.plan(), "No changes")
 }
@@ -117,8 +117,8 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 	out := c.plan()
 	expect(t, out, "redeliver_rabbitmq_hold_ladder.orders will be updated in-place", `~ "x-message-ttl" = "9000" -> "5000"`, `~ "x-queue-type" = "\"classic\"" -> "\"quorum\""`,
 		"Plan: 0 to add, 1 to change, 0 to destroy")
-	expect(t, out, `Warning: Hold queues of topic "orders" differ from the configuration`, "deleted, if they are empty, and made again in place",
-		`"orders-hold-5s"`, "leave this queue after 9s instead of 5s", `"orders-hold-600s"`, "this is a classic queue and not a quorum one")
+	expect(t, out, `Warning: Hold queues of topic "orders" differ from the configuration`, "apply recreates these queues if they are empty",
+		`"orders-hold-5s"`, "leave this queue after 9s instead of 5s", `"orders-hold-600s"`, "this is a classic queue instead of a quorum queue")
 	c.apply()
 	if got := b.argumentsOf("orders-hold-5s")["x-message-ttl"]; got != 5000.0 {
 		t.Errorf("repaired to a delay of %v", got)
@@ -210,7 +210,7 @@ func TestExchangeOfAnotherKindIsShown(t *testing.T) {
 	b.request("DELETE", "exchanges/%s/orders-retry", nil)
 	b.request("PUT", "exchanges/%s/orders-retry", map[string]any{"type": "fanout", "durable": true})
 	expect(t, c.plan(), `~ exchanges = [ - "orders-retry (fanout)", + "orders-retry", ]`)
-	expect(t, c.applyFails(), `exists as orders-retry (fanout) and the topology needs a durable direct exchange`, "delete the exchange if nothing else uses it")
+	expect(t, c.applyFails(), `exists as orders-retry (fanout), but the topology needs a durable direct exchange`, "Delete it if nothing else uses it")
 	b.request("DELETE", "exchanges/%s/orders-retry", nil)
 	c.apply()
 	expect(t, c.plan(), "No changes")

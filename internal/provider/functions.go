@@ -115,7 +115,7 @@ func (o *options) finish() error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(o.fields)) {
 		if !o.asked[name] {
-			return fmt.Errorf("option %q does not exist here; there are %s", name, strings.Join(slices.Sorted(maps.Keys(o.asked)), ", "))
+			return fmt.Errorf("option %q is unknown: use one of %s", name, strings.Join(slices.Sorted(maps.Keys(o.asked)), ", "))
 		}
 	}
 	return nil
@@ -142,14 +142,17 @@ func (buildNamesFunction) Metadata(_ context.Context, _ function.MetadataRequest
 func (buildNamesFunction) Definition(_ context.Context, _ function.DefinitionRequest, resp *function.DefinitionResponse) {
 	resp.Definition = function.Definition{
 		Summary: "The names of a topic's queues and its retry exchange",
-		MarkdownDescription: "Computes what a topic's queues are called, without a broker: an object with `work_queue`, `dead_letter_queue`, `parked_queue` and `retry_exchange` (null where the convention has none), " +
-			"`hold_queues`, a list in the order of the delays, and `work_queues`, all queues that are consumed: the work queue, or the shards of a sequenced topic, " +
-			"of which `work_queue` is the first and over which `sequence_exchange` (else null) spreads messages. " +
-			"On Amazon SQS (`broker = \"sqs\"`) there are no hold queues and no exchanges, and the names of FIFO queues end in `.fifo`.",
+		MarkdownDescription: "Computes a topic's queue and exchange names without a broker. The result is an object:\n\n- `work_queue`, " +
+			"`dead_letter_queue`, `parked_queue` and `retry_exchange`: null if the convention has none.\n- `hold_queues`: " +
+			"a list in the order of the delays.\n- `work_queues`: the work queue, or all shards of a sequenced topic. " +
+			"`work_queue` is the first shard.\n- `sequence_exchange`: the exchange that distributes messages over the shards, or null.\n\n" +
+			"Amazon SQS (`broker = \"sqs\"`) has no hold queues or exchanges, and FIFO queue names end in `.fifo`.",
 		Parameters: []function.Parameter{
 			function.StringParameter{Name: "topic", MarkdownDescription: "The topic's name."},
 			function.StringParameter{Name: "convention", MarkdownDescription: "The convention: `redeliver`, `shove`, `acemq`, `rabbitkit` or `queuey`."},
-			function.DynamicParameter{Name: "options", AllowNullValue: true, MarkdownDescription: "An object, which may be empty (`{}`; OpenTofu answers a `null` here with null): `broker` (`rabbitmq` or `sqs`), `consumer_group`; on RabbitMQ `delays` (a list of durations), `jitter_shards`, `jitter_factor` and `sequence_shards`; on SQS `fifo` (true or false)."},
+			function.DynamicParameter{Name: "options", AllowNullValue: true, MarkdownDescription: "An object with the optional keys `broker` (`rabbitmq` or `sqs`) and `consumer_group`. " +
+				"RabbitMQ also takes `delays` (a list of durations), `jitter_shards`, `jitter_factor` and `sequence_shards`; " +
+				"SQS takes `fifo` (a bool). Pass `{}` for no options, because OpenTofu returns null for a `null` argument."},
 		},
 		Return: function.ObjectReturn{AttributeTypes: namesAttrTypes},
 	}
@@ -256,10 +259,10 @@ func (buildScheduleFunction) Metadata(_ context.Context, _ function.MetadataRequ
 func (buildScheduleFunction) Definition(_ context.Context, _ function.DefinitionRequest, resp *function.DefinitionResponse) {
 	resp.Definition = function.Definition{
 		Summary: "The delays of a fixed or an exponential retry schedule",
-		MarkdownDescription: "Computes the delays between attempts: five attempts have four delays. A ladder takes each delay once: wrap the result in `distinct()`.\n\n" +
-			"- `\"fixed\"` takes `{ attempts, delay }`.\n- `\"exponential\"` takes `{ attempts, initial, max }`: the delays double from `initial` up to `max`.\n\n" +
-			"Both take `granularity`, to a multiple of which delays are rounded up, and `broker`: for `\"sqs\"` delays are rounded up to whole seconds, and one over " +
-			"the " + topology.FormatDuration(sqstopology.HoldBound) + " that a message can wait there is refused.",
+		MarkdownDescription: "Computes the delays between attempts: five attempts have four delays. A ladder takes each delay once, " +
+			"so wrap the result in `distinct()`.\n\n- `\"fixed\"` takes `{ attempts, delay }`.\n- `\"exponential\"` takes `{ attempts, initial, max }`: " +
+			"the delays double from `initial` up to `max`.\n\nBoth also take `granularity` and `broker`. " +
+			"Delays are rounded up to a multiple of `granularity`. With `broker = \"sqs\"`, they are rounded up to whole seconds and can be at most " + topology.FormatDuration(sqstopology.HoldBound) + ".",
 		Parameters: []function.Parameter{
 			function.StringParameter{Name: "kind", MarkdownDescription: "`fixed` or `exponential`."},
 			function.DynamicParameter{Name: "options", MarkdownDescription: "An object: see above."},
@@ -326,9 +329,10 @@ func (buildPermissionsFunction) Metadata(_ context.Context, _ function.MetadataR
 
 func (buildPermissionsFunction) Definition(_ context.Context, _ function.DefinitionRequest, resp *function.DefinitionResponse) {
 	resp.Definition = function.Definition{
-		Summary: "The least permissions that a role needs on a topic",
-		MarkdownDescription: "Computes RabbitMQ's three permission patterns, anchored and escaped, for a manifest and a role: an object with `configure`, `write`, `read` and `notes`, " +
-			"sentences on what the patterns cannot say. On Amazon SQS access is granted by IAM policies: see `build_iam_policy`.",
+		Summary: "The minimum permissions that a role needs on a topic",
+		MarkdownDescription: "Computes RabbitMQ's three permission patterns, anchored and escaped, for a manifest and a role. " +
+			"The result is an object with `configure`, `write`, `read` and `notes`, which lists caveats of the patterns. For Amazon SQS, " +
+			"use `build_iam_policy`.",
 		Parameters: []function.Parameter{
 			function.StringParameter{Name: "manifest", MarkdownDescription: "A topic's `manifest`."},
 			function.StringParameter{Name: "role", MarkdownDescription: "`consumer`, `publisher`, `delayed_publisher` (a publisher that also delays messages) or `operator`."},
@@ -392,8 +396,8 @@ func (renderGraphFunction) Metadata(_ context.Context, _ function.MetadataReques
 
 func (renderGraphFunction) Definition(_ context.Context, _ function.DefinitionRequest, resp *function.DefinitionResponse) {
 	resp.Definition = function.Definition{
-		Summary:             "A picture of a topic's topology as Mermaid text",
-		MarkdownDescription: "Draws a manifest as a Mermaid flowchart, with names, delays and arguments, to put into a page of documentation.",
+		Summary:             "A Mermaid diagram of a topic's topology",
+		MarkdownDescription: "Renders a manifest as a Mermaid flowchart with names, delays and arguments, for use in documentation.",
 		Parameters: []function.Parameter{
 			function.StringParameter{Name: "manifest", MarkdownDescription: "A topic's `manifest`."},
 		},

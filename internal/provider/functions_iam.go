@@ -23,9 +23,10 @@ func (buildIAMPolicyFunction) Metadata(_ context.Context, _ function.MetadataReq
 
 func (buildIAMPolicyFunction) Definition(_ context.Context, _ function.DefinitionRequest, resp *function.DefinitionResponse) {
 	resp.Definition = function.Definition{
-		Summary: "The least IAM policy that a role needs on a topic on Amazon SQS",
-		MarkdownDescription: "Computes an identity policy, for an IAM role or user, from a manifest and a role: an object with `document`, the policy in JSON with no action and no queue more than it takes, and `notes`, " +
-			"sentences on what it allows and leaves out. By default a consumer sends nowhere. Where a queue has a KMS key of its own, the policy allows the use of that key.",
+		Summary: "The least-privilege IAM policy for a role on an Amazon SQS topic",
+		MarkdownDescription: "Computes an identity-based IAM policy from a manifest and a role. The result is an object with `document`, " +
+			"the policy as JSON, and `notes`, which explains what it allows and omits. By default a consumer cannot send messages. " +
+			"If a queue has its own KMS key, the policy allows use of that key.",
 		Parameters: []function.Parameter{
 			function.StringParameter{Name: "manifest", MarkdownDescription: "The `manifest` of a topic on SQS."},
 			function.StringParameter{Name: "role", MarkdownDescription: "`consumer`, `publisher`, `delayed_publisher` (a publisher that also delays messages) or `operator`."},

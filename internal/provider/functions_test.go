@@ -97,26 +97,26 @@ func TestBuildNamesRefusals(t *testing.T) {
 		options           types.Dynamic
 		argument          int64
 	}{
-		`Convention "nope" is not known`:                {"orders", "nope", types.DynamicNull(), 1},
-		"names that start with \"amq.\" are reserved":   {"amq.orders", "redeliver", types.DynamicNull(), 0},
-		`belongs to what is derived from another topic`: {"orders-dlq", "redeliver", types.DynamicNull(), 0},
-		`Option "delay" does not exist here; there are broker, consumer_group, delays, jitter_factor, jitter_shards`: {"orders", "redeliver", object(map[string]attr.Value{"delay": types.StringValue("5s")}), 2},
-		`Option delays must be a list of durations; it is`:                                                           {"orders", "redeliver", object(map[string]attr.Value{"delays": types.StringValue("5s")}), 2},
-		`Option delays: 5 is not a duration`:                                                                         {"orders", "redeliver", object(map[string]attr.Value{"delays": types.TupleValueMust([]attr.Type{types.NumberType}, []attr.Value{num("5")})}), 2},
-		`Option delays: "5x" is not a duration`:                                                                      {"orders", "redeliver", object(map[string]attr.Value{"delays": texts("5x")}), 2},
-		"is shorter than":                                                                                            {"orders", "redeliver", object(map[string]attr.Value{"delays": texts("5s", "1s")}), 2},
-		`Option jitter_shards must be a whole number`:                                                                {"orders", "redeliver", object(map[string]attr.Value{"jitter_shards": num("1.5")}), 2},
-		`Option jitter_factor must be a number; it is "x"`:                                                           {"orders", "redeliver", object(map[string]attr.Value{"jitter_factor": types.StringValue("x")}), 2},
-		`Option broker: broker "kafka" is not known: use one of "rabbitmq", "sqs"`:                                   {"orders", "redeliver", object(map[string]attr.Value{"broker": types.StringValue("kafka")}), 2},
-		`Option "fifo" does not exist here`:                                                                          {"orders", "redeliver", object(map[string]attr.Value{"fifo": types.BoolValue(true)}), 2},
-		`Option "delays" does not exist here; there are broker, consumer_group, fifo`:                                {"orders", "redeliver", object(map[string]attr.Value{"broker": types.StringValue("sqs"), "delays": texts("5s")}), 2},
-		`Option fifo must be true or false`:                                                                          {"orders", "redeliver", object(map[string]attr.Value{"broker": types.StringValue("sqs"), "fifo": types.StringValue("x")}), 2},
-		`Convention "none" is not known`:                                                                             {"orders", "none", object(map[string]attr.Value{"broker": types.StringValue("sqs")}), 1},
-		`names on SQS have no dots`:                                                                                  {"orders", "acemq", object(map[string]attr.Value{"broker": types.StringValue("sqs")}), 0},
-		`set fifo = true and call the topic "orders"`:                                                                {"orders.fifo", "redeliver", object(map[string]attr.Value{"broker": types.StringValue("sqs")}), 0},
-		"has no consumer groups":                                                                                     {"orders", "acemq", object(map[string]attr.Value{"consumer_group": types.StringValue("eu")}), 0},
-		"under the queuey convention is refused":                                                                     {"orders", "queuey", object(map[string]attr.Value{"delays": texts("5s")}), 2},
-		"Options must be an object, such as {}; it is 5":                                                             {"orders", "redeliver", types.DynamicValue(num("5")), 2},
+		`Convention "nope" is not known`:              {"orders", "nope", types.DynamicNull(), 1},
+		"names that start with \"amq.\" are reserved": {"amq.orders", "redeliver", types.DynamicNull(), 0},
+		`is reserved for topic`:                       {"orders-dlq", "redeliver", types.DynamicNull(), 0},
+		`Option "delay" is unknown: use one of broker, consumer_group, delays, jitter_factor, jitter_shards`: {"orders", "redeliver", object(map[string]attr.Value{"delay": types.StringValue("5s")}), 2},
+		`Option delays must be a list of durations; it is`:                                                   {"orders", "redeliver", object(map[string]attr.Value{"delays": types.StringValue("5s")}), 2},
+		`Option delays: 5 is not a duration`:                                                                 {"orders", "redeliver", object(map[string]attr.Value{"delays": types.TupleValueMust([]attr.Type{types.NumberType}, []attr.Value{num("5")})}), 2},
+		`Option delays: "5x" is not a duration`:                                                              {"orders", "redeliver", object(map[string]attr.Value{"delays": texts("5x")}), 2},
+		"is shorter than":                                                                                    {"orders", "redeliver", object(map[string]attr.Value{"delays": texts("5s", "1s")}), 2},
+		`Option jitter_shards must be a whole number`:                                                        {"orders", "redeliver", object(map[string]attr.Value{"jitter_shards": num("1.5")}), 2},
+		`Option jitter_factor must be a number; it is "x"`:                                                   {"orders", "redeliver", object(map[string]attr.Value{"jitter_factor": types.StringValue("x")}), 2},
+		`Option broker: broker "kafka" is not known: use one of "rabbitmq", "sqs"`:                           {"orders", "redeliver", object(map[string]attr.Value{"broker": types.StringValue("kafka")}), 2},
+		`Option "fifo" is unknown`:                                                                           {"orders", "redeliver", object(map[string]attr.Value{"fifo": types.BoolValue(true)}), 2},
+		`Option "delays" is unknown: use one of broker, consumer_group, fifo`:                                {"orders", "redeliver", object(map[string]attr.Value{"broker": types.StringValue("sqs"), "delays": texts("5s")}), 2},
+		`Option fifo must be true or false`:                                                                  {"orders", "redeliver", object(map[string]attr.Value{"broker": types.StringValue("sqs"), "fifo": types.StringValue("x")}), 2},
+		`Convention "none" is not known`:                                                                     {"orders", "none", object(map[string]attr.Value{"broker": types.StringValue("sqs")}), 1},
+		`names on SQS have no dots`:                                                                          {"orders", "acemq", object(map[string]attr.Value{"broker": types.StringValue("sqs")}), 0},
+		`set fifo = true and call the topic "orders"`:                                                        {"orders.fifo", "redeliver", object(map[string]attr.Value{"broker": types.StringValue("sqs")}), 0},
+		"has no consumer groups":                                                                             {"orders", "acemq", object(map[string]attr.Value{"consumer_group": types.StringValue("eu")}), 0},
+		"queuey convention does not support a hold ladder":                                                   {"orders", "queuey", object(map[string]attr.Value{"delays": texts("5s")}), 2},
+		"Options must be an object, such as {}; it is 5":                                                     {"orders", "redeliver", types.DynamicValue(num("5")), 2},
 	} {
 		_, err := call(t, buildNamesFunction{}, types.StringValue(test.topic), types.StringValue(test.convention), test.options)
 		if err == nil || !strings.Contains(err.Text, says) {
@@ -164,11 +164,11 @@ func TestBuildSchedule(t *testing.T) {
 	}{
 		`Kind "linear": use "fixed" or "exponential"`: {"linear", nil},
 		"Attempts 0": {"fixed", map[string]attr.Value{"delay": types.StringValue("30s")}},
-		`Option "initial" does not exist here; there are attempts, broker, delay, granularity`: {"fixed", exponential("5", "1s", "60s")},
-		"Delay 0s: a delay must be positive":                                                   {"fixed", map[string]attr.Value{"attempts": num("2")}},
-		`Option initial: duration "1M"`:                                                       {"exponential", exponential("5", "1M", "60s")},
-		"Delay 12h cannot be waited on SQS":                                                    {"fixed", map[string]attr.Value{"attempts": num("2"), "delay": types.StringValue("12h"), "broker": types.StringValue("sqs")}},
-		"is shorter than the initial one":                                                      {"exponential", exponential("5", "2m", "60s")},
+		`Option "initial" is unknown: use one of attempts, broker, delay, granularity`: {"fixed", exponential("5", "1s", "60s")},
+		"Delay 0s: a delay must be positive":                                           {"fixed", map[string]attr.Value{"attempts": num("2")}},
+		`Option initial: duration "1M"`:                                                {"exponential", exponential("5", "1M", "60s")},
+		"Delay 12h cannot be waited on SQS":                                            {"fixed", map[string]attr.Value{"attempts": num("2"), "delay": types.StringValue("12h"), "broker": types.StringValue("sqs")}},
+		"is shorter than the initial one":                                              {"exponential", exponential("5", "2m", "60s")},
 	} {
 		if _, err := call(t, buildScheduleFunction{}, types.StringValue(test.kind), object(test.options)); err == nil || !strings.Contains(err.Text, says) {
 			t.Errorf("want %q, got %v", says, err)

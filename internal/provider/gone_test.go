@@ -73,9 +73,9 @@ func TestNotFoundOfSomebodyElseEmptiesNoState(t *testing.T) {
 		"a proxy that has lost its routes": {notHere, 1, "check the endpoint and its path prefix"},
 		"a proxy that has lost some of them": {func(w http.ResponseWriter, r *http.Request) bool {
 			return r.URL.Path != "/api/overview" && notHere(w, r)
-		}, resources, "did not come from where RabbitMQ keeps its objects"},
-		"a broker that does not have the vhost":  {brokersWords("Not Found"), resources, "nothing is concluded about what is in it"},
-		"a broker that names the vhost":          {brokersWords("vhost_not_found"), resources, "nothing is concluded about what is in it"},
+		}, resources, "this response is not about a RabbitMQ object"},
+		"a broker that does not have the vhost":  {brokersWords("Not Found"), resources, "Its objects may still exist"},
+		"a broker that names the vhost":          {brokersWords("vhost_not_found"), resources, "Its objects may still exist"},
 		"a proxy that answers with another site": {func(w http.ResponseWriter, _ *http.Request) bool { _, _ = w.Write([]byte(`{"ok":true}`)); return true }, 1, ""},
 		"a proxy that hides errors": {func(w http.ResponseWriter, r *http.Request) bool {
 			if r.URL.Path == "/api/overview" {
@@ -148,7 +148,7 @@ func TestVHostThatMayBeGoneKeepsTheState(t *testing.T) {
 	b.request("DELETE", "vhosts/%s", nil)
 	for _, command := range []string{"plan", "destroy"} {
 		out := c.mustNot(command, "-no-color", "-input=false")
-		expect(t, out, "does not exist, or user", "nothing is concluded about what is in it", `the tag "monitoring" or "administrator"`, "terraform state rm ADDRESS")
+		expect(t, out, "does not exist, or user", "Its objects may still exist", `the tag "monitoring" or "administrator"`, "terraform state rm ADDRESS")
 	}
 	if got := len(c.state()); got != 2 {
 		t.Errorf("%d resources are left in state, want 2", got)

@@ -98,7 +98,7 @@ func TestHTTPProxy(t *testing.T) {
 	}
 	b.run(
 		resource.TestStep{Config: config("t0p secret"), Check: b.there("exchanges/%s/shop")},
-		resource.TestStep{Config: config("wrong"), ExpectError: regexp.MustCompile(`(?s)HTTP\s+proxy\s+wants\s+credentials`)},
+		resource.TestStep{Config: config("wrong"), ExpectError: regexp.MustCompile(`(?s)HTTP\s+proxy\s+requires\s+credentials`)},
 		resource.TestStep{Config: config("t0p secret")},
 	)
 	if forward.requests.Load() < 5 || forward.refused.Load() == 0 {
@@ -126,14 +126,14 @@ func TestHTTPProxyToTLS(t *testing.T) {
 	if _, ok := rt.Reader(&diags); ok || len(diags) != 1 {
 		t.Fatalf("with a wrong password: %v", diags)
 	}
-	expect(t, diags[0].Detail(), "the HTTP proxy wants credentials")
+	expect(t, diags[0].Detail(), "the HTTP proxy requires credentials")
 	expectNot(t, diags[0].Detail(), "wr0ng-secret")
 	forward.Close()
 	rt, diags = configuredWith(t, nil, env("wr0ng-secret"))
 	if _, ok := rt.Reader(&diags); ok || len(diags) != 1 {
 		t.Fatalf("without the proxy: %v", diags)
 	}
-	expect(t, diags[0].Detail(), "that is the HTTP proxy")
+	expect(t, diags[0].Detail(), "the HTTP proxy is unreachable")
 	expectNot(t, diags[0].Detail(), "wr0ng-secret")
 }
 
@@ -150,7 +150,7 @@ func TestHTTPProxyOfTheEnvironment(t *testing.T) {
 		t.Error("no request came through the proxy")
 	}
 	c.setenv("NO_PROXY=.invalid")
-	expect(t, c.planFails(), "RabbitMQ does not answer", "there is no host of this name")
+	expect(t, c.planFails(), "RabbitMQ does not answer", "the host name does not resolve")
 	if again := forward.requests.Load(); again != through {
 		t.Errorf("%d requests came through the proxy that were not to", again-through)
 	}

@@ -126,11 +126,11 @@ resource "redeliver_rabbitmq_binding" "shop" {
 		{"redeliver_rabbitmq_topic.orders", "orders", "has 1 parts separated by slashes and 2 are expected"},
 		{"redeliver_rabbitmq_topic.orders", "shop/orders?convention=nope", `Convention "nope" is not known`},
 		{"redeliver_rabbitmq_topic.orders", "shop/orders?name=x", `parameter "name" is not known`},
-		{"redeliver_rabbitmq_hold_ladder.orders", "shop/orders-dlq", `belongs to what is derived from another topic`},
+		{"redeliver_rabbitmq_hold_ladder.orders", "shop/orders-dlq", `is reserved for topic`},
 		{"redeliver_rabbitmq_dead_letter_queue.orders", "shop/orders?name=orders", "itself uses this name for another of its queues"},
-		{"redeliver_rabbitmq_parked_queue.orders", "shop/orders?convention=shove", "its libraries have none"},
+		{"redeliver_rabbitmq_parked_queue.orders", "shop/orders?convention=shove", "convention has no parked queue"},
 		{"redeliver_rabbitmq_exchange.shop", "//", "write it as VHOST/NAME"},
-		{"redeliver_rabbitmq_binding.shop", "v/amq.topic/topic/shop", `the destination's type is "topic"; it is "queue" or "exchange"`},
+		{"redeliver_rabbitmq_binding.shop", "v/amq.topic/topic/shop", `the destination's type is "topic"; use "queue" or "exchange"`},
 		{"redeliver_rabbitmq_binding.shop", "v/amq.topic/queue/shop?arguments=5", "not a JSON object"},
 	} {
 		expect(t, c.mustNot("import", "-no-color", test.address, test.id), "Invalid import id", test.says)
@@ -210,7 +210,7 @@ import {
   id = "%[1]s/amq.topic/queue/orders?routing_key=order.%%2A"
 }
 `, b.vhost))
-	expect(t, c.plan(), `Topic "orders" keeps bindings that are not its own`)
+	expect(t, c.plan(), `Topic "orders" has unmanaged bindings`)
 	c.apply()
 	for _, key := range []string{"order.*", "by.hand"} {
 		if all := b.request("GET", "queues/%s/orders/bindings", nil); !strings.Contains(string(all), `"`+key+`"`) {

@@ -117,11 +117,11 @@ func TestPlanSaysWhatItCouldNotCount(t *testing.T) {
 	counts(http.StatusOK, none)
 	out := c.plan("-destroy")
 	for _, queue := range []string{"orders", "orders-dlq"} {
-		expect(t, out, fmt.Sprintf(`Warning: Queue %q may hold messages`, queue), fmt.Sprintf(`queue %q may hold messages (no count): the broker has no counts`, queue), "This plan destroys it")
+		expect(t, out, fmt.Sprintf(`Warning: Queue %q may hold messages`, queue), fmt.Sprintf(`queue %q may hold messages (no count): the queue was just created`, queue), "This plan destroys it")
 	}
 	expectNot(t, out, "was not checked")
 	counts(http.StatusInternalServerError, `{"error":"Internal Server Error","reason":"out of sorts"}`)
-	expect(t, c.plan("-destroy"), "Warning: The plan was not checked against the broker", "out of sorts", "how many messages are in queues that it destroys or replaces")
+	expect(t, c.plan("-destroy"), "Warning: The plan was not checked against the broker", "out of sorts", "messages in queues that it deletes")
 	p.answerNoMore()
 	expectNot(t, c.apply("-destroy"), "was not checked")
 }
@@ -169,7 +169,7 @@ func TestQueueWithMessagesIsReplacedOnlyWhenToldTo(t *testing.T) {
 	}
 	// Said in the configuration, the same apply goes through; a refused one did not make that stick.
 	c.configure(b.provider + pair("delivery_limit = 60\ndelete_non_empty = true"))
-	expect(t, c.plan(), "holds 4 messages", "delete_non_empty is true: they will be lost")
+	expect(t, c.plan(), "holds 4 messages", "delete_non_empty is true, so the messages will be lost")
 	expect(t, c.apply(), "1 added, 0 changed, 1 destroyed")
 	b.mustHave(before...)
 	if n := brokertest.Depth(t, b.broker, b.vhost, "orders"); n != 0 {
@@ -188,9 +188,9 @@ func TestDeleteNonEmptyNeedsAnApplyBeforeADestroy(t *testing.T) {
 	losingConfig := b.provider + losing(shovePair(""))
 	c.configure(losingConfig)
 	// The state does not know of it yet.
-	c.refuses([]string{"-destroy"}, `queue "orders" holds 1 message`, "set delete_non_empty = true in an apply before the destroy")
+	c.refuses([]string{"-destroy"}, `queue "orders" holds 1 message`, "apply delete_non_empty = true before the destroy")
 	c.apply()
-	expect(t, c.apply("-destroy"), "delete_non_empty is true: they will be lost", "2 destroyed")
+	expect(t, c.apply("-destroy"), "delete_non_empty is true, so the messages will be lost", "2 destroyed")
 	b.mustHave()
 }
 
@@ -254,7 +254,7 @@ func TestTierThatExistsAlreadyIsNotAdded(t *testing.T) {
 	c.apply()
 	b.request("PUT", "queues/%s/orders-hold-30s", map[string]any{"durable": true})
 	c.configure(config(`["30s", "1m"]`))
-	c.refuses(nil, `Error: Queue "orders-hold-30s" exists already`)
+	c.refuses(nil, `Error: Queue "orders-hold-30s" already exists`)
 	b.request("DELETE", "queues/%s/orders-hold-30s", nil)
 	c.apply()
 	b.mustHave("queue orders-hold-30s", "queue orders-hold-60s")
@@ -288,15 +288,15 @@ func TestTierThatIsRemovedAndStuckIsKept(t *testing.T) {
 	b.publish("orders-hold-300ms", 1)
 	b.waitCounted("orders-hold-300ms", 1)
 	c.configure(config(`["1h", "2h"]`, `timeouts = { update = "12s" }`))
-	expect(t, c.plan(), `Warning: Queue "orders-hold-300ms" holds messages`, "waits until they are home")
+	expect(t, c.plan(), `Warning: Queue "orders-hold-300ms" holds messages`, "Apply waits up to the tier's delay for each queue to drain")
 	out := c.applyFails()
-	expect(t, out, "Could not update the hold ladder", `messages of the removed hold queues ["orders-hold-300ms"]`, "to go home", `queue "orders-hold-300ms" holds 1 message`, "raise timeouts.update, or apply again later")
+	expect(t, out, "Could not update the hold ladder", `for the removed hold queues ["orders-hold-300ms"]`, "to drain", `queue "orders-hold-300ms" holds 1 message`, "raise timeouts.update, or apply again later")
 	b.mustExist("queues/%s/orders-hold-300ms", "bindings/%s/e/orders-retry/q/orders-hold-300ms")
 	// The tier that was added is kept, and the next apply goes on from there.
 	b.mustExist("queues/%s/orders-hold-7200s")
 	expect(t, c.plan(), `- "orders-hold-300ms" = {`, "0 to add, 1 to change, 0 to destroy")
 	c.configure(config(`["1h", "2h"]`, "delete_non_empty = true"))
-	expect(t, c.apply(), "delete_non_empty is true: they will be lost")
+	expect(t, c.apply(), "delete_non_empty is true, so the messages will be lost")
 	b.mustBeGone("queues/%s/orders-hold-300ms")
 	expect(t, c.plan(), "No changes")
 }
@@ -348,7 +348,7 @@ func TestExchangeInUseIsNotDeleted(t *testing.T) {
 	c.apply()
 	// A dead-letter argument counts, which RabbitMQ itself does not look at.
 	b.request("PUT", "queues/%s/other", map[string]any{"durable": true, "arguments": map[string]any{"x-dead-letter-exchange": "shop"}})
-	c.refuses([]string{"-destroy"}, `Error: Exchange "shop" is still used`, `queue "other", whose x-dead-letter-exchange it is`, "delete_in_use = true")
+	c.refuses([]string{"-destroy"}, `Error: Exchange "shop" is still used`, `queue "other", as its x-dead-letter-exchange`, "delete_in_use = true")
 	b.request("POST", "bindings/%s/e/shop/q/other", map[string]any{"routing_key": "a"})
 	expect(t, c.applyFails("-replace=redeliver_rabbitmq_exchange.shop"), "is still used", `routing key "a"`)
 	b.mustExist("exchanges/%s/shop", "bindings/%s/e/shop/q/other")

@@ -71,9 +71,9 @@ func TestQueueIsMigratedWhileMessagesArePublished(t *testing.T) {
 	c.configure(b.provider + migratingOrders("delivery_limit = 200"))
 	out := c.plan()
 	expect(t, out, "will be updated in-place", `"x-delivery-limit" = "100" -> "200"`)
-	expect(t, out, `Warning: Queue "orders" is to be migrated`, "RabbitMQ cannot change a queue's arguments", "x-delivery-limit: want 200, live 100",
-		`to queue "orders-migrating"`, "retries in place begin again", `Now queue "orders" holds 1000 messages`)
-	expectNot(t, out, "has to be replaced")
+	expect(t, out, `Warning: Queue "orders" will be migrated`, "RabbitMQ cannot change a queue's arguments", "x-delivery-limit: want 200, live 100",
+		`to queue "orders-migrating"`, "in-place retries start again", `Currently queue "orders" holds 1000 messages`)
+	expectNot(t, out, "must be replaced")
 
 	sent, end, ended := 1000, make(chan struct{}), make(chan struct{})
 	go func() {
@@ -177,7 +177,7 @@ func interrupt(t *testing.T, kind interruptible) *interrupted {
 	i.p.madeAgain(i.queue, func() bool { return true })
 	i.configure(2000, migrateIt)
 	expect(t, i.c.applyFails(), "Could not update the "+i.noun, fmt.Sprintf("the arguments of queue %q", i.queue), "503", "500 messages were moved out of queue",
-		fmt.Sprintf("What is not back yet is in queue %q", i.migrating()), "apply again, which goes on from there")
+		fmt.Sprintf("Any remaining messages are in queue %q", i.migrating()), "apply again to resume")
 	i.p.answerNoMore()
 	i.mustExist("queues/%s/"+i.migrating(), "exchanges/%s/"+i.migrating())
 	i.mustBeGone("queues/%s/" + i.queue)
@@ -211,7 +211,7 @@ func TestInterruptedMigrationIsFinished(t *testing.T) {
 	for _, kind := range testtier.Sample(t, 1, interruptibles()) {
 		ways := map[string]func(i *interrupted){
 			"by the same configuration": func(i *interrupted) {
-				expect(i.t, i.c.apply(), fmt.Sprintf("Warning: Queue %q was migrated", i.queue), "went on with what an earlier apply had begun")
+				expect(i.t, i.c.apply(), fmt.Sprintf("Warning: Queue %q was migrated", i.queue), "This run resumed an earlier apply")
 				i.is(2000)
 			},
 			"by one that was taken back": func(i *interrupted) {
@@ -232,7 +232,7 @@ func TestInterruptedMigrationIsFinished(t *testing.T) {
 			t.Run(kind.noun+"/"+name, func(t *testing.T) {
 				i := interrupt(t, kind)
 				out := i.c.plan()
-				expect(t, out, fmt.Sprintf("An interrupted migration of queue %q is to be finished", i.queue), fmt.Sprintf("in queue %q", i.migrating()))
+				expect(t, out, fmt.Sprintf("An interrupted migration of queue %q will be finished", i.queue), fmt.Sprintf("in the queue and exchange named %q", i.migrating()))
 				expectNot(t, out, "will be created")
 				i.sendTo(i.exchange, i.key, 500, 600) // a queue takes it whatever is interrupted
 				ways[name](i)
@@ -257,7 +257,7 @@ func TestUnreadableMigration(t *testing.T) {
 				}
 				return unreadable
 			})
-			says := []string{fmt.Sprintf("cannot be told whether a migration of queue %q was interrupted", i.queue), i.migrating(), "503", "nothing was changed"}
+			says := []string{fmt.Sprintf("check whether a migration of queue %q was interrupted", i.queue), i.migrating(), "503", "Nothing was changed"}
 			known := len(i.c.state())
 			expect(t, i.c.planFails(), append([]string{"Could not read the " + i.noun}, says...)...)
 			expect(t, i.c.applyFails("-destroy", "-refresh=false"), append([]string{"Could not delete the " + i.noun}, says...)...)
@@ -288,7 +288,7 @@ func TestMigrationThatBeginsDuringADelete(t *testing.T) {
 		}
 		return false
 	})
-	expect(t, c.applyFails("-destroy"), "Could not delete the topic", `Queue "orders" in vhost`, "while another apply began to migrate it", `queue "orders-migrating"`, "destroy again")
+	expect(t, c.applyFails("-destroy"), "Could not delete the topic", `Queue "orders" in vhost`, "while another apply started to migrate it", `queue "orders-migrating"`, "destroy again")
 	if _, kept := c.state()["redeliver_rabbitmq_topic.orders"]; !kept {
 		t.Error("the topic is not in the state any more")
 	}
@@ -320,13 +320,13 @@ func TestTimeoutsBoundAMigration(t *testing.T) {
 		return false
 	})
 	c.configure(config(200))
-	expect(t, c.applyFails(), "Could not update the topic", `queue "orders-migrating" holds 1 message (0 ready, 1 unacknowledged)`, "its consumers have to settle what they hold",
-		`100 messages were moved out of queue "orders" and 99 back into it`, `What is not back yet is in queue "orders-migrating"`, "apply again, which goes on from there; timeouts.update is 1m0s")
+	expect(t, c.applyFails(), "Could not update the topic", `queue "orders-migrating" holds 1 message (0 ready, 1 unacknowledged)`, "its consumers must settle their unacknowledged messages",
+		`100 messages were moved out of queue "orders" and 99 back into it`, `Any remaining messages are in queue "orders-migrating"`, "apply again to resume; timeouts.update is 1m0s")
 	p.answerNoMore()
 	b.mustExist(migratingQueue, migratingSwitch, "queues/%s/orders")
 	expect(t, c.applyFails("-destroy"), `Error: Queue "orders" holds messages`, "holds 99 messages")
 	drained := brokertest.Drain(t, b.broker, b.vhost, "orders")
-	expect(t, c.applyFails("-destroy"), "Could not delete the topic", "An interrupted migration has to be finished before the queue is deleted", "holds 1 message", "timeouts.delete is 20s")
+	expect(t, c.applyFails("-destroy"), "Could not delete the topic", "An interrupted migration must be finished before the queue is deleted", "holds 1 message", "timeouts.delete is 20s")
 	for _, d := range drained {
 		brokertest.Publish(t, b.broker, b.vhost, "", "orders", amqp091.Publishing{MessageId: d.MessageId, Body: d.Body})
 	}
@@ -422,7 +422,7 @@ func TestDriftIsRepairedByMigration(t *testing.T) {
 	b.remake("orders", map[string]any{"x-queue-type": "classic", "x-max-length": 100000})
 	b.request("POST", "bindings/%s/e/amq.topic/q/orders", map[string]any{"routing_key": "order.*"})
 	b.send(0, 300)
-	expect(t, c.plan(), `Warning: Queue "orders" is to be migrated`, "x-queue-type")
+	expect(t, c.plan(), `Warning: Queue "orders" will be migrated`, "x-queue-type")
 	c.apply()
 	b.limited(100)
 	expect(t, c.plan(), "No changes")
@@ -506,11 +506,11 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	c.apply()
 	longer := `extra_arguments = { "x-max-length" = 100000 }`
 	c.configure(b.provider + shove(longer))
-	expect(t, c.planFails(), "The queue cannot be migrated", `"orders" is dead-lettered to by its name`, `["orders-hold-5s"]`, "allow_default_exchange_loss accepts")
+	expect(t, c.planFails(), "The queue cannot be migrated", `"orders" receives dead letters through the default exchange`, `["orders-hold-5s"]`, "set allow_default_exchange_loss = true")
 	c.configure(b.block("") + shove(longer+"\n allow_default_exchange_loss = true"))
 	out := c.planFails()
 	expect(t, out, "The queue cannot be migrated", "no amqp_endpoints are configured")
-	expectNot(t, out, "allow_default_exchange_loss accepts")
+	expectNot(t, out, "set allow_default_exchange_loss = true")
 	c.configure(b.provider + shove(longer+"\n allow_default_exchange_loss = true"))
 	expect(t, c.apply(), `Queue "orders" was migrated`)
 	expect(t, c.plan(), "No changes")
@@ -518,7 +518,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	expect(t, c.plan(), `x-dead-letter-routing-key: "orders-dlq" moves to policy "`, `x-max-length: 100000 moves to policy "`)
 
 	c = b.commandLine(b.provider + migratingOrders("sequenced = true"))
-	expect(t, c.planFails(), "A sequenced topic is not migrated", "replaced only while it is empty")
+	expect(t, c.planFails(), "A sequenced topic cannot be migrated", "replace the topic while it is empty")
 }
 
 // TestBindingOfAnInterruptedMigration: the binding of a resource of its own is at the switch, and belongs to that resource
@@ -591,12 +591,12 @@ func TestPlanOfAMigration(t *testing.T) {
 	c.apply()
 	bounded := `extra_arguments = { "x-max-length-bytes" = 4096 }` + "\n"
 	c.configure(b.provider + shovePair(bounded+`on_argument_change = "migrate"`))
-	expect(t, c.planFails(), "x-max-length-bytes = 4096 the queue drops its oldest", "delete_non_empty accepts")
+	expect(t, c.planFails(), "x-max-length-bytes = 4096 the queue drops its oldest", "To accept an overflow, set delete_non_empty = true")
 	overflowing := bounded + migrateIt + "\n delete_non_empty = true"
 	c.configure(b.provider + shovePair(overflowing))
-	expect(t, c.planFails(), "they publish by its name", "allow_default_exchange_loss accepts")
+	expect(t, c.planFails(), "so they use the default exchange", "set allow_default_exchange_loss = true")
 	c.configure(b.provider + shovePair(overflowing+"\n allow_default_exchange_loss = true"))
-	expect(t, c.plan(), "is to be migrated")
+	expect(t, c.plan(), "will be migrated")
 
 	c.configure(b.provider + shovePair(bounded+"on_argument_change = terraform_data.how.output") + `resource "terraform_data" "how" { input = "migrate" }`)
 	expect(t, c.planFails(), `Whether queue "orders" is replaced or migrated`, "not known yet")
@@ -626,7 +626,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "many" {
 	c.apply()
 	c.configure(config(500))
 	requests.take()
-	expect(t, c.plan(), fmt.Sprintf("%d to change", topics), "is to be migrated")
+	expect(t, c.plan(), fmt.Sprintf("%d to change", topics), "will be migrated")
 	// What any plan reads, and two requests for each of the first six counts and one for all others.
 	if seen := requests.take(); len(seen) > 20+13 {
 		t.Errorf("%d requests to plan %d migrations:\n%s", len(seen), topics, strings.Join(seen, "\n"))

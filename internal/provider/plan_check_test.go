@@ -60,19 +60,19 @@ resource "redeliver_rabbitmq_binding" "orders" {
 	}
 	c := b.commandLine(config("false"))
 	out := c.plan()
-	expect(t, out, `Warning: Queue "orders-dlq" exists already`, "This plan creates it in vhost", `The arguments of queue "orders-dlq" are those of the configuration`,
-		"made by hand, by an application, or by an earlier apply that was killed; or create_before_destroy", "import { to = redeliver_rabbitmq_dead_letter_queue.NAME",
+	expect(t, out, `Warning: Queue "orders-dlq" already exists`, "This plan creates it in vhost", `The arguments of queue "orders-dlq" match the configuration`,
+		"An operator, an application or an interrupted apply may have created it. If the resource has create_before_destroy", "import { to = redeliver_rabbitmq_dead_letter_queue.NAME",
 		fmt.Sprintf(`id = "%s/orders?convention=shove"`, b.vhost), "or set adopt_existing = true")
-	expect(t, out, `Warning: Queue "orders-hold-5s" exists already`, `The arguments of queue "orders-hold-5s" are those of the configuration`,
+	expect(t, out, `Warning: Queue "orders-hold-5s" already exists`, `The arguments of queue "orders-hold-5s" match the configuration`,
 		`The arguments of queue "orders-hold-30s" differ from the configuration`, `x-dead-letter-routing-key: want "orders", live absent`, "x-message-ttl: want 30000, live 31000",
 		"import { to = redeliver_rabbitmq_hold_ladder.NAME")
-	expect(t, out, `Warning: Exchange "shop" exists already`, "it is direct, durable, and the configuration says topic, durable", "import { to = redeliver_rabbitmq_exchange.NAME")
-	expect(t, out, `Warning: Binding from exchange "amq.topic" to "orders-dlq" exists already`, "import { to = redeliver_rabbitmq_binding.NAME", "routing_key=a")
+	expect(t, out, `Warning: Exchange "shop" already exists`, "it is direct, durable, and the configuration says topic, durable", "import { to = redeliver_rabbitmq_exchange.NAME")
+	expect(t, out, `Warning: Binding from exchange "amq.topic" to "orders-dlq" already exists`, "import { to = redeliver_rabbitmq_binding.NAME", "routing_key=a")
 
 	c.configure(config("true"))
 	out = c.plan()
 	expect(t, out, `Warning: Queue "orders-dlq" exists and is adopted`, `apply takes over "orders-dlq" in vhost`)
-	expect(t, out, `Warning: Queue "orders-hold-5s" exists and cannot be adopted`, "RabbitMQ cannot change a queue's arguments", "x-message-ttl: want 30000, live 31000", "Accept a difference with ignore_arguments")
+	expect(t, out, `Warning: Queue "orders-hold-5s" exists and cannot be adopted`, "has different arguments, and RabbitMQ cannot change them", "x-message-ttl: want 30000, live 31000", "Accept a difference with ignore_arguments")
 	expect(t, out, `Warning: Exchange "shop" exists and cannot be adopted`, "it is direct, durable, and the configuration says topic, durable")
 	expect(t, out, `Warning: Binding from exchange "amq.topic" to "orders-dlq" exists and is adopted`)
 }
@@ -89,17 +89,17 @@ resource "redeliver_rabbitmq_binding" "more" {
 }
 `
 	c := b.commandLine(b.provider + losing(orders("")) + more)
-	expectNot(t, c.apply(), "exists already")
-	expectNot(t, c.plan("-replace=redeliver_rabbitmq_topic.orders", "-replace=redeliver_rabbitmq_hold_ladder.orders"), "exists already")
-	expectNot(t, c.plan("-refresh=false", "-replace=redeliver_rabbitmq_topic.orders", "-replace=redeliver_rabbitmq_binding.more"), "exists already")
+	expectNot(t, c.apply(), "already exists")
+	expectNot(t, c.plan("-replace=redeliver_rabbitmq_topic.orders", "-replace=redeliver_rabbitmq_hold_ladder.orders"), "already exists")
+	expectNot(t, c.plan("-refresh=false", "-replace=redeliver_rabbitmq_topic.orders", "-replace=redeliver_rabbitmq_binding.more"), "already exists")
 	// What is added to it is another matter.
 	b.request("PUT", "queues/%s/orders-hold-60s", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "classic"}})
 	c.configure(b.provider + losing(strings.Replace(orders(""), `"2m"`, `"1m", "2m"`, 1)))
-	expect(t, c.planFails(), `Error: Queue "orders-hold-60s" exists already`, `The arguments of queue "orders-hold-60s" differ from the configuration`)
+	expect(t, c.planFails(), `Error: Queue "orders-hold-60s" already exists`, `The arguments of queue "orders-hold-60s" differ from the configuration`)
 	c.configure(b.provider + losing(orders("")) + more)
 	c.must("taint", "redeliver_rabbitmq_topic.orders")
 	out := c.apply()
-	expectNot(t, out, "exists already")
+	expectNot(t, out, "already exists")
 	expect(t, out, "1 added, 0 changed, 1 destroyed")
 }
 
@@ -110,17 +110,17 @@ func TestPlanSaysWhichPoliciesContradict(t *testing.T) {
 	expectNot(t, c.plan(), "A policy contradicts")
 	b.policy("policies", "short-holds", "^orders-hold-", map[string]any{"message-ttl": 1000})
 	out := c.plan()
-	expect(t, out, "Warning: A policy contradicts the configuration", fmt.Sprintf("In vhost %q what applies is not what the configuration says", b.vhost),
-		`queue "orders-hold-5s": policy "short-holds" sets message-ttl: the queue's own is 5000, and 1000 applies: messages leave this queue after 1s instead of 5s`,
+	expect(t, out, "Warning: A policy contradicts the configuration", fmt.Sprintf("In vhost %q the effective settings differ from the configuration", b.vhost),
+		`queue "orders-hold-5s": policy "short-holds" sets message-ttl: the queue's argument is 5000, but 1000 applies: messages leave this queue after 1s instead of 5s`,
 		`queue "orders-hold-30s"`, `queue "orders-hold-120s"`, `acknowledge_warnings = ["policy"]`)
 	b.request("DELETE", "policies/%s/short-holds", nil)
 
 	b.policy("policies", "mean", "^orders$", map[string]any{"overflow": "drop-head", "delivery-limit": 5, "dead-letter-exchange": "another-dlx"})
 	b.policy("operator-policies", "cap", "^orders$", map[string]any{"max-length": 10})
 	out = c.apply()
-	expect(t, out, `queue "orders": policy "mean" sets delivery-limit: the queue's own is 50, and 5 applies`,
-		`queue "orders": operator policy "cap" sets max-length: the queue's own is absent, and 10 applies: the queue holds at most 10 messages`,
-		`queue "orders": policy "mean" sets overflow: the queue's own is "reject-publish", and "drop-head" applies`)
+	expect(t, out, `queue "orders": policy "mean" sets delivery-limit: the queue's argument is 50, but 5 applies`,
+		`queue "orders": operator policy "cap" sets max-length: the queue's argument is absent, but 10 applies: the queue holds at most 10 messages`,
+		`queue "orders": policy "mean" sets overflow: the queue's argument is "reject-publish", but "drop-head" applies`)
 	expectNot(t, out, "another-dlx") // the queue's own argument wins
 	// Standing: a plan without changes says so too, until it is acknowledged.
 	expect(t, c.plan(), "No changes", `policy "mean" sets delivery-limit`)
@@ -128,8 +128,8 @@ func TestPlanSaysWhichPoliciesContradict(t *testing.T) {
 	expectNot(t, c.plan(), "A policy contradicts")
 
 	b.policy("policies", "mean", "^orders-dlq$", map[string]any{"dead-letter-exchange": "another-dlx", "message-ttl": 60000})
-	expect(t, c.plan(), `queue "orders-dlq": policy "mean" sets dead-letter-exchange: the queue's own is absent, and "another-dlx" applies: rejected and expired messages go to exchange "another-dlx"`,
-		`sets message-ttl: the queue's own is absent, and 60000 applies`)
+	expect(t, c.plan(), `queue "orders-dlq": policy "mean" sets dead-letter-exchange: the queue's argument is absent, but "another-dlx" applies: rejected and expired messages go to exchange "another-dlx"`,
+		`sets message-ttl: the queue's argument is absent, but 60000 applies`)
 }
 
 func TestPlanHoldsWaitsAgainstTheConsumerTimeoutOfAPolicy(t *testing.T) {
@@ -149,8 +149,8 @@ resource "redeliver_rabbitmq_topic" "orders" {
   retry              = { delays = ["5s", "1m"] }
 }
 `)
-	expect(t, c.planFails(), "Error: A policy shortens the consumer timeout", `"short" sets consumer-timeout to 60000 ms for queue "orders": delay 1m cannot be waited in place`,
-		"of RabbitMQ's consumer timeout of 1m only 45s may be used")
+	expect(t, c.planFails(), "Error: A policy shortens the consumer timeout", `"short" sets consumer-timeout to 60000 ms for queue "orders": delay 1m is too long for an in-place retry`,
+		"RabbitMQ's consumer timeout of 1m allows only 45s")
 }
 
 func TestPlanRefusesArgumentsThatTheBrokerDoesNotCarryOut(t *testing.T) {
@@ -182,7 +182,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 		if err == nil {
 			t.Errorf("%s is accepted", test.argument)
 		}
-		expect(t, out, "Error: The broker does not carry out an argument", "extra_arguments = {", `of queue "orders": it takes `+test.needs, "RabbitMQ "+b.broker.Version())
+		expect(t, out, "Error: The broker does not support an argument", "extra_arguments = {", `of queue "orders" needs `+test.needs, "RabbitMQ "+b.broker.Version())
 	}
 }
 
@@ -228,8 +228,8 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 		expectNot(t, out, "default queue type")
 		return
 	}
-	expect(t, out, "Warning: The vhost's default queue type is not classic", fmt.Sprintf("Vhost %q makes a quorum queue of what is declared without a type", b.vhost),
-		`Queue "orders-dlq" is classic, and stays so`, "An application of the shove convention that declares it without is refused", `acknowledge_warnings = ["default_queue_type"]`)
+	expect(t, out, "Warning: The vhost's default queue type is not classic", fmt.Sprintf("Vhost %q has the default queue type quorum", b.vhost),
+		`queue "orders-dlq" is classic, because the provider sets x-queue-type`, "An application of the shove convention declares no type, so it fails", `acknowledge_warnings = ["default_queue_type"]`)
 	// That is so.
 	if got := b.argumentsOf("orders-dlq")["x-queue-type"]; got != "classic" {
 		t.Errorf("the queue is %v", got)
@@ -245,16 +245,16 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 func TestPlanSaysWhoConsumesAHoldQueue(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + orders(""))
-	expectNot(t, c.apply(), "is consumed")
+	expectNot(t, c.apply(), "has consumers")
 	b.hold("orders-hold-30s", 0)
 	brokertest.WaitFor(t, func() (bool, string) { return b.exists("consumers/%s"), "no consumer yet" })
-	expect(t, c.plan(), `Warning: Hold queue "orders-hold-30s" is consumed`, `hold queue "orders-hold-30s" has 1 consumer`, "what is taken out of it does not wait its 30s")
+	expect(t, c.plan(), `Warning: Hold queue "orders-hold-30s" has consumers`, `hold queue "orders-hold-30s" has 1 consumer`, "Consumed messages skip their delay of 30s")
 }
 
 func TestPlanSaysThatRetriesInPlaceOnAClassicQueueAreNotCounted(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + shovePair(""))
-	expect(t, c.plan(), "Warning: Retries in place on a classic queue", `Topic "orders" waits its retries in the consumer`, `acknowledge_warnings = ["in_place_on_classic"]`)
+	expect(t, c.plan(), "Warning: Retries in place on a classic queue", `Topic "orders" retries in the consumer`, `acknowledge_warnings = ["in_place_on_classic"]`)
 	c.configure(b.provider + shovePair(`acknowledge_warnings = ["in_place_on_classic"]`))
 	expectNot(t, c.plan(), "Retries in place")
 }
@@ -281,16 +281,16 @@ func TestPlanSaysWhereDeadLettersGoInACircle(t *testing.T) {
 	}
 	// Planned, before any of it is there.
 	c := b.commandLine(circle(""))
-	expect(t, c.plan(), "Warning: Dead letters go in a circle", `what queue "orders" dead-letters can come back to it: orders -> orders-dlq -> orders`,
-		"without having been rejected by a consumer on the way", `acknowledge_warnings = ["dead_letter_cycle"]`)
+	expect(t, c.plan(), "Warning: Dead-lettering forms a cycle", `dead letters of queue "orders" can return to it: orders -> orders-dlq -> orders`,
+		"completes the cycle without a rejection", `acknowledge_warnings = ["dead_letter_cycle"]`)
 	// There: by a policy, through an exchange.
 	c.configure(b.provider + orders(""))
-	expectNot(t, c.apply(), "in a circle")
+	expectNot(t, c.apply(), "forms a cycle")
 	b.request("POST", "bindings/%s/e/amq.fanout/q/orders", map[string]any{"routing_key": ""})
 	b.policy("policies", "again", "^orders-dlq$", map[string]any{"dead-letter-exchange": "amq.fanout"})
 	out := c.plan()
-	expect(t, out, "Warning: Dead letters go in a circle")
-	if n := strings.Count(out, "can come back to it"); n != 1 {
+	expect(t, out, "Warning: Dead-lettering forms a cycle")
+	if n := strings.Count(out, "can return to it"); n != 1 {
 		t.Errorf("it is said %d times:\n%s", n, out)
 	}
 }
@@ -355,7 +355,7 @@ func TestPlansTakeAFewRequestsWhateverTheirSize(t *testing.T) {
 	}
 	b.hold("orders3-hold-30s", 0)
 	brokertest.WaitFor(t, func() (bool, string) { return b.exists("consumers/%s"), "no consumer yet" })
-	expect(t, c.plan("-target=redeliver_rabbitmq_hold_ladder.orders3"), `Warning: Hold queue "orders3-hold-30s" is consumed`, `has 1 consumer: "ctag`, `of connection "`)
+	expect(t, c.plan("-target=redeliver_rabbitmq_hold_ladder.orders3"), `Warning: Hold queue "orders3-hold-30s" has consumers`, `has 1 consumer: "ctag`, `of connection "`)
 }
 
 // TestAppliesReadNothingPerTopic: the plans inside an apply ask nothing once it writes, and what it creates it looks for in lists,
@@ -426,7 +426,7 @@ func TestPlanWithoutABrokerSaysWhatItDidNotCheck(t *testing.T) {
 	c := b.commandLine(b.blockAt("http://127.0.0.1:1", "guest", "guest", "max_retries = 0") + orders(""))
 	out := c.plan()
 	expect(t, out, "Plan: 4 to add")
-	expect(t, out, "Warning: The plan was not checked against the broker", "no endpoint answers", "whether its objects exist already, which policies apply to them")
+	expect(t, out, "Warning: The plan was not checked against the broker", "no endpoint answers", "may not report existing objects, policies")
 	if n := strings.Count(out, "The plan was not checked"); n != 1 {
 		t.Errorf("it is said %d times:\n%s", n, out)
 	}
@@ -436,5 +436,5 @@ func TestPlanWithoutABrokerSaysWhatItDidNotCheck(t *testing.T) {
 	c.apply()
 	// A vhost that is not there yet.
 	c = b.commandLine(strings.Replace(b.provider, fmt.Sprintf("%q", b.vhost), `"not-there-yet"`, 1) + orders(""))
-	expect(t, c.plan(), `Warning: Vhost "not-there-yet" does not exist`, "create it before, or in the same run")
+	expect(t, c.plan(), `Warning: Vhost "not-there-yet" does not exist`, "Create the vhost first, or in the same run")
 }

@@ -54,18 +54,18 @@ func (p *redeliverProvider) Metadata(_ context.Context, _ provider.MetadataReque
 
 func (p *redeliverProvider) Schema(_ context.Context, _ provider.SchemaRequest, resp *provider.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Retry topology as infrastructure: topics, hold-queue ladders, dead-letter queues and parked queues, " +
-			"with names and arguments computed from the configuration, and plans that show every argument that drifted.",
+		MarkdownDescription: "Manages retry topology on RabbitMQ and Amazon SQS: topics, hold-queue ladders, dead-letter queues and parked queues. " +
+			"The provider computes names and arguments from the configuration, and plans show drift in every argument.",
 		Attributes: map[string]schema.Attribute{
 			"convention": schema.StringAttribute{
 				Optional: true,
-				MarkdownDescription: "The naming and argument scheme of resources that name none: `redeliver` (the default), `shove`, `acemq`, `rabbitkit` " +
-					"or `queuey`. The others are those of the libraries they are named after, so that their topology can be moved into Terraform without renaming a queue.",
+				MarkdownDescription: "The default naming and argument scheme for resources: `redeliver` (the default), `shove`, `acemq`, " +
+					"`rabbitkit` or `queuey`. The last four match the libraries of those names, so you can import their topology without renaming a queue.",
 				Validators: tfutil.OneOf(topology.ConventionsAndCustom()),
 			},
 			"consumer_group": schema.StringAttribute{
 				Optional:            true,
-				MarkdownDescription: "The consumer group of resources that name none. Only the `shove` convention has consumer groups.",
+				MarkdownDescription: "The default consumer group for resources. Only the `shove` convention has consumer groups.",
 			},
 		},
 	}

@@ -185,17 +185,17 @@ func TestEndpointsThatAreWrong(t *testing.T) {
 		value     attr.Value
 		says      string
 	}{
-		"credentials":           {"endpoints", stringList("http://admin:topsecret@host"), `"http://host" has credentials in it`},
+		"credentials":           {"endpoints", stringList("http://admin:topsecret@host"), `"http://host" contains credentials`},
 		"a broken URL":          {"endpoints", stringList("http://admin:top%secret@host"), "is not a URL"},
 		"no scheme":             {"endpoints", stringList("admin:topsecret@host:15672"), "has to begin with http://"},
 		"a token in the query":  {"endpoints", stringList("http://host/?token=topsecret"), "a query or a fragment"},
 		"another scheme":        {"endpoints", stringList("amqp://host"), "has to begin with http:// or https://"},
-		"AMQP with credentials": {"amqp_endpoints", stringList("amqp://admin:topsecret@host"), "has credentials in it"},
-		"AMQP with a vhost":     {"amqp_endpoints", stringList("amqp://host/shop"), "names a vhost"},
+		"AMQP with credentials": {"amqp_endpoints", stringList("amqp://admin:topsecret@host"), "contains credentials"},
+		"AMQP with a vhost":     {"amqp_endpoints", stringList("amqp://host/shop"), "must not include a vhost"},
 		"AMQP over HTTP":        {"amqp_endpoints", stringList("http://host"), "has to begin with amqp://"},
 		"a header's name":       {"headers", types.MapValueMust(types.StringType, map[string]attr.Value{"X Y": types.StringValue("topsecret")}), `header "X Y"`},
-		"a header's value":      {"headers", types.MapValueMust(types.StringType, map[string]attr.Value{"X": types.StringValue("topsecret\n")}), "a newline at the end of a file"},
-		"a colon in the user":   {"username", types.StringValue("a:b"), "a colon in it"},
+		"a header's value":      {"headers", types.MapValueMust(types.StringType, map[string]attr.Value{"X": types.StringValue("topsecret\n")}), "check for a trailing newline"},
+		"a colon in the user":   {"username", types.StringValue("a:b"), "contains a colon"},
 	} {
 		given := attributes{"endpoints": stringList("http://127.0.0.1:1"), "username": types.StringValue("user"), "password": types.StringValue("p")}
 		given[test.attribute] = test.value

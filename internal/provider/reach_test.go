@@ -111,17 +111,17 @@ func TestWhatIsWrongWithTheConnectionIsSaidOnce(t *testing.T) {
 		"another password":         {map[string]string{"PASSWORD": "topsecret"}, "username", "does not accept user"},
 		"a user without tag":       {map[string]string{"USERNAME": untagged, "PASSWORD": untaggedPassword}, "username", `the tag "management"`},
 		"another user's password":  {map[string]string{"USERNAME": "nobody", "PASSWORD": userPassword}, "username", `does not accept user "nobody"`},
-		"no user":                  {map[string]string{"USERNAME": "", "PASSWORD": ""}, "username", "no user is named"},
+		"no user":                  {map[string]string{"USERNAME": "", "PASSWORD": ""}, "username", "no username is set"},
 		"a proxy's 404":            {map[string]string{"ENDPOINTS": html.URL}, "endpoints", "check the endpoint and its path prefix"},
 		"a wrong path prefix":      {map[string]string{"ENDPOINTS": b.broker.ManagementURL() + "/rabbit"}, "endpoints", "path prefix"},
 		"the path of the API":      {map[string]string{"ENDPOINTS": b.broker.ManagementURL() + "/api"}, "endpoints", "path prefix"},
-		"a login page":             {map[string]string{"ENDPOINTS": login.URL}, "endpoints", "a login page in between"},
+		"a login page":             {map[string]string{"ENDPOINTS": login.URL}, "endpoints", "a login page answered"},
 		"a redirect":               {map[string]string{"ENDPOINTS": moved.URL}, "endpoints", "redirects are not followed"},
 		"a proxy's 401":            {map[string]string{"ENDPOINTS": wall.URL}, "endpoints", "did not come from RabbitMQ"},
 		"the AMQP port":            {map[string]string{"ENDPOINTS": strings.Replace(b.amqpEndpoint(), "amqp://", "http://", 1)}, "unreachable", "instead of the management port"},
 		"TLS where there is none":  {map[string]string{"ENDPOINTS": strings.Replace(b.broker.ManagementURL(), "http://", "https://", 1)}, "unreachable", "does not speak TLS"},
 		"a host that is not there": {map[string]string{"ENDPOINTS": "http://nowhere.invalid"}, "unreachable", "nowhere.invalid"},
-		"a port where nobody is":   {map[string]string{"ENDPOINTS": "http://127.0.0.1:1"}, "unreachable", "is the management plugin enabled, and the port right?"},
+		"a port where nobody is":   {map[string]string{"ENDPOINTS": "http://127.0.0.1:1"}, "unreachable", "check the port, and that the management plugin is enabled"},
 	} {
 		env := maps.Clone(working)
 		maps.Copy(env, test.env)
@@ -175,13 +175,13 @@ func TestWhatIsWrongWithTLSIsSaid(t *testing.T) {
 		env  map[string]string
 		says string // "" works
 	}{
-		"an authority that is trusted":     {map[string]string{"ENDPOINTS": open, "CA_CERT": ca.PEM}, ""},
-		"any certificate":                  {map[string]string{"ENDPOINTS": open, "INSECURE": "true"}, ""},
-		"an authority that is not trusted": {map[string]string{"ENDPOINTS": open}, "give its CA certificate"},
-		"another authority":                {map[string]string{"ENDPOINTS": open, "CA_CERT": stranger.PEM}, "give its CA certificate"},
-		"no client certificate":            {map[string]string{"ENDPOINTS": closed, "CA_CERT": ca.PEM}, "does it want a client certificate"},
-		"a stranger's client certificate":  {map[string]string{"ENDPOINTS": closed, "CA_CERT": ca.PEM, "CLIENT_CERT": strangerCert, "CLIENT_KEY": strangerKey}, "does it want a client certificate"},
-		"an expired client certificate":    {map[string]string{"ENDPOINTS": closed, "CA_CERT": ca.PEM, "CLIENT_CERT": expired, "CLIENT_KEY": expiredKey}, "does it want a client certificate"},
+		"an authority that is trusted":    {map[string]string{"ENDPOINTS": open, "CA_CERT": ca.PEM}, ""},
+		"any certificate":                 {map[string]string{"ENDPOINTS": open, "INSECURE": "true"}, ""},
+		"an untrusted authority":          {map[string]string{"ENDPOINTS": open}, "provide its CA certificate"},
+		"another authority":               {map[string]string{"ENDPOINTS": open, "CA_CERT": stranger.PEM}, "provide its CA certificate"},
+		"no client certificate":           {map[string]string{"ENDPOINTS": closed, "CA_CERT": ca.PEM}, "it may require a client certificate"},
+		"a stranger's client certificate": {map[string]string{"ENDPOINTS": closed, "CA_CERT": ca.PEM, "CLIENT_CERT": strangerCert, "CLIENT_KEY": strangerKey}, "it may require a client certificate"},
+		"an expired client certificate":   {map[string]string{"ENDPOINTS": closed, "CA_CERT": ca.PEM, "CLIENT_CERT": expired, "CLIENT_KEY": expiredKey}, "it may require a client certificate"},
 	} {
 		test.env["USERNAME"], test.env["PASSWORD"], test.env["MAX_RETRIES"] = b.broker.Username(), b.broker.Password(), "0"
 		rt, diags := configuredWith(t, nil, test.env)
@@ -243,7 +243,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "queue" {
 	c.apply()
 	p.Close()
 	out := c.planFails()
-	expect(t, out, "RabbitMQ does not answer", "nothing listens there", "rabbitmq.endpoints", "REDELIVER_RABBITMQ_ENDPOINTS")
+	expect(t, out, "RabbitMQ does not answer", "nothing listens on this port", "rabbitmq.endpoints", "REDELIVER_RABBITMQ_ENDPOINTS")
 	if n := strings.Count(out, "Error:"); n != 1 {
 		t.Errorf("%d errors, want one:\n%s", n, out)
 	}
@@ -264,7 +264,7 @@ output "names" { value = provider::redeliver::build_names("orders", "redeliver",
 	expect(t, c.apply(), `names = "orders"`)
 	c.configure(`provider "redeliver" {}` + shop + orders(""))
 	out := c.planFails()
-	expect(t, out, "No RabbitMQ is configured", "REDELIVER_RABBITMQ_ENDPOINTS")
+	expect(t, out, "RabbitMQ is not configured: set rabbitmq", "REDELIVER_RABBITMQ_ENDPOINTS")
 	if n := strings.Count(out, "Error:"); n != 1 {
 		t.Errorf("%d errors, want one:\n%s", n, out)
 	}
@@ -303,7 +303,7 @@ resource "redeliver_rabbitmq_binding" "orders" {
 	c.configure(config("2"))
 	out := c.plan()
 	expect(t, out, "Plan: 1 to add, 0 to change, 1 to destroy")
-	expect(t, out, "Warning: Not compared with the broker", "trusts the state as it was last seen")
+	expect(t, out, "Warning: Not compared with the broker", "uses the state without refreshing it")
 	expectNot(t, out, "redeliver_rabbitmq_topic.orders will", "redeliver_rabbitmq_topic.orders must")
 	expect(t, c.apply(), "1 added, 0 changed, 1 destroyed")
 	expect(t, c.plan(), "No changes")

@@ -167,7 +167,7 @@ func TestApplySaysWhatIsGone(t *testing.T) {
 	c.plan("-destroy", "-out=saved")
 	b.publish("orders-dlq", 1)
 	expect(t, c.mustNot("apply", "-no-color", "saved"), "Could not delete the dead-letter queue", `queue "orders-dlq" holds 1 message`,
-		"This apply had deleted before", `queue "orders"`, `exchange "amq.direct" to queue "orders" with key "by hand"`)
+		"This apply has already deleted", `queue "orders"`, `exchange "amq.direct" to queue "orders" with key "by hand"`)
 	b.mustExist("queues/%s/orders-dlq")
 }
 
@@ -196,7 +196,7 @@ resource "redeliver_rabbitmq_binding" "shop" {
 	}{
 		"another queue dead-letters to one that is destroyed": {
 			byHand: func(b *bundle) { b.request("PUT", "queues/%s/foreign", foreign) },
-			texts:  []string{`Error: Queue "orders-dlq" is still pointed at`, `"foreign"`, "delete_non_empty = true"},
+			texts:  []string{`Error: Queue "orders-dlq" is still a dead-letter target`, `"foreign"`, "delete_non_empty = true"},
 		},
 		"an exchange that is destroyed has another binding": {
 			byHand: func(b *bundle) {
@@ -211,7 +211,7 @@ resource "redeliver_rabbitmq_binding" "shop" {
 		"a queue gets a name that is taken": {
 			byHand:  func(b *bundle) { b.request("PUT", "queues/%s/graveyard", map[string]any{"durable": true}) },
 			changed: strings.Replace(base, deadLetters, "resource \"redeliver_rabbitmq_dead_letter_queue\" \"orders\" {\n topic = \"orders\"\n name = \"graveyard\"\n}", 1),
-			texts:   []string{`Error: Queue "graveyard" exists already`, "adopt_existing = true"},
+			texts:   []string{`Error: Queue "graveyard" already exists`, "adopt_existing = true"},
 		},
 		"two resources have one queue": {
 			changed: base + strings.Replace(deadLetters, `"orders" {`, `"again" {`, 1),

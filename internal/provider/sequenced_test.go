@@ -156,7 +156,7 @@ func TestSequencedTopicOverShards(t *testing.T) {
 
 	// A difference replaces them all.
 	b.remake("orders-seq-1", map[string]any{"x-queue-type": "classic", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders-dlq"})
-	expect(t, c.apply(), `+ "x-single-active-consumer" = "true" # forces replacement`, `Warning: Shards such as "orders-seq-0" differ`, "All shards have to be replaced", "1 added, 0 changed, 1 destroyed")
+	expect(t, c.apply(), `+ "x-single-active-consumer" = "true" # forces replacement`, `Warning: Shards such as "orders-seq-0" differ`, "All shards must be replaced", "1 added, 0 changed, 1 destroyed")
 	b.mustHave(objects(2, topicBinding)...)
 	expect(t, c.plan(), "No changes")
 
@@ -197,7 +197,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
   retry              = { delays = ["5s"] }
 }
 `)
-	expect(t, c.applyFails(), "Plan: 2 to add", "Error: The broker cannot carry the topic", "enable the plugin rabbitmq_consistent_hash_exchange")
+	expect(t, c.applyFails(), "Plan: 2 to add", "Error: The broker does not support the topic", "Enable the bundled plugin rabbitmq_consistent_hash_exchange")
 	b.mustHave()
 }
 

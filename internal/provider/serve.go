@@ -50,7 +50,7 @@ func quietLogs() error {
 			continue
 		}
 		if err := os.Setenv(name, "OFF"); err != nil {
-			return fmt.Errorf("turning the log off: %w", err)
+			return fmt.Errorf("disabling the log: %w", err)
 		}
 	}
 	return nil
@@ -60,7 +60,7 @@ func quietLogs() error {
 func NewServer(version string) (tfprotov6.ProviderServer, error) {
 	inner, ok := providerserver.NewProtocol6(New(version)())().(frameworkServer)
 	if !ok {
-		return nil, fmt.Errorf("the plugin framework's server has no lists or no actions: this provider was built with a version of it that it does not fit")
+		return nil, fmt.Errorf("the plugin framework does not support lists or actions: this provider was built with an incompatible version of it")
 	}
 	return server{inner}, nil
 }

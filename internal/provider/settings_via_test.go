@@ -86,8 +86,8 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 	b.publish("orders", 20)
 	c.configure(config("delivery_limit = 77\n extra_arguments = { \"x-max-length\" = 1000 }"))
 	out := c.apply()
-	expect(t, out, `~ "delivery-limit" = "50" -> "77"`, `+ "max-length" = "1000"`, `Warning: Policy "redeliver:orders" differs from the configuration`, "changed in place",
-		"delivery-limit: want 77, live 50: the broker takes a message away after 50 redeliveries instead of 77", "0 added, 1 changed, 0 destroyed")
+	expect(t, out, `~ "delivery-limit" = "50" -> "77"`, `+ "max-length" = "1000"`, `Warning: Policy "redeliver:orders" differs from the configuration`, "updates it in place",
+		"delivery-limit: want 77, live 50: the broker dead-letters or drops a message after 50 redeliveries instead of 77", "0 added, 1 changed, 0 destroyed")
 	expectNot(t, out, "forces replacement", "holds messages")
 	b.sets("orders", `{"dead-letter-exchange":"orders-retry","dead-letter-routing-key":"orders-dlq","dead-letter-strategy":"at-least-once","delivery-limit":77,"max-length":1000,"overflow":"reject-publish"}`)
 	if n := brokertest.Depth(t, b.broker, b.vhost, "orders"); n != 20 {
@@ -144,7 +144,7 @@ func TestDriftOfPoliciesIsRepaired(t *testing.T) {
 	expect(t, out, `+ "dead-letter-exchange" = "\"orders-retry\""`, `~ "delivery-limit" = "7" -> "50"`, `- "expires" = "999999999" -> null`)
 	expect(t, out, `+ "orders-hold-5s" = {`, `+ "message-ttl" = "5000"`)
 	expect(t, out, `dead-letter-exchange: want "orders-retry", live absent: rejected and expired messages are discarded instead of going to exchange "orders-retry"`)
-	expect(t, out, `message-ttl: want 5000, live absent: messages stay here until they are consumed instead of leaving after 5s: what is in a hold queue never goes home`)
+	expect(t, out, `message-ttl: want 5000, live absent: messages do not expire after 5s, so those in a hold queue never return to the work queue`)
 	expectNot(t, out, "forces replacement")
 	expect(t, c.apply(), "0 added, 3 changed, 0 destroyed")
 	if got := b.policies(); fmt.Sprint(got) != fmt.Sprint(want) {
@@ -154,7 +154,7 @@ func TestDriftOfPoliciesIsRepaired(t *testing.T) {
 
 	// A queue that is deleted by hand is made again under its policy.
 	b.request("DELETE", "queues/%s/orders", nil)
-	expect(t, c.apply(), `Warning: Policy "redeliver:orders" is left of a queue that is gone`, "1 added, 0 changed, 0 destroyed")
+	expect(t, c.apply(), `Warning: Policy "redeliver:orders" belongs to a deleted queue`, "1 added, 0 changed, 0 destroyed")
 	expect(t, c.plan(), "No changes")
 	// One that somebody else made with arguments has to go: policies do not take these away.
 	b.remake("orders", map[string]any{"x-queue-type": "quorum", "x-delivery-limit": 5})
@@ -170,13 +170,13 @@ func TestOtherPoliciesBesideAQueuesOwn(t *testing.T) {
 	b.policy("policies", "lazy", ".*", map[string]any{"queue-mode": "lazy"}) // applies to no quorum queue
 	c := b.commandLine(config())
 	expect(t, c.planFails(), "Error: Another policy matches the queue", `Policy "everything" (pattern ".*", priority 1, which sets max-length, overflow) matches queue "orders-dlq"`,
-		"RabbitMQ applies only one policy to a queue, and the queue's own would displace what that one sets", "set merge_policy = true")
+		"RabbitMQ applies only one policy to a queue, so the queue's own policy would override the other", "set merge_policy = true")
 	b.mustHave()
 
 	c.configure(config("merge_policy = true"))
 	out := c.apply()
 	expect(t, out, "Warning: A merged policy contradicts the configuration", `queue "orders": policy "everything" sets overflow to "drop-head", and the queue's own policy keeps "reject-publish"`)
-	expect(t, out, "Warning: Messages that were set aside can be dropped", "x-max-length", `"orders-dlq"`)
+	expect(t, out, "Warning: Dead-lettered or parked messages can be dropped", "x-max-length", `"orders-dlq"`)
 	b.sets("orders", `{"dead-letter-exchange":"orders-retry","dead-letter-routing-key":"orders-dlq","dead-letter-strategy":"at-least-once","delivery-limit":50,"max-length":5000,"overflow":"reject-publish"}`)
 	b.sets("orders-dlq", `{"delivery-limit":1000000,"max-length":5000,"overflow":"drop-head"}`)
 	expect(t, c.plan(), "No changes")
@@ -193,12 +193,12 @@ func TestOtherPoliciesBesideAQueuesOwn(t *testing.T) {
 
 	// One that comes later and would take the settings away is refused; one that the queue's own displaces is said.
 	c.configure(config())
-	expect(t, c.planFails(), `Policy "everything"`, "that one would displace the queue's own, and with it the queue's settings")
+	expect(t, c.planFails(), `Policy "everything"`, "the other policy would override the queue's own settings")
 	b.policy("policies", "everything", ".*", map[string]any{"max-length": 6000})
-	expect(t, c.plan(), `- "max-length" = "6000" -> null`, "Warning: Another policy is displaced", "comes before it")
+	expect(t, c.plan(), `- "max-length" = "6000" -> null`, "Warning: Another policy is overridden", "takes precedence")
 	c.apply()
 	c.configure(config(`acknowledge_warnings = ["policy"]`))
-	expectNot(t, c.plan(), "Another policy is displaced")
+	expectNot(t, c.plan(), "Another policy is overridden")
 	c.apply()
 	expect(t, c.plan(), "No changes")
 }
@@ -221,7 +221,7 @@ func TestPoliciesTakeATag(t *testing.T) {
 	if err == nil {
 		t.Error("destroyed")
 	}
-	expect(t, out, `lacks the tag "policymaker"`, "nothing was changed")
+	expect(t, out, `lacks the tag "policymaker"`, "Nothing was changed")
 	b.mustExist("queues/%s/orders")
 
 	maker, secret := brokertest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "policymaker")
@@ -352,16 +352,16 @@ func TestLowerLimitInAPolicyDropsNothingUnasked(t *testing.T) {
 	b.publish("orders", 5)
 	b.waitCounted("orders", 5)
 	c.configure(config(two))
-	c.refuses(nil, `Error: Queue "orders" has no room for its messages`, "holds 5 messages", "would drop the oldest", "set a higher limit")
+	c.refuses(nil, `Error: Queue "orders" would exceed its length limit`, "holds 5 messages", "would drop the oldest", "set a higher limit")
 	refusing := config(`extra_arguments = { "x-max-length" = 2, "x-overflow" = "reject-publish" }`)
 	c.configure(refusing)
-	c.refuses(nil, "has no room for its messages") // the limit would apply first
+	c.refuses(nil, "would exceed its length limit") // the limit would apply first
 	c.configure(config(`extra_arguments = { "x-overflow" = "reject-publish" }`))
 	c.apply()
 	c.configure(refusing)
 	c.apply()
 	brokertest.WaitDepth(t, b.broker, b.vhost, "orders", 5)
 	c.configure(config(two + "\ndelete_non_empty = true"))
-	expect(t, c.apply(), "they will be lost")
+	expect(t, c.apply(), "the messages will be lost")
 	brokertest.WaitDepth(t, b.broker, b.vhost, "orders", 2)
 }

@@ -48,44 +48,44 @@ func TestRefusals(t *testing.T) {
 	holds := `hold_queues = [{ delay = "5s", name = "orders-hold-5s" }]` + "\n"
 	refusals := map[string]struct{ config, says string }{
 		"no dead-letter queue":           {topic(`name = "orders"` + "\n" + `retry = { delays = ["5s"] }`), "allow_message_loss = true"},
-		"no delays":                      {topic(good), "retries 10 times but has no delays; hand it a ladder's queues (hold_queues), set retry.delays, or set retry.max_retries = 0"},
+		"no delays":                      {topic(good), "retries 10 times but has no delays; set hold_queues, retry.delays, or retry.max_retries = 0"},
 		"delays given twice":             {topic(good + holds + `retry = { delays = ["7s"] }`), "Delays are given twice"},
-		"hold_from of zero":              {topic(good + holds + `retry = { strategy = "hybrid", hold_from = "0s" }`), `retry.hold_from is 0s: leave it out for the default; always and never are the strategies "republish" and "in_place"`},
+		"hold_from of zero":              {topic(good + holds + `retry = { strategy = "hybrid", hold_from = "0s" }`), `retry.hold_from is 0s: omit it for the default. To always or never use hold queues, use the strategy "republish" or "in_place"`},
 		"hold_from without hybrid":       {topic(good + `retry = { delays = ["5s"], hold_from = "5s" }`), "retry.hold_from is for the hybrid strategy"},
-		"give_up_after of zero":          {topic(good + `retry = { delays = ["5s"], give_up_after = "0s" }`), "would never retry: use retry.max_retries = 0 for that"},
+		"give_up_after of zero":          {topic(good + `retry = { delays = ["5s"], give_up_after = "0s" }`), "would never retry: set retry.max_retries = 0 for that"},
 		"descending delays":              {topic(good + `retry = { delays = ["30s", "5s"] }`), "is shorter than"},
 		"a delay twice":                  {topic(good + `retry = { delays = ["5s", "5s"] }`), "5s"},
 		"a delay that is none":           {topic(good + `retry = { delays = ["5M"] }`), `Duration "5M": "M" could mean minutes or months`},
 		"a delay that is null":           {topic(good + `retry = { delays = ["1s", null] }`), "Delay number 2 is null"},
 		"a delay of zero":                {topic(good + `retry = { delays = ["0s"] }`), "delay"},
-		"a delay too long in place":      {topic(good + `retry = { delays = ["25m"] }`), `of RabbitMQ's consumer timeout of 30m only 22m30s may be used; shorten it, use the strategy "republish" or "hybrid"`},
+		"a delay too long in place":      {topic(good + `retry = { delays = ["25m"] }`), `RabbitMQ's consumer timeout of 30m allows only 22m30s. Shorten it, use the strategy "republish" or "hybrid"`},
 		"a strategy that is none":        {topic(good + `retry = { delays = ["5s"], strategy = "sometimes" }`), `value must be one of: ["in_place" "broker_delayed" "republish" "hybrid" "dead_letter_loop"]`},
-		"republish without hold queues":  {topic(good + `retry = { delays = ["5s"], strategy = "republish" }`), `Retry strategy "republish" waits in hold queues and topic "orders" was handed none`},
+		"republish without hold queues":  {topic(good + `retry = { delays = ["5s"], strategy = "republish" }`), `Retry strategy "republish" needs hold queues, but topic "orders" has none`},
 		"broker_delayed with delays":     {topic(good + `retry = { strategy = "broker_delayed", delays = ["5s"], delay_min = "1s", delay_max = "1m" }`), "set retry.delay_min and retry.delay_max instead"},
-		"broker_delayed of zero":         {topic(good + `retry = { strategy = "broker_delayed", delay_min = "0s", delay_max = "1m" }`), "retry.delay_min is 0s, by which no broker delays: use a positive duration"},
+		"broker_delayed of zero":         {topic(good + `retry = { strategy = "broker_delayed", delay_min = "0s", delay_max = "1m" }`), "retry.delay_min is 0s, which disables the delay: use a positive duration"},
 		"broker_delayed without a max":   {topic(good + `retry = { strategy = "broker_delayed", delay_min = "1s" }`), "retry.delay_max 0s"},
-		"broker_delayed, max below min":  {topic(good + `retry = { strategy = "broker_delayed", delay_min = "1m", delay_max = "1s" }`), "needs one from retry.delay_min (1m)"},
+		"broker_delayed, max below min":  {topic(good + `retry = { strategy = "broker_delayed", delay_min = "1m", delay_max = "1s" }`), "needs a duration from retry.delay_min (1m)"},
 		"delay_min without its strategy": {topic(good + `retry = { delays = ["5s"], delay_min = "1s" }`), "retry.delay_min and retry.delay_max are for the broker_delayed strategy, not in_place"},
 		"broker_delayed on classic": {
 			topic(good + "convention = \"shove\"\n" + `retry = { strategy = "broker_delayed", delay_min = "1s", delay_max = "1m" }`),
 			`only quorum queues delay returned messages and the work queue of topic "orders" is classic`,
 		},
-		"sequenced by copies":      {topic(good + "sequenced = true\n" + holds + `retry = { strategy = "republish" }`), `topic "orders" is sequenced, and the copy of a retried message comes back behind those of its key`},
-		"sequenced under queuey":   {topic(`name = "orders"` + "\nsequenced = true\nconvention = \"queuey\"\ndead_letter_queue = \"orders.dead\"\n" + `retry = { delays = ["5s"] }`), "A sequenced topic under the queuey convention is refused"},
+		"sequenced by copies":      {topic(good + "sequenced = true\n" + holds + `retry = { strategy = "republish" }`), `topic "orders" is sequenced, and a republished message would return behind later messages with the same key`},
+		"sequenced under queuey":   {topic(`name = "orders"` + "\nsequenced = true\nconvention = \"queuey\"\ndead_letter_queue = \"orders.dead\"\n" + `retry = { delays = ["5s"] }`), "The queuey convention does not support sequenced topics"},
 		"sequenced without shards": {topic(good + "sequenced = true\nconvention = \"shove\"\n" + `retry = { delays = ["5s"] }`), `Topic "orders" is sequenced and has no sequence_shards`},
-		"shards elsewhere":         {topic(good + "sequenced = true\nsequence_shards = 2\n" + `retry = { delays = ["5s"] }`), "only shove has shards; leave it out"},
+		"shards elsewhere":         {topic(good + "sequenced = true\nsequence_shards = 2\n" + `retry = { delays = ["5s"] }`), "only shove does shards; leave it out"},
 		"shards of no sequence":    {topic(good + "sequence_shards = 2\nconvention = \"shove\"\n" + `retry = { delays = ["5s"] }`), "not sequenced; set sequenced = true"},
 		"no shards":                {topic(good + "sequenced = true\nsequence_shards = 0\nconvention = \"shove\"\n" + `retry = { delays = ["5s"] }`), "between 1 and 1000"},
 		"shards without the plugin": {
 			topic(good + "sequenced = true\nsequence_shards = 2\nconvention = \"shove\"\n" + `retry = { delays = ["5s"] }`),
-			`Topic "orders" is spread over 2 shards by an exchange of type "x-consistent-hash", which this broker does not have: enable the plugin rabbitmq_consistent_hash_exchange`,
+			`Topic "orders" has 2 shards and needs the exchange type "x-consistent-hash", which this broker lacks. Enable the bundled plugin rabbitmq_consistent_hash_exchange`,
 		},
 		"a ladder without the topic's shards": {
-			topic(good + "sequenced = true\nsequence_shards = 2\nconvention = \"shove\"\n" + holds), `hand over the queues of this topic's own ladder, whose sequence_shards have to be the topic's`,
+			topic(good + "sequenced = true\nsequence_shards = 2\nconvention = \"shove\"\n" + holds), `pass the queues of this topic's own ladder, with the same sequence_shards as the topic`,
 		},
 		"retries that one delivery cannot hold": {
 			topic(good + "convention = \"shove\"\n" + `retry = { delays = ["2m"], max_retries = 50 }`),
-			`retry.max_retries 50 cannot all be waited in place: on a classic queue, which counts no deliveries, all retries of a message live in one delivery, with jitter they take up to 2h together`,
+			`retry.max_retries 50 is too high for in-place retries. On a classic queue, which does not count deliveries, all retries share one delivery. With jitter they take up to 2h, but`,
 		},
 		"negative retries":             {topic(good + `retry = { delays = ["5s"], max_retries = -1 }`), "at least 0"},
 		"more retries than the limits": {topic(good + `retry = { delays = ["5s"], max_retries = 2000 }`), "set delivery_limit to at least 2010"},
@@ -93,14 +93,14 @@ func TestRefusals(t *testing.T) {
 		"jitter of one":                {topic(good + `retry = { delays = ["5s"], jitter = 1 }`), "use 0 (none) to below 1"},
 		"park without a parked queue":  {topic(good + "park = \"publish\"\n" + `retry = { delays = ["5s"] }`), "parked_queue"},
 		"dead letters without a queue": {topic(`name = "orders"` + "\nallow_message_loss = true\ndead_letter_via = \"publish\"\n" + `retry = { delays = ["5s"] }`), "set dead_letter_queue, or leave dead_letter_via out"},
-		"priority on a quorum queue":   {topic(good + "max_priority = 5\n" + `retry = { delays = ["5s"] }`), "quorum queues refuse it on every version"},
+		"priority on a quorum queue":   {topic(good + "max_priority = 5\n" + `retry = { delays = ["5s"] }`), "quorum queues do not accept it"},
 		"another queue type":           {topic(good + "queue_type = \"classic\"\n" + `retry = { delays = ["5s"] }`), "classic"},
-		"a reserved name":              {topic(`name = "orders-dlq"`), `belongs to what is derived from another topic, "orders"`},
+		"a reserved name":              {topic(`name = "orders-dlq"`), `is reserved for topic "orders"`},
 		"amq.":                         {topic(`name = "amq.orders"`), `names that start with "amq." are reserved`},
 		"a name too long":              {topic(`name = "` + strings.Repeat("x", 250) + `"`), "bytes and RabbitMQ allows 255; shorten the topic's name by"},
-		"another topic's hold queues":  {topic(good + `hold_queues = [{ delay = "5s", name = "invoices-hold-5s" }]`), `topic "orders" has "orders-hold-5s" there`},
+		"another topic's hold queues":  {topic(good + `hold_queues = [{ delay = "5s", name = "invoices-hold-5s" }]`), `topic "orders" expects "orders-hold-5s"`},
 		"a binding to the default":     {topic(good + "bindings = [{ exchange = \"\", routing_key = \"a\" }]\n" + `retry = { delays = ["5s"] }`), "default exchange"},
-		"a group without convention":   {topic(good + "consumer_group = \"eu\"\n" + `retry = { delays = ["5s"] }`), "has no consumer groups, only shove has"},
+		"a group without convention":   {topic(good + "consumer_group = \"eu\"\n" + `retry = { delays = ["5s"] }`), "has no consumer groups, only shove does"},
 		"a convention that is none":    {topic(good + `convention = "kafka"`), `value must be one of: ["redeliver" "shove" "acemq" "rabbitkit" "queuey" "custom"]`},
 		"rabbitkit's one per attempt": {
 			topic(`name = "orders"` + "\nconvention = \"rabbitkit\"\ndead_letter_queue = \"orders.dlq\"\n" + `hold_queues = [{ delay = "5s", name = "orders.retry.1" }]`),
@@ -111,18 +111,18 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
   topic      = "orders"
   convention = "queuey"
   delays     = ["5s"]
-}`, "its applications declare hold queues that expire by themselves, on demand"},
+}`, "its applications declare self-expiring hold queues on demand"},
 		"shards without a factor": {`
 resource "redeliver_rabbitmq_hold_ladder" "orders" {
   topic         = "orders"
   delays        = ["5s"]
   jitter_shards = 3
-}`, "with jitter_shards it is above 0 and below 1"},
+}`, "with jitter_shards it must be above 0 and below 1"},
 		"shove's parked queue": {`
 resource "redeliver_rabbitmq_parked_queue" "orders" {
   topic      = "orders"
   convention = "shove"
-}`, "its libraries have none; unreadable messages go to the dead-letter queue"},
+}`, "convention has no parked queue; remove it, and unreadable messages go to the dead-letter queue"},
 		"a dead-letter queue called like the topic": {`
 resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
   topic = "orders"
@@ -132,7 +132,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 resource "redeliver_rabbitmq_binding" "orders" {
   source      = ""
   destination = "orders"
-}`, "every queue is bound to the default exchange by its own name already"},
+}`, "means the default exchange, and RabbitMQ allows no explicit bindings to it"},
 		"an exchange called amq.": {`
 resource "redeliver_rabbitmq_exchange" "orders" {
   name = "amq.orders"
@@ -140,13 +140,13 @@ resource "redeliver_rabbitmq_exchange" "orders" {
 }`, "are reserved"},
 		"an extra argument of the contract's": {
 			topic(good + "extra_arguments = { \"x-delivery-limit\" = 5 }\n" + `retry = { delays = ["5s"] }`),
-			`extra_arguments "x-delivery-limit": queue "orders" has it from the contract, as 50; change what it is computed from, or leave it out`,
+			`extra_arguments "x-delivery-limit": the provider computes this argument of queue "orders" as 50; remove it, and change the attribute that sets it`,
 		},
 		"an extra argument that expires": {
 			topic(good + "extra_arguments = { \"x-expires\" = 60000 }\n" + `retry = { delays = ["5s"] }`),
 			"RabbitMQ would delete the queue with its messages",
 		},
-		"an extra argument of null":   {topic(good + "extra_arguments = { a = null }\n" + `retry = { delays = ["5s"] }`), `argument "a" is null or holds one`},
+		"an extra argument of null":   {topic(good + "extra_arguments = { a = null }\n" + `retry = { delays = ["5s"] }`), `argument "a" is or contains null`},
 		"extra arguments of text":     {topic(good + "extra_arguments = \"text\"\n" + `retry = { delays = ["5s"] }`), `It must be an object such as { "x-max-length" = 10000 }, not "text"`},
 		"an extra argument too large": {topic(good + "extra_arguments = { a = 123456789012345678901234567 }\n" + `retry = { delays = ["5s"] }`), "is out of range"},
 		"a warning that is none":      {topic(good + "acknowledge_warnings = [\"all\"]\n" + `retry = { delays = ["5s"] }`), "foreign_dead_end"},
@@ -222,7 +222,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	}
 	c := b.commandLine(config(""))
 	out := c.plan()
-	expect(t, out, "Warning: The queue looks like another topic's", `sets its messages aside in "invoices-dlq", which looks like topic "invoices"'s`, `acknowledge_warnings = ["foreign_dead_end"]`)
+	expect(t, out, "Warning: The queue looks like another topic's", `sends failed messages to "invoices-dlq", which appears to belong to topic "invoices"`, `acknowledge_warnings = ["foreign_dead_end"]`)
 	expectNot(t, out, "the-parking-lot\", which")
 	c.configure(config(`acknowledge_warnings = ["foreign_dead_end"]`))
 	out = c.plan()
@@ -246,10 +246,10 @@ resource "redeliver_rabbitmq_%s" "orders" {
 `, kind, arguments, more)
 	}
 	c := b.commandLine(config("dead_letter_queue", `"x-max-length" = 1000, "x-message-ttl" = 86400000`, ""))
-	const summary = "Warning: Messages that were set aside can be dropped"
-	expect(t, c.plan(), summary, `By x-max-length and x-message-ttl the broker drops messages from the dead-letter queue "orders-dlq"`, "x-dead-letter-exchange", `acknowledge_warnings = ["messages_dropped"]`)
+	const summary = "Warning: Dead-lettered or parked messages can be dropped"
+	expect(t, c.plan(), summary, `Because of x-max-length and x-message-ttl, the broker can silently and permanently drop messages from the dead-letter queue "orders-dlq"`, "x-dead-letter-exchange", `acknowledge_warnings = ["messages_dropped"]`)
 	c.configure(config("parked_queue", `"x-max-length-bytes" = 1000`, ""))
-	expect(t, c.plan(), summary, `By x-max-length-bytes the broker drops messages from the parked queue "orders-parked"`)
+	expect(t, c.plan(), summary, `Because of x-max-length-bytes, the broker can silently and permanently drop messages from the parked queue "orders-parked"`)
 	for _, settled := range [][2]string{
 		{`"x-max-length" = 1000`, `acknowledge_warnings = ["messages_dropped"]`},
 		{`"x-max-length" = 1000, "x-overflow" = "reject-publish"`, ""},

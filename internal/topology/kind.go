@@ -63,7 +63,7 @@ func (b Brokers) Require(m Manifest, name string) error {
 	if m.Broker == name {
 		return nil
 	}
-	return fmt.Errorf("topic %q is on %s by its manifest, and not on %s; take the manifest of a topic there", m.Topic, b.title(m.Broker), b.title(name))
+	return fmt.Errorf("topic %q is on %s according to its manifest, not on %s; use the manifest of a topic on that broker", m.Topic, b.title(m.Broker), b.title(name))
 }
 
 func (b Brokers) title(name string) string {

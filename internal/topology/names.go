@@ -68,12 +68,12 @@ func (n Names) Foreign(name string) string {
 // ValidateGroup refuses a consumer group that the convention does not have, or whose names another topic could take.
 func (n Names) ValidateGroup() error {
 	if !n.Convention.HasConsumerGroups() {
-		return fmt.Errorf("consumer group %q: the %s convention has no consumer groups, only %s has; leave it out",
+		return fmt.Errorf("consumer group %q: the %s convention has no consumer groups, only %s does; leave it out",
 			n.ConsumerGroup, n.Convention.OrDefault(), Shove)
 	}
 	if base, ending := n.Convention.Reserved(n.Base()); base != "" {
-		return fmt.Errorf("consumer group %q: the group's names would start with %q, and under the %s convention a name that ends in %q is derived from a topic itself; "+
-			"give the group another name", n.ConsumerGroup, n.Base(), n.Convention.OrDefault(), ending)
+		return fmt.Errorf("consumer group %q: the group's names would start with %q, but the %s convention reserves names that end in %q; "+
+			"rename the group", n.ConsumerGroup, n.Base(), n.Convention.OrDefault(), ending)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ const HeaderOrderingKey = "x-redeliver-ordering-key"
 // The reasons why a message has no route.
 var (
 	ErrUnroutable       = errors.New("the message is unroutable")
-	ErrUnsupportedDelay = errors.New("the topic cannot keep the delay")
+	ErrUnsupportedDelay = errors.New("the topic does not support the delay")
 	ErrInvalidMessage   = errors.New("the message is invalid")
 )
 

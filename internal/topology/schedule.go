@@ -129,9 +129,9 @@ func RoundUp(delay, granularity time.Duration) time.Duration {
 // ascending unless the convention numbers its hold queues.
 func (c Convention) ValidateDelays(delays []time.Duration) error {
 	names := c.naming()
-	longest, why := MaxDelay, "RabbitMQ refuses a queue with a longer one"
+	longest, why := MaxDelay, "RabbitMQ refuses a longer TTL"
 	if names.doubledDelay {
-		longest, why = MaxDelay/2, fmt.Sprintf("RabbitMQ refuses a queue with a longer one than %s, and the %s convention needs twice the delay", FormatDuration(MaxDelay), c.OrDefault())
+		longest, why = MaxDelay/2, fmt.Sprintf("RabbitMQ refuses a TTL over %s, and the %s convention needs twice the delay", FormatDuration(MaxDelay), c.OrDefault())
 	}
 	for i, delay := range delays {
 		text := FormatDuration(delay)
@@ -144,7 +144,7 @@ func (c Convention) ValidateDelays(delays []time.Duration) error {
 			return fmt.Errorf("delay %d is %s: delays are at most %s, because %s; shorten it", i+1, text, FormatDuration(longest.Truncate(time.Second)), why)
 		case names.numbered: // any order
 		case i > 0 && delay == delays[i-1]:
-			return fmt.Errorf("delay %d repeats %s: one hold queue has one delay; leave the duplicate out, the last tier repeats by itself", i+1, text)
+			return fmt.Errorf("delay %d repeats %s: each tier needs its own delay; remove the duplicate, as the last tier repeats automatically", i+1, text)
 		case i > 0 && delay < delays[i-1]:
 			return fmt.Errorf("delay %d (%s) is shorter than the one before it (%s): list delays shortest first", i+1, text, FormatDuration(delays[i-1]))
 		}

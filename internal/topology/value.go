@@ -72,7 +72,7 @@ func normalise(value any) (any, error) {
 		return normalise(float64(v))
 	case float64:
 		if math.IsNaN(v) || math.IsInf(v, 0) {
-			return nil, fmt.Errorf("%v is not a number RabbitMQ can hold", v)
+			return nil, fmt.Errorf("%v is not a number that RabbitMQ supports", v)
 		}
 		if isInt64(v) {
 			return int64(v), nil
@@ -120,7 +120,7 @@ func normalise(value any) (any, error) {
 }
 
 func outOfRange(number string) error {
-	return fmt.Errorf("%s is out of range: RabbitMQ holds 64-bit integers and floats", number)
+	return fmt.Errorf("%s is out of range: RabbitMQ supports 64-bit integers and floats", number)
 }
 
 // isInt64 reports whether f is a whole number that an int64 can hold.

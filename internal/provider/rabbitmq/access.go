@@ -109,7 +109,7 @@ func (r *accessResource) checkCreate(key, what string, id types.String, exists b
 	case err != nil:
 		r.rt.sayUnchecked(diags, err)
 	case exists:
-		AddBrokerError(diags, "The object exists already", r.errExists(what, id))
+		AddBrokerError(diags, "The object already exists", r.errExists(what, id))
 	case r.rt.claims.Add(key, creates)&creates != 0:
 		diags.AddError("Two resources create one object", fmt.Sprintf("Two resources of this plan create %s. Merge them into one.", what))
 	}

@@ -52,11 +52,15 @@ func (*replayAction) Metadata(_ context.Context, _ action.MetadataRequest, resp 
 
 func (*replayAction) Schema(_ context.Context, _ action.SchemaRequest, resp *action.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Replays a topic's dead-letter or parked queue: its messages go back to the work queue, as if they had never been tried. A message is removed when the broker has confirmed its copy and a queue has taken it, " +
-			"so that nothing is lost whatever is interrupted when, and what was interrupted is invoked again; at most those that were on their way may be there twice, which the report says. " +
-			"It looks at no more messages than there were when it began: one that fails again meanwhile is not replayed twice. After Ctrl-C Terraform 1.15 says \"Apply complete\" although messages are left: invoke it again.\n\n" +
-			"Messages go to the work queue by its name, through the default exchange: do not replay while that queue is migrated (`on_argument_change`), since what comes that way between the last look whether the queue is empty and its deletion is lost with it.\n\n" +
-			"Needs the provider's `rabbitmq.amqp_endpoints`, read permission on the queue and write permission on the exchange that is published to (the function `build_permissions` has both in the role `operator`).",
+		MarkdownDescription: "Moves the messages of a topic's dead-letter or parked queue back to the work queue. " +
+			"A message is removed only after the broker has routed and confirmed its copy. " +
+			"Each run handles at most as many messages as the queue had at the start, so a message that fails again is not replayed twice.\n\n" +
+			"The action is safe to interrupt; invoke it again to resume. Messages in flight may be duplicated, and the report says so. " +
+			"After Ctrl-C, Terraform 1.15 prints \"Apply complete\" even if messages remain.\n\n" +
+			"Do not replay while the work queue is being migrated (`on_argument_change`). The action publishes through the default exchange, " +
+			"so messages that arrive just before the queue is deleted are lost.\n\nThe action needs the provider's `rabbitmq.amqp_endpoints`, " +
+			"read permission on the queue and write permission on the target exchange. " +
+			"The `operator` role of `build_permissions` has both permissions.",
 		Attributes: map[string]schema.Attribute{
 			"manifest": schema.StringAttribute{
 				Required:            true,
@@ -64,28 +68,31 @@ func (*replayAction) Schema(_ context.Context, _ action.SchemaRequest, resp *act
 			},
 			"from": schema.StringAttribute{
 				Optional: true, Validators: tfutil.OneOf([]string{replayDead, replayParked}),
-				MarkdownDescription: "Which queue is replayed: `" + replayDead + "` (the default) or `" + replayParked + "`.",
+				MarkdownDescription: "The queue to replay: `" + replayDead + "` (the default) or `" + replayParked + "`.",
 			},
 			"limit": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{int64validator.AtLeast(1)},
-				MarkdownDescription: "How many messages are replayed at most. Defaults to all that are there when the replay begins.",
+				MarkdownDescription: "The maximum number of messages to replay. Defaults to the queue's depth at the start.",
 			},
 			"rate": schema.Float64Attribute{
 				Optional: true, Validators: []validator.Float64{float64validator.AtLeast(0.001)},
-				MarkdownDescription: "How many messages are replayed in a second at most, so that a service that has just recovered is not hit by everything at once. Not limited by default.",
+				MarkdownDescription: "The maximum number of messages to replay per second. Unlimited by default.",
 			},
 			"dry_run": schema.BoolAttribute{
 				Optional: true,
-				MarkdownDescription: "Replay nothing and report what would be. Every message is looked at and given back, which before RabbitMQ 4.3 spends one of its deliveries on a quorum queue; see `accept_loss`. " +
-					"Defaults to `false`.",
+				MarkdownDescription: "Report what would be replayed, without replaying it. Each message is fetched and requeued, " +
+					"which counts as a delivery on a quorum queue before RabbitMQ 4.3; see `accept_loss`. Defaults to `false`.",
 			},
 			"accept_loss": schema.BoolAttribute{
-				Optional:            true,
-				MarkdownDescription: "Go on although the queue is a quorum queue with a low delivery limit, or its limit cannot be read, which is refused otherwise: what is looked at, fails or is interrupted is given back, and dropped when it is over the limit. Also replay to a work queue whose length limit would drop messages. Defaults to `false`.",
+				Optional: true,
+				MarkdownDescription: "Replay from a quorum queue whose delivery limit is low or unreadable, " +
+					"or to a work queue whose length limit would drop messages. The broker drops a requeued message that exceeds the delivery limit, " +
+					"for example after a dry run, failure or interruption. Defaults to `false`.",
 			},
 			"keep_count": schema.BoolAttribute{
-				Optional:            true,
-				MarkdownDescription: "Replay messages with the count of their retries and their age. By default both begin again, and the headers that say why a message failed are kept. Defaults to `false`.",
+				Optional: true,
+				MarkdownDescription: "Keep each message's retry count and age. Otherwise both are reset, " +
+					"and the headers that record the failure are kept. Defaults to `false`.",
 			},
 		},
 	}
@@ -109,24 +116,24 @@ func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, res
 	}
 	verb := "replaying"
 	if options.DryRun {
-		verb = "looking at (dry run)"
+		verb = "scanning (dry run)"
 	}
 	tell("%s queue %q", verb, options.Source)
 	options.Progress = func(r transfer.Report) { tell("queue %q: %s", options.Source, r) }
 	report, err := rabbitmqtransfer.Move(ctx, options)
 	for _, f := range report.Failures {
 		resp.Diagnostics.AddWarning("Messages were not replayed",
-			fmt.Sprintf("%d messages stay in queue %q, the first of them with id %q: %s", f.Count, options.Source, f.MessageID, tfutil.Sentence(rabbitmqtransfer.Advise(f.Err))))
+			fmt.Sprintf("%d messages remain in queue %q. The first has id %q: %s", f.Count, options.Source, f.MessageID, tfutil.Sentence(rabbitmqtransfer.Advise(f.Err))))
 	}
 	loss := "Nothing is lost"
 	if m.AcceptLoss.ValueBool() {
-		loss = "What was given back may have been dropped (accept_loss)"
+		loss = "Requeued messages may have been dropped (accept_loss)"
 	}
 	if errors.Is(err, rmqtopology.ErrMayLose) {
 		AddBrokerError(&resp.Diagnostics, "Could not replay", fmt.Errorf("%w; or set accept_loss", err))
 	} else if err != nil {
 		AddBrokerError(&resp.Diagnostics, "The replay ended early",
-			fmt.Errorf("replaying queue %q: %w.\nUntil then: %s. %s: invoke it again to go on", options.Source, rabbitmqtransfer.Advise(err), report, loss))
+			fmt.Errorf("replaying queue %q: %w.\nProgress: %s. %s. Invoke the action again to resume", options.Source, rabbitmqtransfer.Advise(err), report, loss))
 	}
 }
 
@@ -145,7 +152,7 @@ func (a *replayAction) options(ctx context.Context, m *replayModel, diags *diag.
 		from, what = manifest.Parked, "parked queue"
 	}
 	if from == nil {
-		diags.AddAttributeError(path.Root("from"), "There is nothing to replay", fmt.Sprintf("Topic %q has no %s: its manifest says so.", manifest.Topic, what))
+		diags.AddAttributeError(path.Root("from"), "There is nothing to replay", fmt.Sprintf("The manifest of topic %q has no %s.", manifest.Topic, what))
 		return rabbitmqtransfer.Options{}, false
 	}
 	client, err := a.rt.Admin()

@@ -104,8 +104,8 @@ func (o object) refuse(before, contradicts claim, diags *diag.Diagnostics) {
 		return
 	}
 	diags.AddError(fmt.Sprintf("Two resources have %q", o.name),
-		fmt.Sprintf("Two resources of this plan have %s %q in vhost %q, and what it does for one of them would undo the other. If only the address changed (another for_each key, say), "+
-			"add a moved block from the old address to the new one. Otherwise give one of them another name.", o.kind, o.name, o.vhost))
+		fmt.Sprintf("Two resources in this plan manage %s %q in vhost %q, so one would undo the other. If only the address changed, "+
+			"such as a for_each key, add a moved block. Otherwise rename one of them.", o.kind, o.name, o.vhost))
 }
 
 // unbinds notes the bindings that a topic gives up: a resource of their own may take them over.
@@ -143,5 +143,6 @@ func (rt *Runtime) pointedAt(vhost, queue string, diags *diag.Diagnostics) {
 
 func (o object) refuseTarget(topic string, diags *diag.Diagnostics) {
 	diags.AddError(fmt.Sprintf("Topic %q needs queue %q", topic, o.name),
-		fmt.Sprintf("This plan destroys queue %q in vhost %q, and it is the dead-letter queue of topic %q. Keep its resource, or give the topic another dead_letter_queue.", o.name, o.vhost, topic))
+		fmt.Sprintf("This plan destroys queue %q in vhost %q, which is the dead-letter queue of topic %q. Keep its resource, "+
+			"or give the topic another dead_letter_queue.", o.name, o.vhost, topic))
 }

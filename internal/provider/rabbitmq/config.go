@@ -44,7 +44,7 @@ func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, g
 		return diags
 	}
 	if cfg.Anonymous() {
-		fail("username", errors.New("no user is named: set username and password, or token, or token_file"))
+		fail("username", errors.New("no username is set: set username and password, token, or token_file"))
 		return diags
 	}
 	cfg.UserAgent = "terraform-provider-redeliver/" + version

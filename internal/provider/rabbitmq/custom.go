@@ -51,7 +51,7 @@ func sideQueueAttributes(own map[string]schema.Attribute) map[string]schema.Attr
 			"routing_key": schema.StringAttribute{Optional: true, Computed: true, MarkdownDescription: "The routing key; `\"\"` for a fanout exchange. Required in a configured binding."},
 		}},
 		MarkdownDescription: "The bindings that route messages to the queue. Set them under `custom`; other conventions compute them. " +
-			"A missing binding shows as drift, and bindings made elsewhere stay.",
+			"A missing binding shows as drift, and bindings created elsewhere are kept.",
 	}
 	return own
 }

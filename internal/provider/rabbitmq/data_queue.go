@@ -46,8 +46,8 @@ func (*queueDataSource) Metadata(_ context.Context, _ datasource.MetadataRequest
 
 func (*queueDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "One queue as the broker has it, whoever made it: its arguments, what policies make of them, how many messages it holds and who consumes it. " +
-			"A queue that does not exist is an error; `redeliver_rabbitmq_topology` answers whether the queues of a topic are there." + whenRead,
+		MarkdownDescription: "Reads any queue: its arguments, applied policies, message counts and consumer count. " +
+			"It fails if the queue does not exist. To check whether a topic's queues exist, use `redeliver_rabbitmq_topology`." + whenRead,
 		Attributes: map[string]schema.Attribute{
 			"vhost": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.VhostName(),
@@ -57,10 +57,11 @@ func (*queueDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, re
 			"type":        schema.StringAttribute{Computed: true, MarkdownDescription: "The queue's type, such as `quorum` or `classic`."},
 			"durable":     schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether the queue survives a restart of the broker."},
 			"auto_delete": schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether the broker deletes the queue when its last consumer leaves."},
-			"exclusive":   schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether the queue belongs to one connection and goes with it."},
+			"exclusive":   schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether the queue is exclusive to one connection and is deleted when that connection closes."},
 			"state": schema.StringAttribute{
-				Computed:            true,
-				MarkdownDescription: "What the broker says of the queue itself: `running` where all is well, another word such as `down` or `minority` where its messages are out of reach. Null where the broker does not say.",
+				Computed: true,
+				MarkdownDescription: "The queue's state: `running` if it is healthy, or a state such as `down` or `minority` if it is unavailable. " +
+					"Null if the broker reports none.",
 			},
 			"arguments": schema.MapAttribute{
 				Computed: true, ElementType: types.StringType,
@@ -68,15 +69,15 @@ func (*queueDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, re
 			},
 			"effective_arguments": schema.MapAttribute{
 				Computed: true, ElementType: types.StringType,
-				MarkdownDescription: "What applies: `arguments`, with what the policy and the operator policy make of those that decide what happens to messages.",
+				MarkdownDescription: "The effective arguments: `arguments`, combined with the policy and operator policy keys that affect messages.",
 			},
-			"policy":          schema.StringAttribute{Computed: true, MarkdownDescription: "The name of the policy that applies to the queue. Null where none does."},
-			"operator_policy": schema.StringAttribute{Computed: true, MarkdownDescription: "The name of the operator policy that applies to the queue. Null where none does."},
-			"overridden_by":   overridesAttribute("The arguments that apply otherwise than the queue was declared with, and the policy that decides each."),
+			"policy":          schema.StringAttribute{Computed: true, MarkdownDescription: "The name of the policy that applies to the queue, or null."},
+			"operator_policy": schema.StringAttribute{Computed: true, MarkdownDescription: "The name of the operator policy that applies to the queue, or null."},
+			"overridden_by":   overridesAttribute("The arguments that a policy sets or overrides, and the policy responsible for each."),
 			"messages":        messagesAttribute(),
 			"consumers": schema.Int64Attribute{
 				Computed:            true,
-				MarkdownDescription: "How many consumers the queue has. A user without the tag `monitoring` is told by statistics, up to 10 seconds late.",
+				MarkdownDescription: "The number of consumers. Without the user tag `monitoring`, it comes from statistics and can be 10 seconds old.",
 			},
 		},
 	}
@@ -98,8 +99,8 @@ func (d *queueDataSource) Read(ctx context.Context, req datasource.ReadRequest, 
 	live, err := view.Queue(ctx, vhost, name)
 	if errors.Is(err, rabbitmqadmin.ErrNotFound) && !errors.Is(err, rabbitmqadmin.ErrVHostGone) {
 		resp.Diagnostics.AddAttributeError(path.Root("name"), "There is no such queue",
-			fmt.Sprintf("Vhost %q has no queue %q. Correct the name or the vhost, or make the data source wait for the resource that creates the queue by taking the name from it. "+
-				"Whether the queues of a topic exist is what the data source redeliver_rabbitmq_topology answers.", vhost, name))
+			fmt.Sprintf("Vhost %q has no queue %q. Correct name or vhost, or take name from the resource that creates the queue. "+
+				"To check whether a topic's queues exist, use the data source redeliver_rabbitmq_topology.", vhost, name))
 		return
 	}
 	if err == nil {

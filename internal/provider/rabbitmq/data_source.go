@@ -39,13 +39,13 @@ func messagesAttribute() schema.Attribute {
 	}
 	return schema.SingleNestedAttribute{
 		Computed: true,
-		MarkdownDescription: "How many messages the queue holds, as the broker's counts have it, which are up to 5 seconds old on a quorum queue. " +
-			"Null where the broker has none yet: on a quorum queue for some seconds after it was created, and while it has no leader.",
+		MarkdownDescription: "The queue's message counts, which can be 5 seconds old on a quorum queue. Null if the broker has none: " +
+			"for a few seconds after a quorum queue is created, and while it has no leader.",
 		Attributes: map[string]schema.Attribute{
-			"total":          count("All of them. A queue is empty when this is 0, and not when `ready` is."),
-			"ready":          count("Those that wait for a consumer."),
-			"unacknowledged": count("Those that a consumer holds; retries that wait in place are among them."),
-			"dead_lettering": count("Those that wait to be dead-lettered: their target is missing or takes none."),
+			"total":          count("The total. Use this count, not `ready`, to check whether the queue is empty."),
+			"ready":          count("Messages that are ready for delivery."),
+			"unacknowledged": count("Messages that are delivered but not acknowledged, including retries that wait in place."),
+			"dead_lettering": count("Messages that wait to be dead-lettered because their target is missing or rejects them."),
 		},
 	}
 }
@@ -70,10 +70,11 @@ func overridesAttribute(text string) schema.Attribute {
 	return schema.ListNestedAttribute{
 		Computed: true, MarkdownDescription: text,
 		NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-			"key":       schema.StringAttribute{Computed: true, MarkdownDescription: "The argument's name, such as `x-message-ttl`."},
-			"argument":  schema.StringAttribute{Computed: true, MarkdownDescription: "What the queue's own arguments say, as canonical JSON; null where they do not have it."},
-			"effective": schema.StringAttribute{Computed: true, MarkdownDescription: "What applies, as canonical JSON."},
-			"policy":    schema.StringAttribute{Computed: true, MarkdownDescription: "The name of the policy that decides."},
+			"key": schema.StringAttribute{Computed: true, MarkdownDescription: "The argument's name, such as `x-message-ttl`."},
+			"argument": schema.StringAttribute{Computed: true, MarkdownDescription: "The declared value as canonical JSON, " +
+				"or null if the queue has no such argument."},
+			"effective": schema.StringAttribute{Computed: true, MarkdownDescription: "The effective value as canonical JSON."},
+			"policy":    schema.StringAttribute{Computed: true, MarkdownDescription: "The name of the policy that sets the value."},
 			"operator":  schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether it is an operator policy."},
 		}},
 	}
@@ -91,5 +92,5 @@ func overridesOf(effects []rmqtopology.Effect) types.List {
 }
 
 // whenRead says when the data sources are read, for their documentation.
-const whenRead = "\n\nIt is read while planning where what it is asked for is known by then; where that depends on something that is still to be created or changed, " +
-	"and in a configuration that makes it wait with `depends_on`, it is read during the apply. All data sources and resources of a run share their reads of the broker, so that many of them cost little."
+const whenRead = "\n\nTerraform reads the data source during the plan if its arguments are known. If they, or `depends_on`, refer to pending changes, " +
+	"Terraform reads it during the apply. All data sources and resources of a run share their requests to the broker."

@@ -54,41 +54,45 @@ func (*topologyDataSource) Schema(_ context.Context, _ datasource.SchemaRequest,
 		return schema.StringAttribute{Computed: true, MarkdownDescription: description}
 	}
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A topic's manifest held against the live broker: every queue, exchange and binding that it needs, and whether each is there as the manifest says. " +
-			"A `check` block can assert `in_order`, also in a configuration that owns none of the queues: the team of an application verifies what the platform team provisioned. " +
-			"Nothing is changed, and a user with the `management` tag and read permission is enough; what that user is not shown is `unknown`, never missing, and `unseen` says why." + whenRead,
+		MarkdownDescription: "Checks the broker for drift from a topic's manifest: every queue, exchange and binding. " +
+			"A `check` block can assert `in_order`, even in a configuration that manages none of the queues. The data source changes nothing, " +
+			"and needs only the `management` tag and read permission. An object that the user cannot see is `unknown`, never missing, " +
+			"and `unseen` gives the reason." + whenRead,
 		Attributes: map[string]schema.Attribute{
 			"manifest": schema.StringAttribute{
 				Required:            true,
-				MarkdownDescription: "The manifest, as JSON: the `manifest` of a `redeliver_rabbitmq_topic`, or `file(...)` of one that was written to a file.",
+				MarkdownDescription: "The manifest, as JSON: the `manifest` of a `redeliver_rabbitmq_topic`, or a saved copy read with `file(...)`.",
 			},
 			"vhost": text("The virtual host that the manifest names."),
 			"topic": text("The topic that the manifest describes."),
 			"in_order": schema.BoolAttribute{
 				Computed:            true,
-				MarkdownDescription: "Whether every object was seen to be there as the manifest says. An object that is `unknown` makes it `false`.",
+				MarkdownDescription: "Whether every object exists and matches the manifest. An `unknown` object makes it `false`.",
 			},
 			"objects": schema.ListNestedAttribute{
 				Computed: true, MarkdownDescription: "Every object that the manifest needs: exchanges, queues, then bindings.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-					"kind":   text("What it is: `queue`, `exchange` or `binding`."),
-					"name":   text("The name of a queue or exchange; of a binding, `SOURCE -> DESTINATION (ROUTING_KEY)`."),
-					"role":   text("What a queue is for: `work`, `hold`, `dead_letter` or `parked`. A binding has its queue's. Null for what belongs to no single queue."),
-					"status": text("`present` (there as the manifest says), `missing`, `drifted` (there, and messages fare otherwise) or `unknown` (the broker does not show it to this user)."),
+					"kind": text("The object's kind: `queue`, `exchange` or `binding`."),
+					"name": text("The name of the queue or exchange. For a binding, `SOURCE -> DESTINATION (ROUTING_KEY)`."),
+					"role": text("The queue's role: `work`, `hold`, `dead_letter` or `parked`. A binding has the role of its queue. " +
+						"Null if the object belongs to no single queue."),
+					"status": text("`present` (matches the manifest), `missing`, " +
+						"`drifted` (differs in a way that affects messages) or `unknown` (not visible to this user)."),
 					"differences": schema.ListNestedAttribute{
-						Computed: true, MarkdownDescription: "In what it differs from the manifest. A hold queue that somebody consumes differs in `consumers`.",
+						Computed: true, MarkdownDescription: "The differences from the manifest. A hold queue with consumers differs in `consumers`.",
 						NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-							"key":         text("The argument or property."),
-							"want":        text("What the manifest says, as canonical JSON; null where it does not have it."),
-							"live":        text("What the broker has, as canonical JSON; null where it does not have it."),
-							"meaning":     text("`changes_behaviour`, `unknown_argument` (nobody can say what it does), `equal_in_effect`, or `not_stated` (the manifest leaves it to the queue's own resource); the last two are no drift."),
-							"explanation": text("What it means for messages, in a sentence."),
+							"key":  text("The argument or property."),
+							"want": text("The manifest's value as canonical JSON, or null if it has none."),
+							"live": text("The broker's value as canonical JSON, or null if it has none."),
+							"meaning": text("`changes_behaviour`, `unknown_argument` (the effect is unknown), " +
+								"`equal_in_effect` or `not_stated` (the manifest leaves it to the queue's resource). The last two are not drift."),
+							"explanation": text("The effect on messages, in one sentence."),
 						}},
 					},
-					"overridden_by": overridesAttribute("The policies that have something else apply than the queue's arguments say, where the contract does not allow for it."),
+					"overridden_by": overridesAttribute("The policies that override the queue's arguments in a way that the manifest does not allow."),
 					"consumers": schema.Int64Attribute{
 						Computed:            true,
-						MarkdownDescription: "How many consumers a queue has. Null for others, and where it is not known.",
+						MarkdownDescription: "The queue's number of consumers. Null for other objects, or if it is unknown.",
 					},
 					"messages": messagesAttribute(),
 				}},
@@ -99,7 +103,7 @@ func (*topologyDataSource) Schema(_ context.Context, _ datasource.SchemaRequest,
 			},
 			"unseen": schema.ListAttribute{
 				Computed: true, ElementType: types.StringType,
-				MarkdownDescription: "What the broker does not show to this user, with the reason. Empty where everything was seen.",
+				MarkdownDescription: "The objects and details that this user cannot see, with the reason for each.",
 			},
 		},
 	}
@@ -123,7 +127,7 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 		return
 	}
 	report, err := rabbitmqverify.Manifest(ctx, view, manifest)
-	if AddBrokerError(&resp.Diagnostics, "Could not hold the manifest against the broker", err); err != nil {
+	if AddBrokerError(&resp.Diagnostics, "Could not compare the manifest with the broker", err); err != nil {
 		return
 	}
 	m.VHost, m.Topic, m.InOrder = types.StringValue(report.VHost), types.StringValue(report.Topic), types.BoolValue(report.InOrder())

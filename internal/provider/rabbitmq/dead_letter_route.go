@@ -45,7 +45,7 @@ func (rt *Runtime) checkRoutes(ctx context.Context, vhost, deadLetterQueue strin
 		}
 		way := "has no dead-letter exchange, by argument or by policy"
 		if routed {
-			way = fmt.Sprintf("dead-letters to %s, which leads to %s", route, reached)
+			way = fmt.Sprintf("dead-letters to %s, which routes to %s", route, reached)
 		}
 		switch {
 		case slices.Contains(reached.Certain, to):
@@ -53,12 +53,12 @@ func (rt *Runtime) checkRoutes(ctx context.Context, vhost, deadLetterQueue strin
 		case !slices.Contains(reached.Possible, to):
 			diags.AddAttributeError(path.Root("ignore_arguments"), what+" are lost",
 				fmt.Sprintf("In vhost %q they do not reach queue %q: queue %q %s, and ignore_arguments keeps it that way. "+
-					"Take %s and %s out of ignore_arguments, or have a policy or a binding lead there; a binding of this configuration counts if this resource names it in depends_on. "+
+					"Remove %s and %s from ignore_arguments, or add a route with a policy or a binding (list a binding resource in depends_on). "+
 					"To accept the loss, set allow_message_loss = true.",
 					vhost, to, q.Name, way, rmqtopology.ArgDeadLetterExchange, rmqtopology.ArgDeadLetterKey))
 		case !slices.Contains(acknowledged, warningRoute):
 			diags.AddAttributeWarning(path.Root("ignore_arguments"), what+" may be lost",
-				fmt.Sprintf("In vhost %q it cannot be told whether all of them reach queue %q: queue %q %s, and %s. If they do, say so with acknowledge_warnings = [%q].",
+				fmt.Sprintf("In vhost %q they may not all reach queue %q: queue %q %s, and %s. If they do, set acknowledge_warnings = [%q].",
 					vhost, to, q.Name, way, reached.Unknown, warningRoute))
 		}
 		return // the other queues of the resource have the same route

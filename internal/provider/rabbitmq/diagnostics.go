@@ -22,7 +22,7 @@ func forgetVHost(err error) string {
 	if !errors.Is(err, rabbitmqadmin.ErrVHostUnreadable) {
 		return ""
 	}
-	return "\nIf the vhost was deleted, run this once as such a user, or take what was in it out of the state: terraform state rm ADDRESS."
+	return "\nIf the vhost was deleted, run Terraform once as such a user, or remove its resources from the state: terraform state rm ADDRESS."
 }
 
 // whichAttribute says where to look when no broker answered.
@@ -35,7 +35,7 @@ func whichAttribute(err error) string {
 	if len(unreachable.Endpoints) > 0 && strings.HasPrefix(unreachable.Endpoints[0], "amqp") {
 		attribute = "amqp_endpoints"
 	}
-	return fmt.Sprintf("\nThe addresses are the provider's rabbitmq.%s (or the environment variable %s).", attribute, config.EnvName(attribute))
+	return fmt.Sprintf("\nCheck the provider's rabbitmq.%s (or the environment variable %s).", attribute, config.EnvName(attribute))
 }
 
 // addRefusal adds the error of a Delete, and what a refusal of it takes.
@@ -43,12 +43,11 @@ func (rt *Runtime) addRefusal(diags *diag.Diagnostics, summary string, err error
 	var notEmpty *rabbitmqadmin.NotEmptyError
 	var pointedAt *rabbitmqadmin.PointedAtError
 	if errors.As(err, &pointedAt) {
-		err = fmt.Errorf("%w.\nWhere the queues that point at it are topics of this configuration, replace them in the same run, which destroys them first: "+
-			"terraform apply -replace=%s.NAME", err, TopicTypeName)
+		err = fmt.Errorf("%w.\nIf those queues are topics in this configuration, replace them in the same run: terraform apply -replace=%s.NAME", err, TopicTypeName)
 	}
 	if errors.As(err, &notEmpty) || errors.As(err, &pointedAt) {
-		err = fmt.Errorf("%w.\ndelete_non_empty = true lets it through, with the loss: in the same apply where the resource is replaced; "+
-			"where it is destroyed, after an apply of its own (terraform apply -target=ADDRESS, then destroy again)", err)
+		err = fmt.Errorf("%w.\nTo accept the loss, set delete_non_empty = true. Before a destroy, "+
+			"apply that setting first (terraform apply -target=ADDRESS)", err)
 	}
 	rt.addFailure(diags, summary, err)
 }

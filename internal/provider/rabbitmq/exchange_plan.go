@@ -113,13 +113,14 @@ func (r *exchangeResource) checkExisting(ctx context.Context, plan *exchangeMode
 	case err != nil:
 		r.rt.sayUnchecked(diags, err)
 	case !plan.AdoptExisting.ValueBool():
-		r.rt.refuseExisting(diags, false, fmt.Sprintf("Exchange %q exists already", name),
-			fmt.Sprintf("In vhost %q it is %s, and the configuration says %s. It may have been made by hand, by an application, or by another resource of this name. "+movedAdvice+"\n"+
-				"To manage it from here on, import it:\n%s\nor set adopt_existing = true.", vhost, describeExchange(live), describeExchange(want),
+		r.rt.refuseExisting(diags, false, fmt.Sprintf("Exchange %q already exists", name),
+			fmt.Sprintf("In vhost %q it is %s, and the configuration says %s. An operator, an application or another resource may have created it. "+movedAdvice+"\n"+
+				"To manage it, import it:\n%s\nor set adopt_existing = true.", vhost, describeExchange(live), describeExchange(want),
 				tfutil.ImportBlock(exchangeTypeName, plan.importID())))
 	case describeExchange(live) != describeExchange(want):
 		r.rt.refuseExisting(diags, false, fmt.Sprintf("Exchange %q exists and cannot be adopted", name),
-			fmt.Sprintf("In vhost %q it is %s, and the configuration says %s: RabbitMQ cannot change an exchange. Write the configuration as the exchange is, or delete it.", vhost, describeExchange(live), describeExchange(want)))
+			fmt.Sprintf("In vhost %q it is %s, but the configuration says %s. RabbitMQ cannot change an exchange. Change the configuration to match, "+
+				"or delete the exchange.", vhost, describeExchange(live), describeExchange(want)))
 	default:
 		diags.AddWarning(fmt.Sprintf("Exchange %q exists and is adopted", name),
 			fmt.Sprintf("adopt_existing is true: apply takes over exchange %q in vhost %q with its bindings.", name, vhost))
@@ -153,7 +154,8 @@ func (r *exchangeResource) tryExchange(ctx context.Context, want rabbitmqadmin.L
 	refusal, err := r.rt.trials.once(key, func() (string, error) { return client.TryExchange(ctx, want.VHost, want) })
 	r.rt.sayUntried(diags, object{"exchange", want.VHost, want.Name}, replaces, err)
 	if refusal != "" {
-		diags.AddError("RabbitMQ refuses the exchange", fmt.Sprintf("Exchange %q in vhost %q cannot be created as %s: %s. Choose another type or argument, or enable the plugin that has it.",
+		diags.AddError("RabbitMQ refuses the exchange", fmt.Sprintf("Exchange %q in vhost %q cannot be created as %s: %s. "+
+			"Change type or extra_arguments, or enable the plugin that provides them.",
 			want.Name, want.VHost, describeExchange(want), refusal))
 	}
 }
@@ -190,11 +192,12 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, fate 
 	detail := fmt.Sprintf("This plan %s exchange %q in vhost %q, which is used by:\n%s\n", fate, name, vhost, strings.Join(texts, "\n"))
 	switch {
 	case blocked:
-		diags.AddError(summary, detail+"Remove these first, or set delete_in_use = true in an apply before the destroy: messages published to the exchange then have nowhere to go."+destroyThemFirst)
+		diags.AddError(summary, detail+"Remove these first, or apply delete_in_use = true before the destroy. "+
+			"Messages published to the exchange are then lost."+destroyThemFirst)
 	case fate == replacesThem:
 		diags.AddWarning(summary, detail+"Apply refuses unless this plan deletes these too, or delete_in_use is true.")
 	default:
-		diags.AddWarning(summary, detail+leavesIt+"To have it deleted, remove them first or set delete_in_use = true.")
+		diags.AddWarning(summary, detail+leavesIt+"To delete it, remove them first or set delete_in_use = true.")
 		return true
 	}
 	return false

@@ -59,9 +59,9 @@ func (g *gone) String() string {
 	if more := len(g.objects) - goneListed; more > 0 {
 		texts = append(texts, fmt.Sprintf("  and %d more", more))
 	}
-	text := "\nThis apply had deleted before:\n" + strings.Join(texts, "\n") + "\nTo have that back, apply a configuration that has it."
+	text := "\nThis apply has already deleted:\n" + strings.Join(texts, "\n") + "\nTo recreate them, apply a configuration that has them."
 	if len(foreign) > 0 {
-		text += " These bindings went with it, and come back only if a resource has them; create the others by hand:\n" + listBindings(foreign)
+		text += " These bindings were deleted too. Recreate by hand any that no resource manages:\n" + listBindings(foreign)
 	}
 	return text
 }

@@ -169,19 +169,19 @@ func (r *holdLadderResource) waitOut(ctx context.Context, admin *rabbitmqadmin.C
 		case err == nil:
 			return nil
 		case ctx.Err() != nil:
-			what := fmt.Sprintf("waiting for the messages of the removed hold queues %q in vhost %q to go home", removal.Queues, removal.VHost)
+			what := fmt.Sprintf("waiting for the removed hold queues %q in vhost %q to drain", removal.Queues, removal.VHost)
 			if holding != nil {
-				what += fmt.Sprintf(" (when last looked at: %s)", listDepths(holding.Depths))
+				what += fmt.Sprintf(" (last count: %s)", listDepths(holding.Depths))
 			}
 			return fmt.Errorf("%s: %w; raise timeouts.update, or apply again later", what, ctx.Err())
 		case !errors.As(err, &holding):
 			return err
 		case time.Now().After(deadline):
-			return fmt.Errorf("the removed hold queues are not empty after their delay of %s and %s more: %w; "+
-				"look whether an application still publishes to them or their way home is blocked, then apply again",
+			return fmt.Errorf("the removed hold queues are not empty after their delay of %s and %s more: %w. "+
+				"Check that no application publishes to them and that the work queue accepts messages, then apply again",
 				topology.FormatDuration(delay), topology.FormatDuration(waitOutSlack), err)
 		}
-		tflog.Info(ctx, "waiting for the messages of removed hold queues to go home", map[string]any{"vhost": removal.VHost, "queues": removal.Queues})
+		tflog.Info(ctx, "waiting for removed hold queues to drain", map[string]any{"vhost": removal.VHost, "queues": removal.Queues})
 		_ = sleep.For(ctx, time.Second) // the next try says if ctx ended
 	}
 }
@@ -194,7 +194,7 @@ func restoreRoutes(ctx context.Context, admin *rabbitmqadmin.Client, removal rab
 	for _, b := range removal.OwnBindings {
 		// A queue that was deleted needs its binding no more.
 		if err := admin.Bind(ctx, removal.VHost, b); err != nil && !errors.Is(err, rabbitmqadmin.ErrNotFound) {
-			failed = errors.Join(failed, fmt.Errorf("the binding of hold queue %q was not given back: %w", b.Destination, err))
+			failed = errors.Join(failed, fmt.Errorf("the binding of hold queue %q was not restored: %w", b.Destination, err))
 		}
 	}
 	return failed

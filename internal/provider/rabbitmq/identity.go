@@ -14,12 +14,14 @@ var (
 	ladderForm       = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{vhostPart, {Name: "topic", Description: "The topic's name."}}, Params: tfutil.InTopic}
 	failureQueueForm = tfutil.IdentityForm{
 		Segments: ladderForm.Segments,
-		Params:   []tfutil.IdentityPart{tfutil.InTopic[0], tfutil.InTopic[1], {Name: "name", Description: "The queue's name, where it is not the one that the convention derives from the topic."}},
+		Params: []tfutil.IdentityPart{tfutil.InTopic[0], tfutil.InTopic[1], {Name: "name", Description: "The queue's name, " +
+			"if it differs from the name that the convention derives from the topic."}},
 	}
 	exchangeForm = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{vhostPart, {Name: "name", Description: "The exchange's name."}}}
 	bindingForm  = tfutil.IdentityForm{
-		Segments: []tfutil.IdentityPart{vhostPart, {Name: "source", Description: "The exchange that messages come from."}, {Name: "destination_type", Description: "What the destination is: queue or exchange."}, {Name: "destination", Description: "The queue or exchange that messages go to."}},
-		Params:   []tfutil.IdentityPart{{Name: "routing_key", Description: "The routing key. Defaults to the empty one."}, {Name: "arguments", Description: "The binding's arguments, as a JSON object. Defaults to none."}},
+		Segments: []tfutil.IdentityPart{vhostPart, {Name: "source", Description: "The source exchange."}, {Name: "destination_type", Description: "The destination's type: " +
+			"queue or exchange."}, {Name: "destination", Description: "The destination queue or exchange."}},
+		Params: []tfutil.IdentityPart{{Name: "routing_key", Description: "The routing key. Defaults to an empty key."}, {Name: "arguments", Description: "The binding's arguments, as a JSON object. Defaults to none."}},
 	}
 )
 

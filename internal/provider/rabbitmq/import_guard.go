@@ -22,8 +22,8 @@ func guardImport(ctx context.Context, vhost, queue string, adopt types.Bool, req
 	}
 }
 
-const importAdvice = "Write the configuration as the queue is: import it under the convention of what made it (?convention=shove at the end of the id, and convention = \"shove\"), " +
-	"name its arguments in extra_arguments, or accept a difference with ignore_arguments. Where it is to be replaced all the same, set adopt_existing = true, or import it in a run of its own first."
+const importAdvice = "Change the configuration to match: set the queue's convention in the resource and the import id (such as ?convention=shove), " +
+	"extra_arguments or ignore_arguments. To replace the queue, set adopt_existing = true, or import it in a separate run first."
 
 // warnOfKeptBindings says that Update leaves the bindings which a run imports and its configuration lacks. Nobody knows whose
 // they are: a binding resource may have them, and a publisher rely on them.
@@ -40,7 +40,7 @@ func (m *topicModel) warnOfKeptBindings(ctx context.Context, state *topicModel, 
 		listed[i] = fmt.Sprintf("exchange %q with key %q", b.Source, b.RoutingKey)
 	}
 	name := state.Name.ValueString()
-	diags.AddAttributeWarning(path.Root("bindings"), fmt.Sprintf("Topic %q keeps bindings that are not its own", name),
-		fmt.Sprintf("Topic %q in vhost %q is imported, and its configuration lacks bindings that it has: %s. They stay on the broker and are nobody's in this configuration, unless a %s has them. "+
-			"Name them in bindings to have the topic own them; to be rid of one, unbind it by hand.", name, state.VHost.ValueString(), strings.Join(listed, ", "), bindingTypeName))
+	diags.AddAttributeWarning(path.Root("bindings"), fmt.Sprintf("Topic %q has unmanaged bindings", name),
+		fmt.Sprintf("Imported topic %q in vhost %q has bindings that its configuration lacks: %s. They stay on the broker, "+
+			"unmanaged unless a %s has them. Add them to bindings, or unbind them by hand.", name, state.VHost.ValueString(), strings.Join(listed, ", "), bindingTypeName))
 }

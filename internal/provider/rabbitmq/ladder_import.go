@@ -53,8 +53,8 @@ func warnOfGap(m *holdLadderModel, queues []rmqtopology.Queue, refs []rmqtopolog
 		}
 	}
 	diags.AddWarning(fmt.Sprintf("Hold queue %q is not imported", left[0]),
-		fmt.Sprintf("In vhost %q topic %q also has these hold queues, and the ladder has a gap before them: %s. The delay of what is missing cannot be told from the broker. "+
-			"Say all delays in the import id, in tier order, what is missing in the place of %s, and the next apply makes that:\n  %s", id.VHost, id.Topic, quoted(left), missingDelay,
+		fmt.Sprintf("In vhost %q topic %q has more hold queues after a gap in the ladder: %s. The delay of the missing queue is unknown. "+
+			"Import with this id, replacing %s with that delay, and the next apply creates the queue:\n  %s", id.VHost, id.Topic, quoted(left), missingDelay,
 			tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: m.params()}.WithParam("delays", strings.Join(slices.Concat(delayTexts(known), []string{missingDelay}, delayTexts(behind)), ","))))
 }
 
@@ -77,7 +77,7 @@ func (r *holdLadderResource) recogniseCustom(ctx context.Context, admin broker, 
 	}
 	q, err := m.importCustom(ctx, r.rt, &m.partModel, topology.RoleHold)
 	if err == nil && q.Delay == 0 {
-		err = fmt.Errorf("queue %q has no message TTL, so it delays nothing; import it as a dead-letter queue or a topic", q.Name)
+		err = fmt.Errorf("queue %q has no message TTL, so it is not a hold queue; import it as a dead-letter queue or a topic", q.Name)
 	}
 	m.Delays = types.ListValueMust(types.StringType, []attr.Value{types.StringValue(topology.FormatDuration(q.Delay))})
 	m.Queues = holdRefList([]rmqtopology.HoldRef{{Name: q.Name, Delay: q.Delay}})

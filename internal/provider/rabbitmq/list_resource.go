@@ -56,20 +56,24 @@ func listResources() []func() list.ListResource {
 		}
 	}
 	return []func() list.ListResource{
-		byConvention(&topicResource{}, topicForm, topology.RoleWork, "The topics of a vhost: work queues that have a dead-letter queue, a parked queue or hold queues beside them as the convention names them, or dead-letter as it has them.",
+		byConvention(&topicResource{}, topicForm, topology.RoleWork, "Lists the topics of a vhost. A queue counts as a topic if it has a dead-letter, "+
+			"parked or hold queue named by the convention, or uses the convention's dead-letter route.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) { return idOf(r.Identity, ""), r.WorkQueue }),
-		byConvention(&holdLadderResource{}, ladderForm, topology.RoleHold, "The hold ladders of a vhost: the hold queues of each topic, as the convention names them, from which messages go home to it.",
+		byConvention(&holdLadderResource{}, ladderForm, topology.RoleHold, "Lists the hold ladders of a vhost: "+
+			"hold queues that are named by the convention and dead-letter to their topic.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) { return idOf(r.Identity, ""), r.Ladder }),
-		byConvention(&failureQueueResource{role: topology.RoleDeadLetter}, failureQueueForm, topology.RoleDeadLetter, "The dead-letter queues of a vhost: as the convention names them, or whatever a topic's work queue dead-letters to.",
+		byConvention(&failureQueueResource{role: topology.RoleDeadLetter}, failureQueueForm, topology.RoleDeadLetter, "Lists the dead-letter queues of a vhost: "+
+			"queues that are named by the convention, or that a topic's work queue dead-letters to.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
 				return idOf(r.Identity, unlessDerived(r.DeadLetterQueue, r.DeadLetterQueueName())), r.DeadLetterQueue != ""
 			}),
-		byConvention(&failureQueueResource{role: topology.RoleParked}, failureQueueForm, topology.RoleParked, "The parked queues of a vhost, as the convention names them.",
+		byConvention(&failureQueueResource{role: topology.RoleParked}, failureQueueForm, topology.RoleParked, "Lists the parked queues of a vhost that are named by the convention.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
 				return idOf(r.Identity, ""), r.ParkedQueue != ""
 			}),
 		func() list.ListResource {
-			return &listResource{managed: &exchangeResource{}, form: exchangeForm, description: "The exchanges of a vhost, but for RabbitMQ's own.", found: exchanges}
+			return &listResource{managed: &exchangeResource{}, form: exchangeForm, description: "Lists the exchanges of a vhost, " +
+				"except RabbitMQ's built-in ones.", found: exchanges}
 		},
 	}
 }
@@ -149,12 +153,12 @@ func (l *listResource) ListResourceConfigSchema(_ context.Context, _ list.ListRe
 	if l.role != "" {
 		attributes["convention"] = schema.StringAttribute{
 			Optional: true, Validators: tfutil.OneOf(topology.ConventionsAndCustom()),
-			MarkdownDescription: "The naming and argument scheme that is looked for. Defaults to the provider's. Several conventions can recognise one queue: list by the one that its applications follow. " +
-				"`custom` lists every queue that appears to have the role.",
+			MarkdownDescription: "The naming and argument scheme to search for; defaults to the provider's. A queue can match several conventions, " +
+				"so use the one that its applications follow. `custom` lists every queue that appears to have the role.",
 		}
 		attributes["consumer_group"] = schema.StringAttribute{
 			Optional: true, Validators: tfutil.NameOf("consumer group"),
-			MarkdownDescription: "The consumer group that is looked for, under the `shove` convention. Defaults to the provider's.",
+			MarkdownDescription: "The consumer group to search for under the `shove` convention. Defaults to the provider's.",
 		}
 	}
 	resp.Schema = schema.Schema{MarkdownDescription: l.description, Attributes: attributes}

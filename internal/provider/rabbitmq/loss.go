@@ -94,10 +94,11 @@ func (rt *Runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, l lo
 	does := fmt.Sprintf("This plan %s %s. ", l.fate, plural(len(held), "it", "them"))
 	switch {
 	case l.accepted:
-		rt.warnOf(diags, l.vhost, held, does+"delete_non_empty is true: they will be lost.")
+		rt.warnOf(diags, l.vhost, held, does+"delete_non_empty is true, so the messages will be lost.")
 		return
 	case l.stays:
-		rt.warnOf(diags, l.vhost, held, does+"With create_before_destroy the new resource adopts the queue and its messages. Without it apply refuses: drain the queue first.")
+		rt.warnOf(diags, l.vhost, held, does+"With create_before_destroy the new resource adopts the queue and its messages. Without it, "+
+			"apply fails unless you drain the queue first.")
 		return
 	}
 	known := slices.DeleteFunc(slices.Clone(held), func(d rabbitmqadmin.Depth) bool { return !d.Known })
@@ -111,7 +112,8 @@ func (rt *Runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, l lo
 	advice := "Drain " + it + " first, or set delete_non_empty = true to lose the messages."
 	switch {
 	case l.fate == destroysThem:
-		advice = "Drain " + it + " first. If only the resource's address changed, add a moved block instead. To lose the messages, set delete_non_empty = true in an apply before the destroy."
+		advice = "Drain " + it + " first. If only the resource's address changed, add a moved block instead. To lose the messages, " +
+			"apply delete_non_empty = true before the destroy."
 	case l.migrates:
 		advice = fmt.Sprintf("Drain it first, or set on_argument_change = %q to keep the messages, or delete_non_empty = true to lose them.", OnChangeMigrate)
 	}
@@ -131,8 +133,8 @@ func (rt *Runtime) refuseUnprovable(ctx context.Context, vhost string, queues []
 	}
 	if len(names) > 0 {
 		diags.AddError(fmt.Sprintf("Queue %q cannot be proven empty", names[0]),
-			fmt.Sprintf("This plan needs %s in vhost %q to be empty. Apply could not prove that, and would stop after deleting other objects. %s. "+
-				"To delete without proof, set delete_non_empty = true; before a destroy, that takes an apply of its own.", quoted(names), vhost, why))
+			fmt.Sprintf("This plan needs %s in vhost %q to be empty. Apply cannot verify that, and would fail after deleting other objects. %s. "+
+				"To skip the check, set delete_non_empty = true; before a destroy, apply that setting first.", quoted(names), vhost, why))
 	}
 }
 
@@ -182,16 +184,17 @@ func (rt *Runtime) refusePointing(ctx context.Context, o object, fate, topic str
 	}
 	blocked := fate == destroysThem && rt.blocksDestroy(ctx, used)
 	others := used()
-	summary, detail := fmt.Sprintf("Queue %q is still pointed at", o.name), fmt.Sprintf("In vhost %q this plan %s queue %q, to which these queues dead-letter: %s. ", o.vhost, fate, o.name, quoted(by))
+	summary, detail := fmt.Sprintf("Queue %q is still a dead-letter target", o.name), fmt.Sprintf("In vhost %q this plan %s queue %q, "+
+		"but these queues dead-letter to it: %s. ", o.vhost, fate, o.name, quoted(by))
 	switch {
 	case blocked:
-		diags.AddError(summary, detail+"Delete or change these first, or set delete_non_empty = true in an apply before the destroy: what they dead-letter is then lost."+destroyThemFirst)
+		diags.AddError(summary, detail+"Delete or change them first. To lose their dead letters, apply delete_non_empty = true before the destroy."+destroyThemFirst)
 	case others && fate != replacesThem:
-		diags.AddWarning(summary, detail+leavesIt+"To have it deleted, delete or change them first.")
+		diags.AddWarning(summary, detail+leavesIt+"To delete it, delete or change them first.")
 		return true
 	case len(by) > 0 && fate == replacesThem, len(by) > 0 && fate == destroysThem && !rt.Refreshed.Load():
-		diags.AddWarning(summary, detail+"Apply refuses unless this plan deletes or replaces all of these too (terraform apply -replace=ADDRESS), and topics that it has deleted by then stay deleted. "+
-			"delete_non_empty = true accepts that what they dead-letter meanwhile is lost.")
+		diags.AddWarning(summary, detail+"Apply fails unless this plan also deletes or replaces all of them (terraform apply -replace=ADDRESS), "+
+			"and topics deleted before the failure stay deleted. To lose their dead letters in the meantime, set delete_non_empty = true.")
 	}
 	return fate == renamesThem
 }

@@ -51,19 +51,20 @@ func migrateAttributes(ctx context.Context, object string) map[string]schema.Att
 	return map[string]schema.Attribute{
 		"on_argument_change": schema.StringAttribute{
 			Optional: true, Validators: tfutil.OneOf([]string{OnChangeReplace, OnChangeMigrate}),
-			MarkdownDescription: "What happens where an argument of " + object + " has to change, which RabbitMQ cannot do: `replace` it, which is refused while messages are in it (the default), or `migrate`, which is an update that loses nothing: " +
-				"a queue of the same name with `-migrating` at its end takes over the bindings, the messages move there, " + object + " is made anew, and bindings and messages return. " +
-				"What was interrupted is finished, or undone, by the next apply. Needs the provider's `amqp_endpoints`. How often a message was delivered, and so its retries in place, begins again. Not for `sequenced` topics. " +
-				"See the guide [Changing arguments on a live queue](../guides/changing_arguments).",
+			MarkdownDescription: "How to change an argument of " + object + ", which RabbitMQ cannot do in place. " +
+				"`replace` (the default) recreates the queue if it is empty; `migrate` keeps its messages in a temporary queue meanwhile, " +
+				"and resets their delivery counts. Migration needs the provider's `amqp_endpoints` and does not support `sequenced` topics; " +
+				"see [Changing arguments on a live queue](../guides/changing_arguments).",
 		},
 		"allow_default_exchange_loss": schema.BoolAttribute{
 			Optional: true,
-			MarkdownDescription: "With `on_argument_change = \"migrate\"`: accept that what other queues dead-letter to " + object + " by its name, through the default exchange, is lost in the moment in which there is no such queue, about a second. " +
-				"Without it such a queue is not migrated, unless they keep what finds no target (`x-dead-letter-strategy = at-least-once`). Nor is a topic without bindings, whose applications publish that way; whether any of a topic with bindings do, no broker tells. Defaults to `false`.",
+			MarkdownDescription: "Allow a migration that can lose messages sent to " + object + " through the default exchange, " +
+				"during the second in which the queue does not exist. It is required if a topic has no bindings, " +
+				"or if other queues dead-letter that way without `x-dead-letter-strategy = at-least-once`. Defaults to `false`.",
 		},
 		"migrating": schema.BoolAttribute{
 			Computed:            true,
-			MarkdownDescription: "`true` while a migration of the queue that was interrupted waits to be finished, which the next apply does; null otherwise.",
+			MarkdownDescription: "`true` if a migration of the queue was interrupted, and null otherwise. The next apply finishes the migration.",
 		},
 		"timeouts": migrateTimeouts(ctx),
 	}
@@ -71,8 +72,9 @@ func migrateAttributes(ctx context.Context, object string) map[string]schema.Att
 
 func migrateTimeouts(ctx context.Context) schema.Attribute {
 	return tfutil.TimeoutsAttribute(ctx, timeouts.Opts{
-		Update: true, UpdateDescription: "How long an update may take that migrates the queue. In half of it the queue has to be empty, which takes its consumers to settle what they hold; otherwise it is undone. Defaults to an hour.",
-		Delete: true, DeleteDescription: "How long a delete may take to finish a migration that was interrupted, which comes before it. Defaults to an hour.",
+		Update: true, UpdateDescription: "The time limit for an update that migrates the queue. " +
+			"The migration is rolled back if consumers have not settled their unacknowledged messages within half of it. Defaults to an hour.",
+		Delete: true, DeleteDescription: "The time limit for finishing an interrupted migration before a delete. Defaults to an hour.",
 	})
 }
 
@@ -134,9 +136,9 @@ func (p migrationPlan) differences(ctx context.Context) []topology.Difference {
 func (rt *Runtime) planMigration(ctx context.Context, p migrationPlan, resp *resource.ModifyPlanResponse) {
 	p.plan.Migrating = types.BoolNull()
 	if p.sequenced && p.plan.migrates() {
-		resp.Diagnostics.AddAttributeError(path.Root("on_argument_change"), "A sequenced topic is not migrated",
-			fmt.Sprintf("Queue %q keeps the messages of a key in order, also across shards, which moving them would not. Leave on_argument_change out: the topic is replaced only while it is empty. "+
-				"settings_via = %q has most changes be updates in place.", p.queue.Name, rmqtopology.ViaPolicy))
+		resp.Diagnostics.AddAttributeError(path.Root("on_argument_change"), "A sequenced topic cannot be migrated",
+			fmt.Sprintf("Queue %q keeps messages in order by key, and a migration would break that order. Remove on_argument_change, "+
+				"and replace the topic while it is empty. With settings_via = %q, most changes are updates in place.", p.queue.Name, rmqtopology.ViaPolicy))
 		return
 	}
 	if p.state == nil {
@@ -144,9 +146,9 @@ func (rt *Runtime) planMigration(ctx context.Context, p migrationPlan, resp *res
 	}
 	interrupted := p.state.Migrating.ValueBool()
 	if interrupted {
-		resp.Diagnostics.AddWarning(fmt.Sprintf("An interrupted migration of queue %q is to be finished", p.queue.Name),
-			fmt.Sprintf("In vhost %q messages of queue %q, or its bindings, are where an apply that did not come to its end left them: in queue %q, and at the exchange of that name. "+
-				"Apply moves them back, unless another one still works on the queue, which it then says. If the queue is then not as it is to be, it is changed after that.", p.vhost(), p.queue.Name, p.queue.Migrating().Queue.Name))
+		resp.Diagnostics.AddWarning(fmt.Sprintf("An interrupted migration of queue %q will be finished", p.queue.Name),
+			fmt.Sprintf("In vhost %q an unfinished apply left messages or bindings of queue %q in the queue and exchange named %q. "+
+				"Apply moves them back, and then makes any remaining change. It fails if another run is still migrating the queue.", p.vhost(), p.queue.Name, p.queue.Migrating().Queue.Name))
 	}
 	if len(resp.RequiresReplace) == 0 || replacesAnyway(resp) {
 		return
@@ -157,16 +159,16 @@ func (rt *Runtime) planMigration(ctx context.Context, p migrationPlan, resp *res
 	}
 	resp.RequiresReplace = nil
 	differences := describeQueue(p.queue, p.differences(ctx))
-	text := fmt.Sprintf("RabbitMQ cannot change a queue's arguments:\n%s\nApply moves the messages of queue %q in vhost %q to queue %q, makes the queue anew, and moves them back. "+
-		"What is published to its exchanges meanwhile waits with them, and consumers get it when it is back; they are cancelled once, and have to subscribe again. "+
-		"Messages keep all but how often they were delivered: retries in place begin again. "+
-		"Applications that publish by the queue's name, through the default exchange, lose what they publish in the second in which it is away, and no broker tells who does.", differences, p.queue.Name, p.vhost(), p.queue.Migrating().Queue.Name)
+	text := fmt.Sprintf("RabbitMQ cannot change a queue's arguments:\n%s\nApply moves the messages of queue %q in vhost %q to queue %q, "+
+		"recreates the queue, and moves them back. Consumers are cancelled once and must resubscribe, and delivery counts are reset, "+
+		"so in-place retries start again. Messages published to its exchanges are kept, "+
+		"but those sent through the default exchange are lost for about a second.", differences, p.queue.Name, p.vhost(), p.queue.Migrating().Queue.Name)
 	for _, d := range rt.count(ctx, (*rabbitmqadmin.View).Depths, p.vhost(), []string{p.queue.Name}, &diag.Diagnostics{}) {
-		text += fmt.Sprintf(" Now %s.", d)
+		text += fmt.Sprintf(" Currently %s.", d)
 	}
-	resp.Diagnostics.AddAttributeWarning(path.Root("arguments"), fmt.Sprintf("Queue %q is to be migrated", p.queue.Name), text)
+	resp.Diagnostics.AddAttributeWarning(path.Root("arguments"), fmt.Sprintf("Queue %q will be migrated", p.queue.Name), text)
 	if err := rt.checkMigration(ctx, p); err != nil {
-		advice := fmt.Sprintf("\nWith on_argument_change = %q it is replaced while it is empty", OnChangeReplace)
+		advice := fmt.Sprintf("\nAlternatively, set on_argument_change = %q and apply while the queue is empty", OnChangeReplace)
 		resp.Diagnostics.AddAttributeError(path.Root("on_argument_change"), "The queue cannot be migrated", tfutil.Sentence(err)+advice+acceptedBy(err)+".")
 	}
 }
@@ -176,9 +178,9 @@ func acceptedBy(err error) string {
 	var byName *migration.ByNameError
 	switch {
 	case errors.As(err, &byName):
-		return "; allow_default_exchange_loss accepts what is lost through the default exchange"
+		return ". To accept the loss through the default exchange, set allow_default_exchange_loss = true"
 	case errors.Is(err, migration.ErrMayOverflow):
-		return "; delete_non_empty accepts that it overflows"
+		return ". To accept an overflow, set delete_non_empty = true"
 	default:
 		return ""
 	}
@@ -198,7 +200,8 @@ func (m *migrateModel) planUnknown(queues []string, depends map[string]attr.Valu
 	for _, name := range slices.Sorted(maps.Keys(depends)) {
 		if !tfutil.FullyKnown(depends[name]) {
 			resp.Diagnostics.AddAttributeWarning(path.Root(name), fmt.Sprintf("Queue %q may have to be migrated", queues[0]),
-				fmt.Sprintf("An argument of the queue depends on %s, which is not known yet. If it turns out to be another one, apply migrates the queue, or refuses to.", name))
+				fmt.Sprintf("An argument of the queue depends on %s, which is not known yet. If the argument changes, apply migrates the queue, "+
+					"or fails if it cannot.", name))
 		}
 	}
 }
@@ -207,7 +210,8 @@ func (m *migrateModel) planUnknown(queues []string, depends map[string]attr.Valu
 func (m *migrateModel) refuseUndecided(queue string, resp *resource.ModifyPlanResponse) {
 	if m.OnArgumentChange.IsUnknown() {
 		resp.Diagnostics.AddAttributeError(path.Root("on_argument_change"), "The queue cannot be migrated",
-			fmt.Sprintf("Whether queue %q is replaced or migrated depends on on_argument_change, which is not known yet. Write the value out, or first apply what it comes from (terraform apply -target=...).", queue))
+			fmt.Sprintf("Whether queue %q is replaced or migrated depends on on_argument_change, which is not known yet. Use a literal value, "+
+				"or apply its source first (terraform apply -target=...).", queue))
 	}
 }
 
@@ -267,10 +271,10 @@ func (rt *Runtime) migrate(ctx context.Context, p migrationPlan, diags *diag.Dia
 func tally(vhost, queue string, report migration.Report) string {
 	text := fmt.Sprintf("In vhost %q %d messages were moved out of queue %q and %d back into it", vhost, report.Out, queue, report.Back)
 	if report.Resumed {
-		text += ". This went on with what an earlier apply had begun; messages that were on their way when that was killed may be there twice"
+		text += ". This run resumed an earlier apply, so messages that were in flight then may be duplicated"
 	}
 	if report.Doubtful > 0 {
-		text += fmt.Sprintf(". %d of them may be there twice, because a connection was lost", report.Doubtful)
+		text += fmt.Sprintf(". %d of them may be duplicated, because a connection was lost", report.Doubtful)
 	}
 	return text
 }
@@ -280,18 +284,18 @@ func unfinished(err error, vhost string, queue rmqtopology.Queue, report migrati
 	text := tally(vhost, queue.Name, report)
 	var undone *migration.UndoneError
 	if !errors.As(err, &undone) {
-		text += fmt.Sprintf(". What is not back yet is in queue %q, if there is one: apply again, which goes on from there", queue.Migrating().Queue.Name)
+		text += fmt.Sprintf(". Any remaining messages are in queue %q: apply again to resume", queue.Migrating().Queue.Name)
 	}
 	if full := (*migration.FullError)(nil); errors.As(err, &full) {
-		text += ". Start the queue's consumers first, or take messages out of it (redeliver dlq move)"
+		text += ". Start the queue's consumers first, or remove messages from it (redeliver dlq move)"
 		if !full.Capacity.Refuses {
-			text += ", or set delete_non_empty = true, with which it drops its oldest messages"
+			text += ", or set delete_non_empty = true to drop its oldest messages"
 		}
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		text += "; " + bound
 	}
-	return fmt.Errorf("%w%s.\nUntil then: %s", err, acceptedBy(err), text)
+	return fmt.Errorf("%w%s.\nProgress: %s", err, acceptedBy(err), text)
 }
 
 // removeMigrated deletes queues after their migrations, if any.
@@ -314,10 +318,10 @@ func (rt *Runtime) removeMigrated(ctx context.Context, m *migrateModel, request 
 	for _, queue := range request.Queues {
 		switch migrating, err := rabbitmqadmin.IsMigrating(ctx, admin, request.VHost, queue); {
 		case err != nil:
-			return fmt.Errorf("queue %q in vhost %q was deleted, and the resource is kept all the same: %w", queue, request.VHost, err)
+			return fmt.Errorf("queue %q in vhost %q was deleted, but the resource stays in the state: %w", queue, request.VHost, err)
 		case migrating:
-			return fmt.Errorf("queue %q in vhost %q was deleted while another apply began to migrate it, so that messages may be in queue %q. "+
-				"The resource is kept: wait until the other apply has ended, and destroy again, which brings them back first",
+			return fmt.Errorf("queue %q in vhost %q was deleted while another apply started to migrate it, so messages may be in queue %q. "+
+				"The resource stays in the state. Wait for the other apply to end, then destroy again, which first moves the messages back",
 				queue, request.VHost, rmqtopology.Queue{Name: queue}.Migrating().Queue.Name)
 		}
 	}
@@ -338,7 +342,7 @@ func (rt *Runtime) finishMigration(ctx context.Context, admin *rabbitmqadmin.Cli
 	queue := rmqtopology.Queue{Name: name}
 	report, err := migration.Run(ctx, migration.Options{Client: admin, VHost: vhost, Queue: queue, Keep: true, AllowOverflow: deleteNonEmpty, Progress: LogProgress(ctx, name)})
 	if err != nil {
-		err = fmt.Errorf("an interrupted migration has to be finished before the queue is deleted: %w", err)
+		err = fmt.Errorf("an interrupted migration must be finished before the queue is deleted: %w", err)
 		return unfinished(err, vhost, queue, report, fmt.Sprintf("timeouts.delete is %s", limit))
 	}
 	return nil

@@ -80,8 +80,8 @@ func mover(from string, target resource.ResourceWithImportState, form tfutil.Ide
 			text, err = id(source)
 		}
 		if err != nil {
-			AddBrokerError(&resp.Diagnostics, "Could not move the state", fmt.Errorf("state of %s %q: %w.\n"+
-				"Move it in by hand: a removed block with destroy = false for the one, an import block for the other", from, source.Name, err))
+			AddBrokerError(&resp.Diagnostics, "Could not move the state", fmt.Errorf("state of %s %q: %w.\nInstead, "+
+				"use a removed block with destroy = false for the old resource and an import block for the new one", from, source.Name, err))
 			return
 		}
 		imported := resource.ImportStateResponse{State: tfsdk.State{Raw: resp.TargetState.Raw, Schema: resp.TargetState.Schema}}

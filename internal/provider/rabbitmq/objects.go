@@ -116,7 +116,7 @@ func (c *creation) look(ctx context.Context) error {
 		default:
 			if differences := queueDifferences(q, mirrorArguments(*live[i]), c.ignore); len(differences) > 0 {
 				return fmt.Errorf("queue %q in vhost %q exists and cannot be adopted, because RabbitMQ cannot change a queue's arguments:\n%s\n"+
-					"Accept a difference with ignore_arguments, or import the queue to have it replaced:\n%s",
+					"Accept a difference with ignore_arguments, or import the queue to replace it:\n%s",
 					q.Name, c.vhost, describe(differences), tfutil.ImportBlock(c.resourceType, c.importID))
 			}
 		}
@@ -139,8 +139,8 @@ func (c *creation) make(ctx context.Context) error {
 		outcome, err := c.admin.DeclareQueue(ctx, c.vhost, q)
 		if err == nil && outcome == rabbitmqadmin.Existed || inequivalent(err) {
 			// Somebody else made it since [creation.look], or no list has it because its node is down: it is not this resource's to delete.
-			return fmt.Errorf("queue %q in vhost %q is there, and was not in the broker's list: somebody else made it while this apply ran, or the node that leads it is down. "+
-				"It was not taken over, and what this apply had made is removed again; look at the node, and apply again to see how it compares", q.Name, c.vhost)
+			return fmt.Errorf("queue %q in vhost %q exists but was not in the broker's list: another client created it during this apply, "+
+				"or its leader's node is down. The queue was not adopted, and the objects just created were removed. Check the node, then apply again", q.Name, c.vhost)
 		}
 		made[i] = !refused(err) // also where the answer was lost: the queue may be there
 		return err
@@ -213,13 +213,13 @@ func (c *creation) giveBack(ctx context.Context) error {
 			// It was deleted since, or with its last binding: there is nothing to bind to.
 			lost = append(lost, c.carried[0])
 		case err != nil:
-			return fmt.Errorf("giving a replaced queue its bindings back: %w", err)
+			return fmt.Errorf("restoring the bindings of a replaced queue: %w", err)
 		}
 		c.carried = c.carried[1:]
 	}
 	if len(lost) > 0 {
 		c.diags.AddWarning("Bindings of a replaced queue are gone",
-			fmt.Sprintf("In vhost %q these bindings could not be given back, because their exchanges are gone:\n%s", c.vhost, listBindings(lost)))
+			fmt.Sprintf("In vhost %q these bindings could not be restored, because their exchanges no longer exist:\n%s", c.vhost, listBindings(lost)))
 	}
 	return nil
 }
@@ -232,7 +232,7 @@ func (c *creation) rollback(ctx context.Context) (left []string, err error) {
 		request := rabbitmqadmin.SafeDelete{VHost: c.vhost, Queues: []string{q.Name}, OwnBindings: bindingsTo(c.made.Bindings, q.Name)}
 		if _, failed := c.admin.SafeDelete(ctx, request); failed != nil {
 			left = append(left, q.Name)
-			err = errors.Join(err, fmt.Errorf("what this apply had made was not removed again: %w", failed))
+			err = errors.Join(err, fmt.Errorf("the objects that this apply created could not be removed: %w", failed))
 			continue
 		}
 		c.rt.ForgetCreated(tfutil.ObjectKey("queue", c.vhost, q.Name))
@@ -293,7 +293,7 @@ func (rt *Runtime) remove(ctx context.Context, request rabbitmqadmin.SafeDelete,
 		rt.carry(object{"queue", request.VHost, q}, bindingsTo(foreign, q))
 		if slices.Contains(policies, q) {
 			if failed := admin.DeletePolicy(ctx, request.VHost, rmqtopology.OwnPolicyName(q)); failed != nil {
-				err = errors.Join(err, fmt.Errorf("queue %q is deleted and its policy is left, which is to be deleted by hand: %w", q, failed))
+				err = errors.Join(err, fmt.Errorf("queue %q was deleted, but its policy remains and must be deleted by hand: %w", q, failed))
 			}
 		}
 	}
@@ -321,17 +321,16 @@ func (rt *Runtime) remove(ctx context.Context, request rabbitmqadmin.SafeDelete,
 func (c *creation) existsError(want rmqtopology.Queue, live rabbitmqadmin.LiveQueue) error {
 	cause := tfutil.ExistsCause
 	if c.rt.WasCreated(tfutil.ObjectKey("queue", c.vhost, want.Name)) {
-		cause = "This very apply made it for another resource: two resources have one name. Give one of them another name, or remove it."
+		cause = "This apply created it for another resource with the same name. Rename or remove one of them."
 	}
-	return fmt.Errorf("queue %q in vhost %q exists already, so it was not created.\n%s\n%s\n"+
-		"To manage it from here on, import it:\n%s\nor set adopt_existing = true", want.Name, c.vhost, compared("Its arguments", want, live, c.ignore), cause, tfutil.ImportBlock(c.resourceType, c.importID))
+	return fmt.Errorf("queue %q in vhost %q already exists, so it was not created.\n%s\n%s\nTo manage it, import it:\n%s\nor set adopt_existing = true", want.Name, c.vhost, compared("Its arguments", want, live, c.ignore), cause, tfutil.ImportBlock(c.resourceType, c.importID))
 }
 
 // compared says how a queue that is there differs from the one that is wanted; arguments is the subject of the sentence.
 func compared(arguments string, want rmqtopology.Queue, live rabbitmqadmin.LiveQueue, ignore []string) string {
 	differences := queueDifferences(want, mirrorArguments(live), ignore)
 	if len(differences) == 0 {
-		return arguments + " are those of the configuration."
+		return arguments + " match the configuration."
 	}
 	return arguments + " differ from the configuration:\n" + describe(differences)
 }

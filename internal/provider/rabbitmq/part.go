@@ -41,7 +41,7 @@ func partAttributes(object, importForm string, own map[string]schema.Attribute) 
 	attributes := map[string]schema.Attribute{
 		"id": schema.StringAttribute{
 			Computed:            true,
-			MarkdownDescription: "The identifier the resource is imported by: `" + importForm + "`, percent-encoded.",
+			MarkdownDescription: "The import id: `" + importForm + "`, percent-encoded.",
 		},
 		"vhost": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: tfutil.VhostName(),
@@ -54,29 +54,35 @@ func partAttributes(object, importForm string, own map[string]schema.Attribute) 
 		},
 		"consumer_group": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: tfutil.NameOf("consumer group"),
-			MarkdownDescription: "Put between the topic's name and what is derived from it. Only the `shove` convention has consumer groups. Defaults to the provider's. Changing it replaces the resource.",
+			MarkdownDescription: "The consumer group, which goes between the topic's name and the suffix of derived names (`shove` only). " +
+				"Defaults to the provider's. Changing it replaces the resource.",
 		},
 		"extra_arguments": schema.DynamicAttribute{
 			Optional: true,
-			MarkdownDescription: "Arguments of " + object + " beyond the contract, such as `{ \"x-queue-leader-locator\" = \"balanced\" }`; under `custom`, the dead-letter exchange too. One that bounds a queue (`x-max-length`, `x-message-ttl`) can make the broker drop messages, dead letters too. Types are kept: a number stays a number and `\"5000\"` a string. " +
-				"An argument that the contract computes is refused. Changing one replaces the queue (with `on_argument_change = \"migrate\"`, where the resource has that: in place).",
+			MarkdownDescription: "Additional arguments of " + object + " that the provider does not compute, " +
+				"such as `{ \"x-queue-leader-locator\" = \"balanced\" }` or, under `custom`, the dead-letter exchange. Values keep their types, " +
+				"and limits such as `x-max-length` or `x-message-ttl` can make the broker drop messages. Changing one replaces the queue, " +
+				"or migrates it with `on_argument_change = \"migrate\"` if the resource supports that.",
 		},
 		"ignore_arguments": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,
-			MarkdownDescription: "Arguments whose drift is accepted, by name: a difference on the broker is left as it is and does not replace the queue. A queue that is replaced for another reason keeps them.",
+			MarkdownDescription: "The names of arguments whose drift is ignored and does not replace the queue. " +
+				"A queue that is replaced for another reason keeps their values.",
 		},
 		"delete_non_empty": schema.BoolAttribute{
 			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-			MarkdownDescription: "Delete or replace " + object + " although messages are in it, or although something still needs it: those messages are lost. Without it the plan fails. The same goes for messages that a length limit has no room for, when a policy lowers it or they return from a migration. Defaults to `false`. " +
-				"Before a plain destroy it takes an apply of its own.",
+			MarkdownDescription: "Allow deleting or replacing " + object + " despite remaining messages or queues that dead-letter there, " +
+				"and allow a length limit below the queue's depth. The affected messages are lost. Defaults to `false`; before a destroy, " +
+				"apply the setting first.",
 		},
 		"adopt_existing": schema.BoolAttribute{
 			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-			MarkdownDescription: "On create, where one of that name exists with the same arguments: take over " + object + " instead of refusing. In a run that imports, replace what has other arguments, which is refused otherwise. Defaults to `false`.",
+			MarkdownDescription: "On create, adopt " + object + " instead of failing if the name exists with the same arguments. During import, " +
+				"allow replacing a queue whose arguments differ. Defaults to `false`.",
 		},
 		"exchanges": schema.SetAttribute{
 			Computed: true, ElementType: types.StringType,
-			MarkdownDescription: "The exchanges of the topology that the resource needs and declares. One that is missing on the broker shows as drift.",
+			MarkdownDescription: "The exchanges that the resource declares. A missing exchange shows as drift.",
 		},
 	}
 	maps.Copy(attributes, settingsViaAttributes(object))
@@ -87,8 +93,9 @@ func partAttributes(object, importForm string, own map[string]schema.Attribute) 
 func argumentsAttribute(of string) schema.Attribute {
 	return schema.MapAttribute{
 		Computed: true, ElementType: types.StringType,
-		MarkdownDescription: "Every argument of " + of + " as canonical JSON, by name: what the broker has, and in a plan what the configuration computes. " +
-			"RabbitMQ cannot change a queue's arguments, so a difference replaces the queue. With `settings_via = \"policy\"`, the arguments that no policy can set.",
+		MarkdownDescription: "All arguments of " + of + " as canonical JSON, by name. " +
+			"A difference between the broker and the configuration replaces the queue. With `settings_via = \"policy\"`, " +
+			"it has only the arguments that a policy cannot set.",
 	}
 }
 

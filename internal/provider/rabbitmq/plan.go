@@ -44,9 +44,9 @@ func planQueue(ctx context.Context, queue rmqtopology.Queue, have types.Map, ign
 	}
 	if len(differences) > 0 && !migrates {
 		resp.Diagnostics.AddAttributeWarning(path.Root("arguments"), fmt.Sprintf("Queue %q differs from the configuration", queue.Name),
-			fmt.Sprintf("Queue %q has to be replaced, because RabbitMQ cannot change a queue's arguments:\n%s\n"+
-				"It is replaced only while it is empty, unless delete_non_empty is true. Its bindings are away from the look whether it is empty until it is made again, a second or two, and 5 to 10 where AMQP cannot be reached: "+
-				"what is published meanwhile is not routed to it. ignore_arguments accepts a difference.", queue.Name, describeQueue(queue, differences)))
+			fmt.Sprintf("Queue %q must be replaced, because RabbitMQ cannot change a queue's arguments:\n%s\nIt must be empty, "+
+				"unless delete_non_empty is true. Messages are not routed to it for 1 to 2 seconds, or 5 to 10 if AMQP is unreachable. "+
+				"To keep the queue, add the argument to ignore_arguments.", queue.Name, describeQueue(queue, differences)))
 	}
 	return tfutil.StringMap(plannedArguments(queue.Arguments, shown, differences))
 }
@@ -68,8 +68,10 @@ func planShards(ctx context.Context, queues []rmqtopology.Queue, have map[string
 	}
 	if len(differ) > 0 {
 		resp.Diagnostics.AddAttributeWarning(path.Root("shard_arguments"), fmt.Sprintf("Shards such as %q differ from the configuration", queues[0].Name),
-			"All shards have to be replaced, because RabbitMQ cannot change a queue's arguments and the keys of a shard that is away go to another:\n"+strings.Join(differ, "\n")+
-				"\nThey are replaced only while all of them are empty, unless delete_non_empty is true. What is published meanwhile is not routed to them. ignore_arguments accepts a difference.")
+			"All shards must be replaced together, "+
+				"because RabbitMQ cannot change a queue's arguments and a missing shard's keys would move to another:\n"+strings.Join(differ, "\n")+"\n"+
+				"They must all be empty, unless delete_non_empty is true. Messages are not routed to them during the replacement. To keep the shards, "+
+				"add the argument to ignore_arguments.")
 	}
 	return argumentsMap(planned)
 }
@@ -97,7 +99,8 @@ func (*Runtime) warnOf(diags *diag.Diagnostics, vhost string, depths []rabbitmqa
 		diags.AddWarning(fmt.Sprintf("Queue %q holds messages", holding[0].Queue), fmt.Sprintf("In vhost %q %s. %s", vhost, listDepths(holding), consequence))
 	}
 	if len(unknown) > 0 {
-		diags.AddWarning(fmt.Sprintf("Queue %q may hold messages", unknown[0].Queue), fmt.Sprintf("In vhost %q %s: the broker has no counts where a queue was made some seconds ago, or the node that leads it is down. %s",
+		diags.AddWarning(fmt.Sprintf("Queue %q may hold messages", unknown[0].Queue), fmt.Sprintf("In vhost %q %s: the queue was just created, "+
+			"or its leader's node is down. %s",
 			vhost, listDepths(unknown), consequence))
 	}
 }

@@ -32,7 +32,7 @@ const (
 )
 
 // movedAdvice is for what exists because the state has it under another address.
-const movedAdvice = "If another address of this configuration had it until now, add a moved block."
+const movedAdvice = "If only the resource's address changed, add a moved block."
 
 // planned is what a plan says that one part of a topic will be, to be held against the live broker.
 type planned struct {
@@ -79,7 +79,8 @@ func (rt *Runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnos
 	}
 	if client.VHostGone(ctx, p.vhost) {
 		rt.unchecked.Do(func() {
-			diags.AddWarning(fmt.Sprintf("Vhost %q does not exist", p.vhost), "Apply creates objects in it, and no vhost: create it before, or in the same run.")
+			diags.AddWarning(fmt.Sprintf("Vhost %q does not exist", p.vhost), "This plan creates objects in the vhost. Create the vhost first, "+
+				"or in the same run.")
 		})
 		return true
 	}
@@ -116,9 +117,9 @@ func (rt *Runtime) sayUnchecked(diags *diag.Diagnostics, err error) {
 		return // said as an error, and by whatever is written
 	}
 	rt.unchecked.Do(func() {
-		diags.AddWarning("The plan was not checked against the broker", tfutil.Sentence(err)+
-			" So this plan does not say, or not in full, whether its objects exist already, which policies apply to them, "+
-			"who consumes hold queues, whether dead letters go in a circle, and how many messages are in queues that it destroys or replaces. Apply still refuses to take over what exists, and to delete what holds messages.")
+		diags.AddWarning("The plan was not checked against the broker", tfutil.Sentence(err)+" This plan may not report existing objects, policies, "+
+			"hold queue consumers, dead-letter cycles, or messages in queues that it deletes. "+
+			"Apply still refuses to take over existing objects or to delete queues that hold messages.")
 	})
 }
 
@@ -139,7 +140,7 @@ func (p planned) checkArguments(ctx context.Context, client *rabbitmqadmin.Clien
 		}
 	}
 	if failed != nil {
-		diags.AddAttributeError(path.Root("extra_arguments"), "The broker does not carry out an argument", tfutil.Sentence(failed))
+		diags.AddAttributeError(path.Root("extra_arguments"), "The broker does not support an argument", tfutil.Sentence(failed))
 	}
 	return failed == nil
 }
@@ -216,16 +217,18 @@ func (p planned) checkExisting(ctx context.Context, rt *Runtime, view *rabbitmqa
 	block := tfutil.ImportBlock(p.resourceType, p.importID)
 	switch {
 	case !p.adopt:
-		rt.refuseExisting(diags, p.exists, fmt.Sprintf("Queue %q exists already", names[0]),
-			fmt.Sprintf("This plan creates it in vhost %q.\n%s\n%s\n%s\nTo manage what exists from here on, import it:\n%s\nor set adopt_existing = true.",
+		rt.refuseExisting(diags, p.exists, fmt.Sprintf("Queue %q already exists", names[0]),
+			fmt.Sprintf("This plan creates it in vhost %q.\n%s\n%s\n%s\nTo manage it, import it:\n%s\nor set adopt_existing = true.",
 				p.vhost, strings.Join(texts, "\n"), tfutil.ExistsCause, movedAdvice, block))
 	case differ:
 		rt.refuseExisting(diags, p.exists, fmt.Sprintf("Queue %q exists and cannot be adopted", names[0]),
-			fmt.Sprintf("The queue in vhost %q is another one, and RabbitMQ cannot change a queue's arguments.\n%s\nAccept a difference with ignore_arguments, or import the queue to have it replaced:\n%s",
+			fmt.Sprintf("The queue in vhost %q has different arguments, and RabbitMQ cannot change them.\n%s\nAccept a difference with ignore_arguments, "+
+				"or import the queue to replace it:\n%s",
 				p.vhost, strings.Join(texts, "\n"), block))
 	default:
 		diags.AddWarning(fmt.Sprintf("Queue %q exists and is adopted", names[0]),
-			fmt.Sprintf("adopt_existing is true: apply takes over %s in vhost %q, with the messages, bindings and consumers that are there, and makes what is missing.", quoted(names), p.vhost))
+			fmt.Sprintf("adopt_existing is true: apply takes over %s in vhost %q, with existing messages, bindings and consumers, "+
+				"and creates any missing objects.", quoted(names), p.vhost))
 	}
 	return nil
 }
@@ -253,7 +256,7 @@ func (p planned) checkExchanges(ctx context.Context, rt *Runtime, view *rabbitmq
 		case err != nil:
 			return err
 		default:
-			AddBrokerError(diags, "An exchange is of another type", refuseOtherExchange(p.vhost, e, live))
+			AddBrokerError(diags, "An exchange has the wrong type", refuseOtherExchange(p.vhost, e, live))
 		}
 	}
 	return nil
@@ -291,8 +294,8 @@ func (p planned) checkPolicies(ctx context.Context, _ *Runtime, view *rabbitmqad
 	}
 	if len(texts) > 0 && !slices.Contains(p.acknowledged, warningPolicy) {
 		diags.AddWarning("A policy contradicts the configuration",
-			fmt.Sprintf("In vhost %q what applies is not what the configuration says:\n%s\nHave the policy not match these queues, or set it no lower than the configuration. "+
-				"If it is meant, say so with acknowledge_warnings = [%q].", p.vhost, strings.Join(texts, "\n"), warningPolicy))
+			fmt.Sprintf("In vhost %q the effective settings differ from the configuration:\n%s\nExclude these queues from the policy, "+
+				"or set its values no lower than the configuration. If this is intended, set acknowledge_warnings = [%q].", p.vhost, strings.Join(texts, "\n"), warningPolicy))
 	}
 	return nil
 }
@@ -339,9 +342,9 @@ func (p planned) checkConsumers(ctx context.Context, _ *Runtime, view *rabbitmqa
 		for i, c := range consumers {
 			texts[i] = c.String()
 		}
-		diags.AddWarning(fmt.Sprintf("Hold queue %q is consumed", q.Name),
-			fmt.Sprintf("In vhost %q hold queue %q has %d %s: %s. Nobody may consume a hold queue: what is taken out of it does not wait its %s, and what is acknowledged never comes home to the topic. "+
-				"Have the application consume the work queue.", p.vhost, q.Name, len(consumers), plural(len(consumers), "consumer", "consumers"), strings.Join(texts, ", "),
+		diags.AddWarning(fmt.Sprintf("Hold queue %q has consumers", q.Name),
+			fmt.Sprintf("In vhost %q hold queue %q has %d %s: %s. Consumed messages skip their delay of %s, "+
+				"and acknowledged ones never return to the work queue. Consume from the work queue instead.", p.vhost, q.Name, len(consumers), plural(len(consumers), "consumer", "consumers"), strings.Join(texts, ", "),
 				topology.FormatDuration(q.Delay)))
 	}
 	return nil
@@ -374,10 +377,10 @@ func (p planned) checkCycle(ctx context.Context, rt *Runtime, view *rabbitmqadmi
 		if len(cycle) == 0 || !rt.firstOf(p.vhost, cycle) {
 			continue
 		}
-		diags.AddWarning("Dead letters go in a circle",
-			fmt.Sprintf("In vhost %q what queue %q dead-letters can come back to it: %s. RabbitMQ drops a message that comes round without having been rejected by a consumer on the way "+
-				"(it expired, did not fit, or was delivered too often), without a trace; one that is rejected goes round for ever. Have one of these queues dead-letter elsewhere, or nowhere. "+
-				"If it is meant, say so with acknowledge_warnings = [%q].", p.vhost, q.Name, strings.Join(append(slices.Clone(cycle), q.Name), " -> "), warningCycle))
+		diags.AddWarning("Dead-lettering forms a cycle",
+			fmt.Sprintf("In vhost %q dead letters of queue %q can return to it: %s. "+
+				"RabbitMQ silently drops a message that completes the cycle without a rejection, and a rejected message can loop forever. "+
+				"Change or remove the dead-letter route of one of these queues. If the cycle is intended, set acknowledge_warnings = [%q].", p.vhost, q.Name, strings.Join(append(slices.Clone(cycle), q.Name), " -> "), warningCycle))
 	}
 	return nil
 }
@@ -394,9 +397,10 @@ func (p planned) checkDefaultType(ctx context.Context, _ *Runtime, view *rabbitm
 	}
 	if about.DefaultQueueType != "" && about.DefaultQueueType != rmqtopology.Classic {
 		diags.AddWarning("The vhost's default queue type is not classic",
-			fmt.Sprintf("Vhost %q makes a %s queue of what is declared without a type. Queue %q is classic, and stays so: Terraform writes %s out. "+
-				"An application of the %s convention that declares it without is refused (406 PRECONDITION_FAILED), or makes it a %s queue where it comes first. "+
-				"Set the vhost's default queue type to classic, or have the applications not declare. If they do not, say so with acknowledge_warnings = [%q].",
+			fmt.Sprintf("Vhost %q has the default queue type %s, but queue %q is classic, because the provider sets %s. "+
+				"An application of the %s convention declares no type, so it fails with 406 PRECONDITION_FAILED, "+
+				"or creates a %s queue if it declares first. Set the vhost's default queue type to classic. If applications declare nothing, "+
+				"set acknowledge_warnings = [%q].",
 				p.vhost, about.DefaultQueueType, p.objects.Queues[at].Name, rmqtopology.ArgQueueType, p.convention, about.DefaultQueueType, warningDefaultType))
 	}
 	return nil

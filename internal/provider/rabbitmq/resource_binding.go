@@ -54,12 +54,14 @@ func (*bindingResource) Metadata(_ context.Context, _ resource.MetadataRequest, 
 
 func (*bindingResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "One binding from an exchange to a queue or another exchange. A topic's plain bindings are easier written in the topic's own `bindings`; " +
-			"this resource has typed arguments, as a headers exchange needs them. RabbitMQ cannot change a binding: changing anything replaces it.",
+		MarkdownDescription: "A binding from an exchange to a queue or another exchange. Use it for bindings with typed arguments, " +
+			"as a headers exchange needs; for plain bindings, use the topic's `bindings`. RabbitMQ cannot change a binding, " +
+			"so any change replaces it.",
 		Attributes: map[string]schema.Attribute{
 			"id": schema.StringAttribute{
-				Computed:            true,
-				MarkdownDescription: "The identifier the binding is imported by: `VHOST/SOURCE/DESTINATION_TYPE/DESTINATION?routing_key=...&arguments=...`, percent-encoded, the arguments as JSON.",
+				Computed: true,
+				MarkdownDescription: "The import id: `VHOST/SOURCE/DESTINATION_TYPE/DESTINATION?routing_key=...&arguments=...`, percent-encoded, " +
+					"with the arguments as JSON.",
 			},
 			"vhost": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.VhostName(),
@@ -67,15 +69,15 @@ func (*bindingResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 			},
 			"source": schema.StringAttribute{
 				Required: true, Validators: tfutil.BindingSource(),
-				MarkdownDescription: "The exchange that messages come from.",
+				MarkdownDescription: "The source exchange.",
 			},
 			"destination": schema.StringAttribute{
 				Required:            true,
-				MarkdownDescription: "The queue or exchange that messages go to.",
+				MarkdownDescription: "The destination queue or exchange.",
 			},
 			"destination_type": schema.StringAttribute{
 				Optional: true, Computed: true, Default: stringdefault.StaticString("queue"), Validators: tfutil.OneOf([]string{"queue", "exchange"}),
-				MarkdownDescription: "What the destination is: `queue` (the default) or `exchange`.",
+				MarkdownDescription: "The destination's type: `queue` (the default) or `exchange`.",
 			},
 			"routing_key": schema.StringAttribute{
 				Optional: true, Computed: true, Default: stringdefault.StaticString(""),
@@ -87,7 +89,7 @@ func (*bindingResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 			},
 			"adopt_existing": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "On create, take over the binding if it exists, instead of refusing. Defaults to `false`.",
+				MarkdownDescription: "On create, adopt the binding instead of failing if it exists. Defaults to `false`.",
 			},
 		},
 	}
@@ -231,8 +233,9 @@ func (r *bindingResource) checkExisting(ctx context.Context, plan *bindingResour
 		diags.AddWarning(fmt.Sprintf("Binding from exchange %q to %q exists and is adopted", b.Source, b.Destination), text+"adopt_existing is true: apply takes it over.")
 		return
 	}
-	r.rt.refuseExisting(diags, false, fmt.Sprintf("Binding from exchange %q to %q exists already", b.Source, b.Destination),
-		text+"It may belong to a topic's bindings, or to another resource. "+movedAdvice+"\nTo manage it from here on, import it:\n"+tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString())+"\nor set adopt_existing = true.")
+	r.rt.refuseExisting(diags, false, fmt.Sprintf("Binding from exchange %q to %q already exists", b.Source, b.Destination),
+		text+"It may belong to a topic's bindings, or to another resource. "+movedAdvice+"\nTo manage it, import it:\n"+tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString())+"\n"+
+			"or set adopt_existing = true.")
 }
 
 func (r *bindingResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
@@ -267,8 +270,8 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 		return err
 	}
 	if found && !plan.AdoptExisting.ValueBool() {
-		return fmt.Errorf("the binding from exchange %q to %s %q with key %q in vhost %q exists already, so it was not created; "+
-			"it may belong to a topic's bindings, or to another resource.\nTo manage it from here on, import it:\n%s\nor set adopt_existing = true",
+		return fmt.Errorf("the binding from exchange %q to %s %q with key %q in vhost %q already exists, so it was not created. "+
+			"It may belong to a topic's bindings, or to another resource.\nTo manage it, import it:\n%s\nor set adopt_existing = true",
 			b.Source, b.DestinationType, b.Destination, b.RoutingKey, plan.VHost.ValueString(),
 			tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString()))
 	}
@@ -385,7 +388,7 @@ func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportSt
 	}
 	b, _, err := m.binding()
 	if err == nil && b.DestinationType != rmqtopology.BindingToQueue && b.DestinationType != rmqtopology.BindingToExchange {
-		err = fmt.Errorf("import id %q: the destination's type is %q; it is %q or %q", id, b.DestinationType, rmqtopology.BindingToQueue, rmqtopology.BindingToExchange)
+		err = fmt.Errorf("import id %q: the destination's type is %q; use %q or %q", id, b.DestinationType, rmqtopology.BindingToQueue, rmqtopology.BindingToExchange)
 	}
 	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
 		return

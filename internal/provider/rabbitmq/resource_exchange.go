@@ -53,7 +53,7 @@ func (*exchangeResource) Schema(_ context.Context, _ resource.SchemaRequest, res
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "An exchange that applications publish to. The exchanges of a retry topology are declared by the resources that need them.",
 		Attributes: map[string]schema.Attribute{
-			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The identifier the exchange is imported by: `VHOST/NAME`, percent-encoded."},
+			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The import id: `VHOST/NAME`, percent-encoded."},
 			"vhost": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.VhostName(),
 				MarkdownDescription: "The virtual host. Defaults to the provider's `rabbitmq.vhost`. Changing it replaces the exchange.",
@@ -63,8 +63,9 @@ func (*exchangeResource) Schema(_ context.Context, _ resource.SchemaRequest, res
 				MarkdownDescription: "The exchange's name. Changing it replaces the exchange.",
 			},
 			"type": schema.StringAttribute{
-				Required:            true,
-				MarkdownDescription: "The exchange's type: `direct`, `topic`, `fanout`, `headers`, or one that a plugin brings. Changing it replaces the exchange.",
+				Required: true,
+				MarkdownDescription: "The exchange's type: `direct`, `topic`, `fanout`, `headers`, or a type from a plugin. " +
+					"Changing it replaces the exchange.",
 			},
 			"durable": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(true),
@@ -72,7 +73,8 @@ func (*exchangeResource) Schema(_ context.Context, _ resource.SchemaRequest, res
 			},
 			"auto_delete": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "Whether the broker deletes the exchange with its last binding. Defaults to `false`. Changing it replaces the exchange.",
+				MarkdownDescription: "Whether the broker deletes the exchange when its last binding is removed. Defaults to `false`. " +
+					"Changing it replaces the exchange.",
 			},
 			"internal": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
@@ -84,16 +86,17 @@ func (*exchangeResource) Schema(_ context.Context, _ resource.SchemaRequest, res
 			},
 			"arguments": schema.MapAttribute{
 				Computed: true, ElementType: types.StringType,
-				MarkdownDescription: "Every argument of the exchange as canonical JSON, by name: what the broker has, and in a plan what the configuration says. A difference replaces the exchange.",
+				MarkdownDescription: "All arguments of the exchange as canonical JSON, by name. " +
+					"A difference between the broker and the configuration replaces the exchange.",
 			},
 			"delete_in_use": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "Delete or replace the exchange although bindings or dead-letter arguments still name it: what is published to it then has nowhere to go. " +
-					"A replacement gives the bindings back. Defaults to `false`.",
+				MarkdownDescription: "Allow deleting or replacing the exchange while bindings or dead-letter arguments refer to it; " +
+					"messages published to it are then lost. A replacement restores the bindings. Defaults to `false`.",
 			},
 			"adopt_existing": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "On create, take over the exchange if it exists just like this, instead of refusing. Defaults to `false`.",
+				MarkdownDescription: "On create, adopt the exchange instead of failing if it exists with the same settings. Defaults to `false`.",
 			},
 		},
 	}
@@ -158,9 +161,9 @@ func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) erro
 	case err != nil:
 		return err
 	case !plan.AdoptExisting.ValueBool():
-		return fmt.Errorf("exchange %q in vhost %q exists already as %s, so it was not created.\n"+
-			"It may have been made by hand, by an application, or by another resource of this name; create_before_destroy, which a resource also inherits, "+
-			"creates the new exchange while the old one is still there.\nTo manage it from here on, import it:\n%s\nor set adopt_existing = true",
+		return fmt.Errorf("exchange %q in vhost %q already exists as %s, so it was not created.\nAn operator, "+
+			"an application or another resource may have created it. create_before_destroy, even if inherited, also causes this error.\n"+
+			"To manage it, import it:\n%s\nor set adopt_existing = true",
 			name, vhost, describeExchange(live), tfutil.ImportBlock(exchangeTypeName, plan.importID()))
 	case describeExchange(live) != describeExchange(want):
 		return fmt.Errorf("exchange %q in vhost %q exists and cannot be adopted: it is %s and the configuration says %s; RabbitMQ cannot change an exchange",
@@ -170,7 +173,7 @@ func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) erro
 	}
 	for _, b := range r.rt.takeCarried(key) {
 		if err := admin.Bind(ctx, vhost, b); err != nil {
-			return fmt.Errorf("exchange %q was replaced and one of its bindings could not be given back: %w", name, err)
+			return fmt.Errorf("exchange %q was replaced, but one of its bindings could not be restored: %w", name, err)
 		}
 	}
 	r.rt.gone.restored(plan.objects()[0])
@@ -275,8 +278,8 @@ func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inU
 			diags.AddWarning(fmt.Sprintf("Exchange %q was left in place", name), leftInPlace(state.objects()[0], strings.Join(usedBy, "\n  ")))
 			return nil
 		}
-		return fmt.Errorf("exchange %q in vhost %q is still used, so it was not deleted:\n  %s\n"+
-			"Remove these first, or set delete_in_use = true, in an apply of its own before a destroy: messages published to the exchange then have nowhere to go",
+		return fmt.Errorf("exchange %q in vhost %q is still used, so it was not deleted:\n  %s\nRemove these first, or set delete_in_use = true; "+
+			"before a destroy, apply that setting first. Messages published to the exchange are then lost",
 			name, vhost, strings.Join(usedBy, "\n  "))
 	}
 	r.rt.carry(state.objects()[0], nil)

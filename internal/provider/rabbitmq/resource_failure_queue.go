@@ -73,12 +73,12 @@ func (r *failureQueueResource) Metadata(_ context.Context, _ resource.MetadataRe
 }
 
 func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	description := "The dead-letter queue of a topic: messages that failed for good wait here (retries exhausted, too old, rejected). " +
-		"It is created before the topic that points at it and outlives it on destroy."
+	description := "The dead-letter queue of a topic. It stores messages that failed permanently: they ran out of retries, " +
+		"were too old or were rejected. Terraform creates it before the topic that refers to it, and destroys it after the topic."
 	nameDescription := "The queue's name. Defaults to what the convention derives from the topic, such as `orders-dlq`; required under `custom`. Changing it replaces the queue."
 	if r.role == topology.RoleParked {
-		description = "The parked queue of a topic: messages that nobody could read wait here (a body that does not decode, a version never taught). " +
-			"The conventions `redeliver`, `acemq` and `custom` have one."
+		description = "The parked queue of a topic. It stores messages that consumers cannot read, such as an undecodable body or an unknown version. " +
+			"The conventions `redeliver`, `acemq` and `custom` support it."
 		nameDescription = "The queue's name. Defaults to what the convention derives from the topic, such as `orders-parked`; required under `custom`. Changing it replaces the queue."
 	}
 	resp.Schema = schema.Schema{
@@ -90,7 +90,8 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 			},
 			"work_queue_type": schema.StringAttribute{
 				Optional: true, Validators: tfutil.OneOf([]topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum}),
-				MarkdownDescription: "The type of the topic's work queue, where the convention leaves it open and this queue follows it (`rabbitkit`). Defaults to the convention's default.",
+				MarkdownDescription: "The type of the topic's work queue. Under `rabbitkit`, this queue gets the same type. " +
+					"Defaults to the convention's default.",
 			},
 			"acknowledge_warnings": tfutil.WarningsAttribute(warningBounded, warningPolicy, warningDefaultType, warningCycle, warningLibraryArguments, warningDeliveryLimit),
 			"arguments":            argumentsAttribute("the queue"),
@@ -253,9 +254,9 @@ func (r *failureQueueResource) warn(ctx context.Context, m *failureQueueModel, s
 	if len(dropping) == 0 || slices.Contains(tfutil.StringsOf(ctx, m.AcknowledgeWarnings), warningBounded) {
 		return
 	}
-	diags.AddAttributeWarning(path.Root("extra_arguments"), "Messages that were set aside can be dropped",
-		fmt.Sprintf("By %s the broker drops messages from the %s %q, for good and without a trace. Leave that out, or give the queue an %s of its own that leads to an archive. "+
-			"If the loss is meant, say so with acknowledge_warnings = [%q].",
+	diags.AddAttributeWarning(path.Root("extra_arguments"), "Dead-lettered or parked messages can be dropped",
+		fmt.Sprintf("Because of %s, the broker can silently and permanently drop messages from the %s %q. Remove the setting, "+
+			"or give the queue an %s that routes to an archive. To accept the loss, set acknowledge_warnings = [%q].",
 			strings.Join(dropping, " and "), r.noun(), m.Name.ValueString(), rmqtopology.ArgDeadLetterExchange, warningBounded))
 }
 

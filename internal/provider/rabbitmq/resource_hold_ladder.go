@@ -47,8 +47,9 @@ func (*holdLadderResource) Metadata(_ context.Context, _ resource.MetadataReques
 
 func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "The hold queues of a topic, shortest delay first. Nobody consumes them: a message that is published to one comes home to the work queue after its delay. " +
-			"A ladder changes tier by tier, in place: a removed tier is waited out before it is deleted. Under `custom`, a ladder is one named hold queue.",
+		MarkdownDescription: "The hold queues of a topic, shortest delay first. They have no consumers: " +
+			"a message returns to the work queue after the queue's delay. A ladder is updated in place, tier by tier, " +
+			"and a removed tier is deleted after it drains. Under `custom`, a ladder is one named hold queue.",
 		Attributes: partAttributes("the hold queues", "VHOST/TOPIC?convention=...&consumer_group=...", sideQueueAttributes(map[string]schema.Attribute{
 			"name": schema.StringAttribute{
 				Optional: true, Validators: tfutil.NameOf("hold queue"),
@@ -61,34 +62,39 @@ func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 			},
 			"jitter_shards": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{int64validator.Between(1, 100)},
-				MarkdownDescription: "Split every tier into so many hold queues with staggered delays, so that messages that failed together do not return together (`redeliver` and `rabbitkit`). Not split by default.",
+				MarkdownDescription: "The number of hold queues per tier, with staggered delays, " +
+					"so that messages that failed together do not return together (`redeliver` and `rabbitkit`). Tiers are not split by default.",
 			},
 			"jitter_factor": schema.Float64Attribute{
 				Optional: true, Validators: []validator.Float64{float64validator.Between(0, 1)},
-				MarkdownDescription: "How far the delays of shards spread around the tier's delay: above 0 and below 1. Goes with `jitter_shards`.",
+				MarkdownDescription: "The factor by which the shards' delays vary around the tier's delay: above 0 and below 1. " +
+					"Use it with `jitter_shards`.",
 			},
 			"sequence_shards": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{int64validator.Between(1, rmqtopology.MaxSequenceShards)},
-				MarkdownDescription: "The topic's `sequence_shards`, where it has them (`shove`): every tier has a hold queue for each shard, from which messages go home to it. The Go library needs none of them; applications of the convention do.",
+				MarkdownDescription: "The topic's `sequence_shards`, if it has any (`shove`). Each tier then has one hold queue per shard. " +
+					"Applications that use shove need these queues; the Go library does not.",
 			},
 			"queues": schema.ListNestedAttribute{
 				Computed: true,
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-					"delay": schema.StringAttribute{Computed: true, MarkdownDescription: "How long the queue holds a message."},
+					"delay": schema.StringAttribute{Computed: true, MarkdownDescription: "The queue's delay."},
 					"name":  schema.StringAttribute{Computed: true, MarkdownDescription: "The queue's name."},
-					"shard": schema.Int64Attribute{Computed: true, MarkdownDescription: "The sub-queue's number where the tier is split, or the shard that it belongs to, else 0."},
+					"shard": schema.Int64Attribute{Computed: true, MarkdownDescription: "The queue's jitter shard or sequence shard number, " +
+						"or 0 if there are no shards."},
 				}},
-				MarkdownDescription: "The hold queues, to hand over to the topic's `hold_queues`.",
+				MarkdownDescription: "The hold queues. Pass them to the topic's `hold_queues`.",
 			},
 			"acknowledge_warnings": tfutil.WarningsAttribute(warningPolicy, warningDefaultType, warningRoute, warningLibraryArguments),
 			"allow_message_loss": schema.BoolAttribute{
-				Optional:            true,
-				MarkdownDescription: "Accept hold queues whose messages do not come home to the topic because of `ignore_arguments`: they are discarded after their delay. Defaults to `false`.",
+				Optional: true,
+				MarkdownDescription: "Allow hold queues whose messages do not return to the work queue because of `ignore_arguments`. " +
+					"Those messages are discarded after their delay. Defaults to `false`.",
 			},
 			"arguments": schema.MapAttribute{
 				Computed: true, ElementType: queueArgumentsType,
-				MarkdownDescription: "Every argument of every hold queue as canonical JSON, by queue and name. RabbitMQ cannot change a queue's arguments: " +
-					"a hold queue that differs is deleted, if it is empty, and made again. One that is missing on the broker is missing here.",
+				MarkdownDescription: "All arguments of each hold queue as canonical JSON, by queue and name. " +
+					"A hold queue that differs is recreated if it is empty. A queue that is missing on the broker is omitted.",
 			},
 			"policies": policiesAttribute("hold queue"),
 			"timeouts": ladderTimeouts(ctx),
@@ -98,7 +104,8 @@ func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 
 func ladderTimeouts(ctx context.Context) schema.Attribute {
 	return tfutil.TimeoutsAttribute(ctx, timeouts.Opts{
-		Update: true, UpdateDescription: "How long an update may take, which includes waiting out removed tiers. Defaults to the longest removed delay and ten minutes.",
+		Update: true, UpdateDescription: "The time limit for an update, including the wait for removed tiers to drain. " +
+			"Defaults to the longest removed delay plus ten minutes.",
 	})
 }
 
@@ -245,7 +252,7 @@ func (r *holdLadderResource) planTiers(ctx context.Context, plan *holdLadderMode
 	}
 	if len(differ) > 0 {
 		diags.AddAttributeWarning(path.Root("arguments"), fmt.Sprintf("Hold queues of topic %q differ from the configuration", plan.subject(&plan.partModel)),
-			"They will be deleted, if they are empty, and made again in place, because RabbitMQ cannot change a queue's arguments:\n"+strings.Join(differ, "\n"))
+			"RabbitMQ cannot change a queue's arguments, so apply recreates these queues if they are empty:\n"+strings.Join(differ, "\n"))
 	}
 	for name := range have {
 		if _, kept := planned[name]; !kept {
@@ -264,7 +271,7 @@ func (r *holdLadderResource) planTiers(ctx context.Context, plan *holdLadderMode
 			r.rt.refuseLoopGap(ctx, vhost, slices.Concat(replaced, removed), diags)
 		}
 		r.rt.warnOf(diags, vhost, r.rt.count(ctx, (*rabbitmqadmin.View).Depths, vhost, removed, diags),
-			"Their tiers are removed: apply waits until they are home, which takes up to the tier's delay, and then deletes the queue.")
+			"This plan removes their tiers. Apply waits up to the tier's delay for each queue to drain, then deletes it.")
 		r.rt.refuseUnprovable(ctx, vhost, removed, diags)
 	}
 	return argumentsMap(planned)

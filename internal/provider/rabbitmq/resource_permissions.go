@@ -67,7 +67,7 @@ func (m *permissionsModel) setPatterns(configure, write, read string) {
 
 func (*permissionsResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "The least permissions that a user needs for its topics in one vhost, computed from their manifests. " +
+		MarkdownDescription: "The minimum permissions that a user needs for its topics in one vhost, computed from their manifests. " +
 			"RabbitMQ keeps one set per user and vhost, so list all of the user's topics in one resource." + needsAdministrator,
 		Attributes: map[string]schema.Attribute{
 			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The import id: `VHOST/USER`, percent-encoded."},

@@ -140,13 +140,13 @@ func check(ctx context.Context, admin *rabbitmqadmin.Client, spec rmqtopology.Sp
 	broker, err := admin.Ping(ctx)
 	if err != nil {
 		if must {
-			AddBrokerError(diags, "Could not ask the broker what it can carry", err)
+			AddBrokerError(diags, "Could not read the broker's capabilities", err)
 		}
 		return !must
 	}
 	at, err := lacking(broker, spec)
 	if err != nil {
-		diags.AddAttributeError(at, "The broker cannot carry the topic", tfutil.Sentence(err))
+		diags.AddAttributeError(at, "The broker does not support the topic", tfutil.Sentence(err))
 	}
 	return err == nil
 }
@@ -228,9 +228,9 @@ func eachFailureQueue(manifest string, reached func(vhost string, route rmqtopol
 			return err
 		}
 		if !ok {
-			return fmt.Errorf("queue %q in vhost %q does not exist or is not bound to exchange %q with its name as the key, so that what topic %q sends there would be stranded. "+
-				"Take the name from the resource of the queue, whose topic is %q, so that it comes first; or bind another topic's queue with a redeliver_rabbitmq_binding. "+
-				"Topics with convention = \"custom\" can share a queue",
+			return fmt.Errorf("queue %q in vhost %q does not exist or is not bound to exchange %q with its name as the key, "+
+				"so messages from topic %q would not reach it. Take the name from the queue resource of topic %q, "+
+				"or bind another topic's queue with a redeliver_rabbitmq_binding. Topics with convention = \"custom\" can share a queue",
 				target.Name, m.VHost, target.Exchange, m.Topic, m.Topic)
 		}
 	}

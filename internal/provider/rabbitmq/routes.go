@@ -42,8 +42,8 @@ func (rt *Runtime) ensureExchange(ctx context.Context, admin *rabbitmqadmin.Clie
 // refuseOtherExchange refuses an exchange that has the name of one of the contract and is of another kind.
 func refuseOtherExchange(vhost string, e rmqtopology.Exchange, live rabbitmqadmin.LiveExchange) error {
 	if shown := mirrorExchange(live, e.Type); shown != e.Name {
-		return fmt.Errorf("exchange %q in vhost %q exists as %s and the topology needs a durable %s exchange, which RabbitMQ cannot turn it into; "+
-			"delete the exchange if nothing else uses it, or give the topic another name", e.Name, vhost, shown, e.Type)
+		return fmt.Errorf("exchange %q in vhost %q exists as %s, but the topology needs a durable %s exchange. RabbitMQ cannot change an exchange. "+
+			"Delete it if nothing else uses it, or rename the topic", e.Name, vhost, shown, e.Type)
 	}
 	return nil
 }

@@ -67,9 +67,10 @@ func NewRuntime(defaults *tfutil.Run) *Runtime {
 }
 
 var (
-	errNotConfigured = errors.New("no RabbitMQ is configured: set rabbitmq = { endpoints = [...], username, password } in the provider block, " +
+	errNotConfigured = errors.New("RabbitMQ is not configured: set rabbitmq = { endpoints = [...], username, password } in the provider block, " +
 		"or the environment variables REDELIVER_RABBITMQ_ENDPOINTS, REDELIVER_RABBITMQ_USERNAME and REDELIVER_RABBITMQ_PASSWORD")
-	errUnknown = errors.New("the provider's RabbitMQ configuration is not known yet: it comes from a resource that was not applied; apply that first (terraform apply -target=...)")
+	errUnknown = errors.New("the provider's RabbitMQ configuration is not known yet, because it depends on a resource that is not applied. " +
+		"Apply that resource first (terraform apply -target=...)")
 )
 
 // Admin returns the client for RabbitMQ's management API to who is about to write.
@@ -96,7 +97,8 @@ func (rt *Runtime) Reader(diags *diag.Diagnostics) (*rabbitmqadmin.View, bool) {
 	client, err := rt.client()
 	switch {
 	case errors.Is(err, errUnknown):
-		diags.AddWarning("Not compared with the broker", "The provider's RabbitMQ configuration is not known yet, so this plan trusts the state as it was last seen.")
+		diags.AddWarning("Not compared with the broker", "The provider's RabbitMQ configuration is not known yet, "+
+			"so this plan uses the state without refreshing it.")
 	case err != nil:
 		rt.refuseUnconfigured(diags)
 	case rt.RabbitMQ.unreachable != nil:

@@ -18,23 +18,25 @@ func configSchema() schema.Attribute {
 	}
 	return schema.SingleNestedAttribute{
 		Optional: true,
-		MarkdownDescription: "How to reach RabbitMQ. Every attribute can come from the environment instead; what the configuration says comes first. " +
-			"A configuration without RabbitMQ resources needs none of it.",
+		MarkdownDescription: "The RabbitMQ connection settings, needed only for RabbitMQ resources. Each attribute has an environment variable, " +
+			"and the configuration takes precedence.",
 		Attributes: map[string]schema.Attribute{
 			"endpoints": schema.ListAttribute{
 				Optional: true, ElementType: types.StringType,
-				MarkdownDescription: env("endpoints", "URLs of the management API, such as `https://rabbit.example.com:15671`; a path prefix is kept. "+
-					"Where several are given, the next one is used when one cannot be reached. In the environment they are separated by commas."),
+				MarkdownDescription: env("endpoints", "URLs of the management API, such as `https://rabbit.example.com:15671`, "+
+					"with a path prefix if there is one. The provider uses the next URL if one is unreachable; in the environment, "+
+					"separate them with commas."),
 			},
 			"amqp_endpoints": schema.ListAttribute{
 				Optional: true, ElementType: types.StringType,
-				MarkdownDescription: env("amqp_endpoints", "AMQP addresses of the same broker, such as `amqps://rabbit.example.com:5671`, without credentials. Optional: "+
-					"over AMQP a queue's depth is known exactly and at once before it is deleted. By default the provider tries the broker's AMQP listener on the host of `endpoints`, as the same user, and only with TLS where `endpoints` has it. "+
-					"Where that cannot be reached, new counts are waited for, 5 to 10 seconds in which the queue's bindings are away and what is published to its exchanges is not routed to it. A queue that is replaced stays away for another second, so that its consumers are told."),
+				MarkdownDescription: env("amqp_endpoints", "AMQP URLs of the same broker without credentials, "+
+					"such as `amqps://rabbit.example.com:5671`, for migrations, replay and exact message counts. For counts, "+
+					"the default is the AMQP listener on the host of `endpoints`; see [Troubleshooting](guides/troubleshooting#amqp-access)."),
 			},
 			"username": schema.StringAttribute{
-				Optional:            true,
-				MarkdownDescription: env("username", "The user, who needs the `management` tag and permissions in the vhost. Goes with `password`; `token` and `token_file` authenticate without either. If a token is set too, the user comes first in the configuration, and the token in the environment."),
+				Optional: true,
+				MarkdownDescription: env("username", "The user to log in as with `password`, "+
+					"who needs the `management` tag and permissions in the vhost. For token authentication, use `token` or `token_file` instead."),
 			},
 			"password": schema.StringAttribute{
 				Optional: true, Sensitive: true,
@@ -42,56 +44,58 @@ func configSchema() schema.Attribute {
 			},
 			"token": schema.StringAttribute{
 				Optional: true, Sensitive: true,
-				MarkdownDescription: env("token", "An OAuth 2 access token (a JWT) instead of `username` and `password`, for brokers with the plugin `rabbitmq_auth_backend_oauth2`: sent to the "+
-					"management API as a bearer token, and over AMQP in the password's place. A value that is written here stays the same for the whole run; a token that expires meanwhile belongs into `token_file`."),
+				MarkdownDescription: env("token", "An OAuth 2 access token (JWT) to use instead of `username` and `password`; "+
+					"the broker needs the plugin `rabbitmq_auth_backend_oauth2`. If the token can expire during a run, use `token_file`."),
 			},
 			"token_file": schema.StringAttribute{
-				Optional:            true,
-				MarkdownDescription: env("token_file", "A file with the access token, instead of `token`. It is read again for every request and connection, so that a token which is renewed in it (by an agent, or by the platform that runs Terraform) is used at once."),
+				Optional: true,
+				MarkdownDescription: env("token_file", "The path of a file with the access token, instead of `token`. "+
+					"The file is read for every request and connection, so a renewed token takes effect immediately."),
 			},
 			"auth_mechanism": schema.StringAttribute{
 				Optional: true, Validators: tfutil.OneOf(config.AuthMechanisms()),
-				MarkdownDescription: env("auth_mechanism", "What authenticates AMQP connections (`amqp_endpoints`): `PLAIN` (the default) is the user's password or the token; `EXTERNAL` is the client certificate, for brokers with the "+
-					"plugin `rabbitmq_auth_mechanism_ssl`. No version of RabbitMQ's management API authenticates by a certificate: it still takes `username` and `password` or a token. Without any, requests are sent "+
-					"without authentication, for a server in front of the API that knows the certificate and adds it."),
+				MarkdownDescription: env("auth_mechanism", "The SASL mechanism for AMQP: `PLAIN` (the default) uses the password or token, "+
+					"and `EXTERNAL` uses the client certificate and needs the plugin `rabbitmq_auth_mechanism_ssl`. "+
+					"The management API still needs a password or token, unless a proxy adds the authentication."),
 			},
 			"vhost": schema.StringAttribute{
 				Optional:            true,
-				MarkdownDescription: env("vhost", "The virtual host of resources that name none. Defaults to `/`."),
+				MarkdownDescription: env("vhost", "The default virtual host for resources. Defaults to `/`."),
 			},
 			"ca_cert": schema.StringAttribute{
 				Optional:            true,
-				MarkdownDescription: env("ca_cert", "Certificates, in PEM, of the authorities that may have signed the broker's certificate: the text, or a file's path. Defaults to the system's."),
+				MarkdownDescription: env("ca_cert", "The CA bundle, as PEM text or a file path. Defaults to the system's CA certificates."),
 			},
 			"client_cert": schema.StringAttribute{
 				Optional:            true,
-				MarkdownDescription: env("client_cert", "A client certificate in PEM: the text, or a file's path. Goes with `client_key`."),
+				MarkdownDescription: env("client_cert", "The client certificate, as PEM text or a file path. Requires `client_key`."),
 			},
 			"client_key": schema.StringAttribute{
 				Optional: true, Sensitive: true,
-				MarkdownDescription: env("client_key", "The client certificate's key in PEM: the text, or a file's path."),
+				MarkdownDescription: env("client_key", "The client certificate's private key, as PEM text or a file path."),
 			},
 			"insecure": schema.BoolAttribute{
 				Optional:            true,
-				MarkdownDescription: env("insecure", "Accept any certificate the broker shows. Defaults to `false`."),
+				MarkdownDescription: env("insecure", "Skip verification of the broker's TLS certificate. Defaults to `false`."),
 			},
 			"headers": schema.MapAttribute{
 				Optional: true, Sensitive: true, ElementType: types.StringType,
-				MarkdownDescription: env("headers", "HTTP headers sent with every request to the management API, such as those a proxy asks for. In the environment: a JSON object."),
+				MarkdownDescription: env("headers", "HTTP headers to send with every management API request, for example for a proxy. "+
+					"In the environment, use a JSON object."),
 			},
 			"http_proxy": schema.StringAttribute{
 				Optional: true, Sensitive: true,
-				MarkdownDescription: env("http_proxy", "The proxy, such as `http://proxy.example.com:3128`, that requests to the management API take, with credentials in it where it wants some. Defaults to what "+
-					"`HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` of the environment say. AMQP connections take no proxy."),
+				MarkdownDescription: env("http_proxy", "The proxy URL for management API requests, such as `http://proxy.example.com:3128`, "+
+					"with credentials if needed; AMQP does not use it. Defaults to `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`."),
 			},
 			"request_timeout": schema.StringAttribute{
 				Optional: true, Validators: tfutil.DurationText(),
-				MarkdownDescription: env("request_timeout", "How long one request may take. Defaults to `"+topology.FormatDuration(rabbitmqadmin.DefaultRequestTimeout)+"`."),
+				MarkdownDescription: env("request_timeout", "The time limit for one request. Defaults to `"+topology.FormatDuration(rabbitmqadmin.DefaultRequestTimeout)+"`."),
 			},
 			"max_retries": schema.Int64Attribute{
 				Optional: true,
-				MarkdownDescription: env("max_retries", fmt.Sprintf("How often a request is sent again after a connection error, a 429 or a 5xx answer, "+
-					"with growing pauses; `0` is never. Defaults to `%d`.", rabbitmqadmin.DefaultMaxRetries)),
+				MarkdownDescription: env("max_retries", fmt.Sprintf("The number of retries, with backoff, "+
+					"after a connection error or a 429 or 5xx response; `0` disables retries. Defaults to `%d`.", rabbitmqadmin.DefaultMaxRetries)),
 			},
 		},
 	}

@@ -26,21 +26,23 @@ func settingsViaAttributes(object string) map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"settings_via": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: tfutil.OneOf(rmqtopology.SettingsVias()),
-			MarkdownDescription: "What carries the settings of " + object + " that RabbitMQ lets a policy set (message TTL, dead-letter exchange, key and strategy, length limits, overflow, delivery limit, expiry, consumer timeout, delayed retry): " +
-				"`arguments` of the queue, which nobody can change, so that another value replaces the queue; or a `policy` for each queue that matches it alone, so that another value is an update in place, with whatever is in the queue. " +
-				"A policy takes the user tag `policymaker`, and with every write of one RabbitMQ compares all queues of the vhost with all of its policies (about 0.3 s with 100 of them): use it for some tens of queues in a vhost. " +
-				"Defaults to `arguments`, to `policy` for a topic with the strategy `broker_delayed`, and for what exists to what it has. Changing it replaces the resource (with `on_argument_change = \"migrate\"`, where it has that: in place).",
+			MarkdownDescription: "Where to store the settings of " + object + " that a policy can set: in `arguments`, which are immutable, " +
+				"or in a `policy` per queue, which is updated in place and needs the user tag `policymaker`. Defaults to `arguments`, " +
+				"to `policy` with the strategy `broker_delayed`, and to the current value for an existing queue. " +
+				"Changing it replaces or migrates the queue; see [Changing arguments on a live queue](../guides/changing_arguments).",
 		},
 		"merge_policy": schema.BoolAttribute{
 			Optional: true,
-			MarkdownDescription: "With `settings_via = \"policy\"`: only one policy applies to a queue, so that another one which matches " + object + " too is refused. `true` has the queue's own policy copy its keys and take a higher priority instead; " +
-				"what the contract sets stays as it is. Where the other policy changes, the plan shows it. Defaults to `false`.",
+			MarkdownDescription: "With `settings_via = \"policy\"`, copy the keys of another policy that matches " + object + " into the queue's own, " +
+				"higher-priority policy; keys that the provider computes are kept. Without it such a match is an error, " +
+				"because RabbitMQ applies only one policy to a queue. Defaults to `false`.",
 		},
 	}
 }
 
-const policyDescription = "as canonical JSON, by key: `name`, `pattern`, `apply-to`, `priority` and every setting under its own name, such as `message-ttl`. " +
-	"It is what the broker has and in a plan what the configuration computes; a difference is repaired in place. With `merge_policy` it is known after apply where anything of the resource is to be written: what the other policy sets is copied then. Null with `settings_via = \"arguments\"`."
+const policyDescription = "as canonical JSON, by key: `name`, `pattern`, `apply-to`, `priority` and each setting, such as `message-ttl`. " +
+	"Drift is corrected in place; with `merge_policy`, the value is known only after an apply that changes the resource. " +
+	"Null with `settings_via = \"arguments\"`."
 
 func policyAttribute(of string) schema.Attribute {
 	return schema.MapAttribute{
@@ -123,7 +125,7 @@ func (rt *Runtime) withPolicies(ctx context.Context, m *partModel, acknowledged 
 	}
 	if len(texts) > 0 && !slices.Contains(acknowledged, warningPolicy) {
 		diags.AddAttributeWarning(path.Root("merge_policy"), "A merged policy contradicts the configuration",
-			fmt.Sprintf("In vhost %q not everything of it is copied:\n%s\nIf that is meant, say so with acknowledge_warnings = [%q].", vhost, strings.Join(texts, "\n"), warningPolicy))
+			fmt.Sprintf("In vhost %q some keys of the other policy are not copied:\n%s\nIf this is intended, set acknowledge_warnings = [%q].", vhost, strings.Join(texts, "\n"), warningPolicy))
 	}
 	return objects, nil
 }
@@ -169,12 +171,12 @@ func (rt *Runtime) planPolicies(ctx context.Context, m *partModel, queues []rmqt
 		}
 	}
 	if len(texts) > 0 {
-		fate := "It is changed in place, with whatever is in its queue."
+		fate := "Apply updates it in place and keeps the queue's messages."
 		switch {
 		case !m.viaPolicy():
-			fate = "It is a leftover, since the queue's settings are in its arguments, and is deleted."
+			fate = "Apply deletes it, because the queue's settings are in its arguments."
 		case delays:
-			fate += " Messages that are there keep the delay they came with, and those that come after them leave no earlier than they do."
+			fate += " Existing messages keep their old delay, and newer messages wait behind them."
 		}
 		diags.AddAttributeWarning(path.Root("settings_via"), fmt.Sprintf("Policy %q differs from the configuration", differ), fate+"\n"+strings.Join(texts, "\n"))
 	}
@@ -201,22 +203,23 @@ func (rt *Runtime) refuseDropped(ctx context.Context, m *partModel, q rmqtopolog
 		return []rabbitmqadmin.Depth{depth}, err
 	}
 	loss, err := droppedByPolicy(ctx, view, count, m.VHost.ValueString(), q)
-	summary, detail := fmt.Sprintf("Queue %q has no room for its messages", q.Name), fmt.Sprintf("In vhost %q %s. ", m.VHost.ValueString(), loss)
+	summary, detail := fmt.Sprintf("Queue %q would exceed its length limit", q.Name), fmt.Sprintf("In vhost %q %s. ", m.VHost.ValueString(), loss)
 	switch {
 	case err != nil:
 		rt.sayUnchecked(diags, err)
 	case loss == "":
 	case m.DeleteNonEmpty.ValueBool():
-		diags.AddWarning(summary, detail+"delete_non_empty is true: they will be lost.")
+		diags.AddWarning(summary, detail+"delete_non_empty is true, so the messages will be lost.")
 	case !depth.Known:
-		diags.AddWarning(summary, detail+"Apply refuses if that is so. "+makeRoom+".")
+		diags.AddWarning(summary, detail+"Apply fails if messages would be dropped. "+makeRoom+".")
 	default:
 		diags.AddError(summary, detail+makeRoom+".")
 	}
 }
 
-var errNoPolicymaker = errors.New("the provider's user lacks the tag \"policymaker\" (or \"administrator\"), with which RabbitMQ lets policies be written; nothing was changed: " +
-	"add it to the tags that the user has (rabbitmqctl set_user_tags NAME management policymaker), or use settings_via = \"arguments\"")
+var errNoPolicymaker = errors.New("the provider's user lacks the tag \"policymaker\" (or \"administrator\"), which is needed to write policies. " +
+	"Nothing was changed. Add the tag to the user's existing tags (rabbitmqctl set_user_tags NAME management policymaker), " +
+	"or use settings_via = \"arguments\"")
 
 // policyOf is how the policy of a resource's only queue shows.
 func (m *partModel) policyOf(shown map[string]map[string]string, queue string) types.Map {
@@ -274,8 +277,9 @@ func ownPolicies(policies []rmqtopology.Policy, queues []string) map[string]map[
 func warnOfLeftPolicies(diags *diag.Diagnostics, vhost string, policies map[string]map[string]string) {
 	for _, queue := range slices.Sorted(maps.Keys(policies)) {
 		name := rmqtopology.OwnPolicyName(queue)
-		diags.AddWarning(fmt.Sprintf("Policy %q is left of a queue that is gone", name),
-			fmt.Sprintf("Queue %q in vhost %q is gone and its policy is not. Whatever is created under that name has its settings: apply takes it over where the configuration has the queue; otherwise delete it.", queue, vhost))
+		diags.AddWarning(fmt.Sprintf("Policy %q belongs to a deleted queue", name),
+			fmt.Sprintf("Queue %q in vhost %q no longer exists, but its policy does and would apply to a new queue of that name. "+
+				"If the configuration has the queue, apply adopts the policy. Otherwise delete the policy.", queue, vhost))
 	}
 }
 
@@ -335,16 +339,16 @@ func applies(q rmqtopology.Queue, policies []rmqtopology.Policy, other rmqtopolo
 }
 
 func besideError(q rmqtopology.Queue, other rmqtopology.Policy, vhost string) error {
-	what := "the queue's own would displace what that one sets"
+	what := "the queue's own policy would override the other"
 	if other.Priority >= q.Policy.Priority {
-		what = "that one would displace the queue's own, and with it the queue's settings"
+		what = "the other policy would override the queue's own settings"
 	}
 	matches := "matches"
 	if other.MayMatch(q) {
-		matches = "has a pattern that cannot be read here and may match"
+		matches = "has a pattern that cannot be evaluated and may match"
 	}
-	return fmt.Errorf("%s (pattern %q, priority %d, which sets %s) %s queue %q in vhost %q too. RabbitMQ applies only one policy to a queue, and %s: "+
-		"have its pattern not match the queue, or set merge_policy = true, with which the queue's own policy copies it, or settings_via = %q",
+	return fmt.Errorf("%s (pattern %q, priority %d, which sets %s) %s queue %q in vhost %q too. RabbitMQ applies only one policy to a queue, so %s. "+
+		"Exclude the queue from that pattern, set merge_policy = true to copy its keys, or set settings_via = %q",
 		other, other.Pattern, other.Priority, strings.Join(slices.Sorted(maps.Keys(other.Definition)), ", "), matches, q.Name, vhost, what, rmqtopology.ViaArguments)
 }
 
@@ -367,8 +371,8 @@ func (p planned) checkOthers(ctx context.Context, _ *Runtime, view *rabbitmqadmi
 			return nil
 		}
 		if others := q.Others(policies, live.Policy); q.Policy != nil && len(others) > 0 && !slices.Contains(p.acknowledged, warningPolicy) {
-			diags.AddAttributeWarning(path.Root("settings_via"), "Another policy is displaced",
-				fmt.Sprintf("%s The queue's own is there and comes before it. If that is meant, say so with acknowledge_warnings = [%q].", tfutil.Sentence(besideError(q, others[0], p.vhost)), warningPolicy))
+			diags.AddAttributeWarning(path.Root("settings_via"), "Another policy is overridden",
+				fmt.Sprintf("%s The queue's own policy already exists and takes precedence. If this is intended, set acknowledge_warnings = [%q].", tfutil.Sentence(besideError(q, others[0], p.vhost)), warningPolicy))
 			return nil
 		}
 	}

@@ -48,8 +48,9 @@ func (rt *Runtime) refuseLoopGap(ctx context.Context, vhost string, queues []str
 			rt.sayUnchecked(diags, err)
 		} else if len(by) > 0 {
 			diags.AddError(fmt.Sprintf("Hold queue %q is in use", queue),
-				fmt.Sprintf("This plan deletes or recreates the queue in vhost %q, and these queues dead-letter to it: %s. What they reject meanwhile would be lost. "+
-					"Add a second hold queue, route them to it, and then remove this one. To accept the loss, set delete_non_empty = true.", vhost, quoted(by)))
+				fmt.Sprintf("This plan deletes or recreates the queue in vhost %q, and these queues dead-letter to it: %s. "+
+					"Messages that they reject meanwhile would be lost. Add a second hold queue, route them to it, and then remove this one. "+
+					"To accept the loss, set delete_non_empty = true.", vhost, quoted(by)))
 		}
 	}
 }
@@ -84,10 +85,11 @@ func (rt *Runtime) planSourcesOf(ctx context.Context, topic *topicModel, fate st
 	if fate == destroysThem {
 		rt.pointedAt(vhost, name, diags)
 	}
-	summary := fmt.Sprintf("Queue %q is still pointed at", name)
-	detail := fmt.Sprintf("In vhost %q this plan %s queue %q, and these queues dead-letter to it: %s. What they dead-letter while it is gone is lost. ", vhost, fate, name, quoted(sources))
+	summary := fmt.Sprintf("Queue %q is still a dead-letter target", name)
+	detail := fmt.Sprintf("In vhost %q this plan %s queue %q, and these queues dead-letter to it: %s. "+
+		"Their dead letters are lost while it does not exist. ", vhost, fate, name, quoted(sources))
 	if holding := rt.count(ctx, (*rabbitmqadmin.View).Held, vhost, sources, diags); slices.ContainsFunc(holding, func(d rabbitmqadmin.Depth) bool { return d.Known }) {
-		diags.AddError(summary, fmt.Sprintf("%sNow %s. Drain them first, or set delete_non_empty = true.", detail, listDepths(holding)))
+		diags.AddError(summary, fmt.Sprintf("%sCurrently %s. Drain them first, or set delete_non_empty = true.", detail, listDepths(holding)))
 	} else {
 		diags.AddWarning(summary, detail+"Apply refuses unless they are empty.")
 	}

@@ -356,10 +356,12 @@ func (m *topicModel) policy(ctx context.Context, holdDelays []time.Duration, dia
 		into *time.Duration
 		zero string // what a duration of 0s would be
 	}{
-		{"hold_from", r.HoldFrom, &policy.HoldFrom, fmt.Sprintf(": leave it out for the default; always and never are the strategies %q and %q", topology.Republish, topology.InPlace)},
-		{"give_up_after", r.GiveUpAfter, &policy.GiveUpAfter, ", which would never retry: use retry.max_retries = 0 for that, or leave it out to never give up by age"},
-		{"delay_min", r.DelayMin, &policy.DelayMin, ", by which no broker delays: use a positive duration"},
-		{"delay_max", r.DelayMax, &policy.DelayMax, ", by which no broker delays: use retry.delay_min or more"},
+		{"hold_from", r.HoldFrom, &policy.HoldFrom, fmt.Sprintf(": omit it for the default. To always or never use hold queues, "+
+			"use the strategy %q or %q", topology.Republish, topology.InPlace)},
+		{"give_up_after", r.GiveUpAfter, &policy.GiveUpAfter, ", which would never retry: set retry.max_retries = 0 for that, " +
+			"or omit it for no age limit"},
+		{"delay_min", r.DelayMin, &policy.DelayMin, ", which disables the delay: use a positive duration"},
+		{"delay_max", r.DelayMax, &policy.DelayMax, ", which disables the delay: use retry.delay_min or more"},
 	} {
 		if d.text.IsNull() {
 			continue

@@ -25,7 +25,7 @@ func (m *topicModel) refuseDelaysTwice(diags *diag.Diagnostics) {
 	}
 	if delays := m.Retry.Attributes()["delays"]; !delays.IsNull() && !m.delaysOf().Equal(delays) {
 		diags.AddAttributeError(path.Root("retry").AtName("delays"), "Delays are given twice",
-			"The topic has hold_queues, and their delays are the topic's: leave retry.delays out, or hold_queues.")
+			"The topic takes its delays from hold_queues. Remove either retry.delays or hold_queues.")
 	}
 }
 
@@ -254,23 +254,25 @@ func (m *topicModel) warn(ctx context.Context, spec rmqtopology.Spec, diags *dia
 	warnOfMissingTiers(spec, acknowledged, diags)
 	if spec.ParkedQueue != "" && m.Park.ValueString() == string(topology.ParkReject) && !slices.Contains(acknowledged, warningUnusedParkedQueue) {
 		diags.AddAttributeWarning(path.Root("parked_queue"), "Nothing is parked",
-			fmt.Sprintf("Topic %q has the parked queue %q, and under park = %q a consumer dead-letters what it cannot read. Set park = %q, which takes write permission on the route to it, "+
-				"or leave parked_queue out. If other applications publish to it, say so with acknowledge_warnings = [%q].",
+			fmt.Sprintf("Topic %q has the parked queue %q, but with park = %q consumers dead-letter unreadable messages. Set park = %q, "+
+				"which needs write permission, or remove parked_queue. If other applications publish to the queue, set acknowledge_warnings = [%q].",
 				spec.Topic, spec.ParkedQueue, topology.ParkReject, topology.ParkPublish, warningUnusedParkedQueue))
 	}
 	if holdFrom := cmp.Or(spec.Retry.HoldFrom, topology.DefaultHoldFrom); spec.Retry.Strategy == topology.Hybrid && len(spec.Retry.Delays) > 0 &&
 		slices.Max(spec.Retry.Delays) < holdFrom && !slices.Contains(acknowledged, warningUnusedHoldQueues) {
 		diags.AddAttributeWarning(path.Root("retry").AtName("hold_from"), "No retry waits in a hold queue",
-			fmt.Sprintf("Topic %q has the strategy %q and hold_from %s, and the longest of its delays is %s: every retry waits in the consumer, as under %q. Lower hold_from to the shortest delay "+
-				"that is to wait in a hold queue. If the hold queues are for longer delays that handlers ask for, say so with acknowledge_warnings = [%q].",
+			fmt.Sprintf("Topic %q has the strategy %q and hold_from %s, but its longest delay is %s. Every retry therefore waits in the consumer, as with %q. "+
+				"Lower retry.hold_from to the shortest delay that should use a hold queue. "+
+				"If the hold queues are for longer delays that handlers request, set acknowledge_warnings = [%q].",
 				spec.Topic, topology.Hybrid, topology.FormatDuration(holdFrom), topology.FormatDuration(slices.Max(spec.Retry.Delays)), topology.InPlace, warningUnusedHoldQueues))
 	}
 	if m.QueueType.ValueString() == string(rmqtopology.Classic) && spec.Retry.MaxRetries > 0 && !slices.Contains(acknowledged, warningClassicInPlace) &&
 		(spec.Retry.Strategy == "" || spec.Retry.Strategy == topology.InPlace) {
 		diags.AddAttributeWarning(path.Root("retry").AtName("strategy"), "Retries in place on a classic queue",
-			fmt.Sprintf("Topic %q waits its retries in the consumer, and its work queue is a classic queue, which counts no deliveries: how often a message was retried is known as long as its delivery lasts. "+
-				"When the consumer or its connection goes, the message starts again with all of its %d retries, and one that kills its consumer comes back for ever. "+
-				"Use the strategy %q with hold queues, whose copies carry the count, or a convention with quorum queues. If it is accepted, say so with acknowledge_warnings = [%q].",
+			fmt.Sprintf("Topic %q retries in the consumer, but its classic work queue does not count deliveries. "+
+				"If the consumer or its connection fails, a message gets all %d retries again, "+
+				"so one that crashes its consumer is redelivered forever. Use the strategy %q with hold queues, or a convention with quorum queues. "+
+				"To accept this, set acknowledge_warnings = [%q].",
 				spec.Topic, spec.Retry.MaxRetries, topology.Republish, warningClassicInPlace))
 	}
 	if slices.Contains(acknowledged, tfutil.WarningForeignFailureQueue) {
@@ -281,8 +283,8 @@ func (m *topicModel) warn(ctx context.Context, spec rmqtopology.Spec, diags *dia
 	} {
 		if other := spec.ForeignFailureQueue(end.name); other != "" {
 			diags.AddAttributeWarning(path.Root(end.attribute), "The queue looks like another topic's",
-				fmt.Sprintf("Topic %q sets its messages aside in %q, which looks like topic %q's. If that is meant, say so with acknowledge_warnings = [%q]. "+
-					"The queue must then also be reachable through this topic's own route.", spec.Topic, end.name, other, tfutil.WarningForeignFailureQueue))
+				fmt.Sprintf("Topic %q sends failed messages to %q, which appears to belong to topic %q. If this is intended, "+
+					"set acknowledge_warnings = [%q]. This topic's own route must also reach the queue.", spec.Topic, end.name, other, tfutil.WarningForeignFailureQueue))
 		}
 	}
 }

@@ -21,8 +21,8 @@ import (
 
 func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A topic: one logical stream of one message type. On the broker it is the work queue that applications consume, with the dead-letter route, " +
-			"the delivery limit and the bindings that belong to it. Its `manifest` is what a consumer binds to.",
+		MarkdownDescription: "A topic: one logical stream of one message type. It manages the work queue that applications consume, " +
+			"with its dead-letter route, delivery limit and bindings. Consumers read their configuration from its `manifest`.",
 		Attributes: partAttributes("the work queue", "VHOST/TOPIC?convention=...&consumer_group=...", map[string]schema.Attribute{
 			"name": schema.StringAttribute{
 				Required: true, Validators: tfutil.NameOf("topic"),
@@ -30,24 +30,28 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			},
 			"queue_type": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.OneOf([]topology.QueueType{rmqtopology.Quorum, rmqtopology.Classic}),
-				MarkdownDescription: "The work queue's type: `quorum` or `classic`. Defaults to the convention's, and to `classic` under `custom`; `acemq` and `rabbitkit` leave a choice too. Changing it replaces the queue (with `on_argument_change = \"migrate\"`: in place).",
+				MarkdownDescription: "The work queue's type, `quorum` or `classic`, which you can choose under `custom`, `acemq` and `rabbitkit`. " +
+					"Defaults to the convention's type, and to `classic` under `custom`. Changing it replaces the queue, " +
+					"unless `on_argument_change = \"migrate\"`.",
 			},
 			"dead_letter_queue": schema.StringAttribute{
 				Optional: true, Validators: tfutil.NameOf("dead-letter queue"),
-				MarkdownDescription: "The name of the queue for messages that failed for good: the `name` of a `redeliver_rabbitmq_dead_letter_queue`. " +
-					"A topic without one is refused unless `allow_message_loss` is true. Changing it replaces the queue; in place with `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`.",
+				MarkdownDescription: "The queue for messages that failed permanently: the `name` of a `redeliver_rabbitmq_dead_letter_queue`. " +
+					"Required unless `allow_message_loss` is true. Changing it replaces the work queue, " +
+					"unless `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`.",
 			},
 			"parked_queue": schema.StringAttribute{
 				Optional: true, Validators: tfutil.NameOf("parked queue"),
-				MarkdownDescription: "The name of the queue for messages that nobody could read: the `name` of a `redeliver_rabbitmq_parked_queue`.",
+				MarkdownDescription: "The queue for messages that consumers cannot read: the `name` of a `redeliver_rabbitmq_parked_queue`.",
 			},
 			"hold_queues": schema.ListNestedAttribute{
 				Optional: true, Validators: []validator.List{listvalidator.SizeAtLeast(1)},
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					// The plan requires these two. The framework would refuse an element that is not known yet, such as ladder.queues[0].
-					"delay": schema.StringAttribute{Optional: true, Validators: tfutil.DurationText(), MarkdownDescription: "How long the queue holds a message. Required."},
+					"delay": schema.StringAttribute{Optional: true, Validators: tfutil.DurationText(), MarkdownDescription: "The queue's delay. Required."},
 					"name":  schema.StringAttribute{Optional: true, MarkdownDescription: "The queue's name. Required."},
-					"shard": schema.Int64Attribute{Optional: true, MarkdownDescription: "The sub-queue's number where the tier is split, or the shard that it belongs to. Defaults to 0."},
+					"shard": schema.Int64Attribute{Optional: true, MarkdownDescription: "The queue's jitter shard or sequence shard number. " +
+						"Defaults to 0."},
 					"exchange": schema.StringAttribute{
 						Optional: true, MarkdownDescription: "Under `custom`, the exchange that consumers publish retries to. Defaults to the default exchange.",
 					},
@@ -59,60 +63,72 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			},
 			"retry": schema.SingleNestedAttribute{
 				Optional: true, Computed: true,
-				MarkdownDescription: "The retry policy. It is carried out by consumers: changing it changes the manifest, and the queue only where its delivery limit follows from `max_retries` or the broker delays what is retried.",
+				MarkdownDescription: "The retry policy that consumers apply. Changing it changes the manifest. " +
+					"The queue changes only if its delivery limit is derived from `max_retries`, or with the strategy `broker_delayed`.",
 				Attributes: map[string]schema.Attribute{
 					"strategy": schema.StringAttribute{
 						Optional: true, Computed: true, Validators: tfutil.OneOf(topology.Strategies()),
-						MarkdownDescription: "Where a retry waits: `in_place` (in the consumer; the default), `broker_delayed` (in the work queue itself, which RabbitMQ " + rmqtopology.BrokerDelayedSince + " and later can delay), " +
-							"`republish` (in a hold queue) or `hybrid` (in place below `hold_from`, in a hold queue at or above). The first two need read permission only, the others publish a copy. " +
-							"Under `custom`, `dead_letter_loop` rejects the message into the one hold queue that the work queue dead-letters to, and counts retries from `x-death`. " +
-							"Changing to or from `broker_delayed` replaces the queue; in place with `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`.",
+						MarkdownDescription: "Where a retry waits: `in_place` (in the consumer; the default), `broker_delayed` (in the work queue; RabbitMQ " + rmqtopology.BrokerDelayedSince + " or later), " +
+							"`republish` (in a hold queue), `hybrid` (in a hold queue from `hold_from`, otherwise in place) or, under `custom`, " +
+							"`dead_letter_loop` (rejected into one hold queue). Changing to or from `broker_delayed` replaces the queue, " +
+							"unless `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`. " +
+							"See [Retry strategies](../guides/strategies) for the permissions and limits of each.",
 					},
 					"max_retries": schema.Int64Attribute{
 						Optional: true, Computed: true, Validators: []validator.Int64{int64validator.AtLeast(0)},
-						MarkdownDescription: fmt.Sprintf("How many retries are honoured: a message that always fails is handed to a handler once more than that, then dead-lettered. Defaults to `%d`. "+
-							"On a classic queue and in a sequenced topic all retries of a message that wait in the consumer live in one delivery: together they have to fit into three quarters of the consumer timeout.", topology.DefaultMaxRetries),
+						MarkdownDescription: fmt.Sprintf("The number of retries after the first attempt, before a message is dead-lettered. "+
+							"Defaults to `%d`. On a classic queue or a sequenced topic, "+
+							"all in-place retries of a message must together fit into three quarters of the consumer timeout.", topology.DefaultMaxRetries),
 					},
 					"delays": schema.ListAttribute{
 						Optional: true, Computed: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(tfutil.Duration)},
-						MarkdownDescription: "The delays, shortest first; the last one repeats. With `hold_queues` they come from there, and setting both is an error.",
+						MarkdownDescription: "The delays, shortest first; the last one repeats. Conflicts with `hold_queues`, " +
+							"which supplies the delays.",
 					},
 					"delay_min": schema.StringAttribute{
 						Optional: true, Validators: tfutil.DurationText(),
-						MarkdownDescription: "What `broker_delayed` has instead of `delays`: a message waits `delay_min` times its retries, at most `delay_max`. Changing it replaces the queue; in place with `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`.",
+						MarkdownDescription: "The delay step for `broker_delayed`, instead of `delays`: " +
+							"a message waits `delay_min` times its retry count, up to `delay_max`. Changing it replaces the queue, " +
+							"unless `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`.",
 					},
 					"delay_max": schema.StringAttribute{
 						Optional: true, Validators: tfutil.DurationText(),
-						MarkdownDescription: "The longest wait under `broker_delayed`. Changing it replaces the queue; in place with `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`.",
+						MarkdownDescription: "The longest delay for `broker_delayed`. Changing it replaces the queue, " +
+							"unless `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`.",
 					},
 					"last_delay_repeats": schema.BoolAttribute{
-						Optional:            true,
-						MarkdownDescription: "Allow fewer delays than retries where each attempt has a hold queue of its own (`rabbitkit`). Go consumers then reuse the last hold queue. RabbitKit itself does not, so the plan warns: repeat the delay in the ladder to create its queues. Defaults to `false`.",
+						Optional: true,
+						MarkdownDescription: "Under `rabbitkit`, allow fewer delays than retries; Go consumers then reuse the last hold queue. " +
+							"RabbitKit itself does not, so the plan warns unless you repeat the delay in the ladder. Defaults to `false`.",
 					},
 					"hold_from": schema.StringAttribute{
 						Optional: true, Computed: true, Validators: tfutil.DurationText(),
-						MarkdownDescription: "The shortest delay that the `hybrid` strategy waits in a hold queue. Defaults to `" + topology.FormatDuration(topology.DefaultHoldFrom) + "`.",
+						MarkdownDescription: "The shortest delay for which the `hybrid` strategy uses a hold queue. Defaults to `" + topology.FormatDuration(topology.DefaultHoldFrom) + "`.",
 					},
 					"give_up_after": schema.StringAttribute{
 						Optional: true, Validators: tfutil.DurationText(),
-						MarkdownDescription: "The age at which a message is retried no more, whatever retries are left. A message of unknown age is young. Never by default.",
+						MarkdownDescription: "The age after which a message is no longer retried, even if it has retries left. " +
+							"It does not apply to a message of unknown age. No limit by default.",
 					},
 					"jitter": schema.Float64Attribute{
 						Optional: true, Computed: true, Validators: []validator.Float64{float64validator.Between(0, 1)},
-						MarkdownDescription: fmt.Sprintf("The factor by which waits in the consumer vary both ways, from 0 to below 1. Defaults to `%v`.", topology.DefaultJitter),
+						MarkdownDescription: fmt.Sprintf("The factor by which in-place delays vary up or down, from 0 to below 1. Defaults to `%v`.", topology.DefaultJitter),
 					},
 				},
 			},
 			"sequenced": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "Keep messages of one key in order, also while they are retried: the work queue gets `x-single-active-consumer`, and only the strategy `in_place` is allowed. Which key a message has is the consumer's to say. " +
-					"Under `acemq` and `rabbitkit` an application that declares the queue itself has to declare the argument too; `queuey` cannot. Defaults to `false`. Changing it replaces the queue.",
+				MarkdownDescription: "Keep messages with the same key in order, even during retries; " +
+					"this sets `x-single-active-consumer` and requires the strategy `in_place`. `queuey` does not support it, " +
+					"and under `acemq` and `rabbitkit` an application that declares the queue must declare that argument too. Defaults to `false`; " +
+					"changing it replaces the queue.",
 			},
 			"sequence_shards": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{int64validator.Between(1, rmqtopology.MaxSequenceShards)},
-				MarkdownDescription: "How many queues a sequenced topic is spread over under `shove`, which needs it: `orders-seq-0` and so on, bound to the exchange `orders-seq-hash`, which picks one by the hash of the routing key. " +
-					"There is no queue of the topic's own name then. What applications declare has as many (`routing_shards`, 8 unless they say otherwise). " +
-					"Needs RabbitMQ's plugin `" + rmqtopology.ConsistentHashPlugin + "`. Changing it replaces the queues, since keys would move from one to another.",
+				MarkdownDescription: "The number of shards of a sequenced topic, required under `shove`, " +
+					"where it must match the applications' `routing_shards` (8 by default). The queues `orders-seq-0` and so on replace `orders`, " +
+					"and the exchange `orders-seq-hash` picks one by routing key, which needs the plugin `" + rmqtopology.ConsistentHashPlugin + "`. " +
+					"Changing it replaces the queues.",
 			},
 			"dead_letter_via": schema.StringAttribute{
 				Optional: true, Validators: tfutil.OneOf([]rmqtopology.DeadLetterVia{rmqtopology.ViaReject, rmqtopology.ViaPublish}),
@@ -122,16 +138,20 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			},
 			"park": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.OneOf([]topology.ParkMode{topology.ParkReject, topology.ParkPublish}),
-				MarkdownDescription: "How a consumer that settles in place parks a message: `reject` (dead-letter it, which needs no write permission; the default) or `publish` (publish it to the parked queue). Consumers that `republish` publish where there is a parked queue.",
+				MarkdownDescription: "How a consumer that retries in place parks a message: " +
+					"`reject` (the default) dead-letters it and needs no write permission, and `publish` publishes it to the parked queue. " +
+					"With the strategy `republish`, consumers always publish if there is a parked queue.",
 			},
 			"delivery_limit": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{int64validator.AtLeast(1)},
-				MarkdownDescription: "The work queue's `x-delivery-limit`, a backstop against crash loops and not the retry budget. Under the `redeliver` convention it defaults to the smallest of 50, 100, 200, 500 and 1000 " +
-					"that is at least `max_retries` + 10. Changing it replaces the queue; in place with `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`.",
+				MarkdownDescription: "The work queue's `x-delivery-limit`, which stops crash loops and is not the retry limit. " +
+					"Under the `redeliver` convention it defaults to the smallest of 50, 100, 200, 500 and 1000 that is at least `max_retries` + 10. " +
+					"Changing it replaces the queue, unless `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`.",
 			},
 			"max_priority": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{int64validator.Between(0, 255)},
-				MarkdownDescription: "The work queue's `x-max-priority`, on a classic queue. Defaults to 10 under `queuey` and to none elsewhere; `0` is none. Changing it replaces the queue (with `on_argument_change = \"migrate\"`: in place).",
+				MarkdownDescription: "The `x-max-priority` of a classic work queue; `0` disables priorities. Defaults to 10 under `queuey`, " +
+					"and to none otherwise. Changing it replaces the queue, unless `on_argument_change = \"migrate\"`.",
 			},
 			"allow_message_loss": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
@@ -139,27 +159,31 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			},
 			"bindings": schema.SetNestedAttribute{
 				Optional: true, NestedObject: bindingAttributes(false),
-				MarkdownDescription: "Where the topic's messages come from. Not authoritative: bindings made elsewhere stay. Bindings with arguments are `redeliver_rabbitmq_binding` resources. " +
-					"With `sequence_shards` they lead to the exchange that spreads messages over the shards, and a message's routing key is its key.",
+				MarkdownDescription: "The bindings that route messages to the topic; bindings created elsewhere are kept. " +
+					"For a binding with arguments, use `redeliver_rabbitmq_binding`. With `sequence_shards`, the destination is the hash exchange, " +
+					"and the routing key is the ordering key.",
 			},
 			"acknowledge_warnings": tfutil.WarningsAttribute(tfutil.WarningForeignFailureQueue, warningUnusedParkedQueue, warningUnusedHoldQueues, warningClassicInPlace, warningPolicy, warningDefaultType, warningCycle, warningRoute, warningLibraryArguments, warningMissingHoldQueues),
 			"arguments":            argumentsAttribute("the work queue"),
 			"shard_arguments": schema.MapAttribute{
 				Computed: true, ElementType: queueArgumentsType,
-				MarkdownDescription: "With `sequence_shards`, what `arguments` is without: every argument of every shard, by queue and name. A shard that is missing on the broker is missing here, and made again in place.",
+				MarkdownDescription: "With `sequence_shards`, the arguments of each shard, by queue and name. " +
+					"A shard that is missing on the broker is omitted, and the next apply recreates it.",
 			},
 			"policy": policyAttribute("the work queue"),
 			"shard_policies": schema.MapAttribute{
 				Computed: true, ElementType: queueArgumentsType,
-				MarkdownDescription: "With `sequence_shards`, what `policy` is without, by queue.",
+				MarkdownDescription: "With `sequence_shards`, the policy of each shard, by queue.",
 			},
 			"home_bindings": schema.SetNestedAttribute{
 				Computed: true, NestedObject: bindingAttributes(true),
-				MarkdownDescription: "The bindings that the convention itself needs, such as the one that leads expired messages home under `acemq`, or that of every shard under `shove`. One that is missing on the broker shows as drift.",
+				MarkdownDescription: "The bindings that the convention needs, such as the return route for expired messages under `acemq`, " +
+					"or the shard bindings under `shove`. A missing binding shows as drift.",
 			},
 			"manifest": schema.StringAttribute{
-				Computed:            true,
-				MarkdownDescription: "The manifest that a consumer binds to, as JSON: known at plan time, computed from the configuration, without secrets. Hand it to applications as a file, an environment variable or a parameter.",
+				Computed: true,
+				MarkdownDescription: "The manifest for consumers, as JSON. It is computed from the configuration at plan time and contains no secrets. " +
+					"Pass it to applications as a file, an environment variable or a parameter.",
 			},
 		}),
 	}

@@ -78,7 +78,7 @@ func number(f *big.Float) (any, bool, error) {
 		return n, true, nil
 	}
 	if f.IsInt() {
-		return nil, true, fmt.Errorf("%s is out of range: RabbitMQ holds integers of 64 bits", f.Text('f', 0))
+		return nil, true, fmt.Errorf("%s is out of range: RabbitMQ supports 64-bit integers", f.Text('f', 0))
 	}
 	n, _ := f.Float64()
 	return n, true, nil

@@ -11,8 +11,8 @@ func ImportBlock(resourceType, importID string) string {
 }
 
 // ExistsCause is why a queue may be there before it was created.
-const ExistsCause = "It may have been made by hand, by an application, or by an earlier apply that was killed; or create_before_destroy, which a resource also inherits from one that depends on it, " +
-	"creates the new queue while the old one of the same name is still there: remove that lifecycle setting, a queue can only be destroyed before it is created."
+const ExistsCause = "An operator, an application or an interrupted apply may have created it. If the resource has create_before_destroy, " +
+	"or inherits it from a dependent resource, remove that setting: the old queue must be destroyed first."
 
 // WarningForeignFailureQueue acknowledges that a topic shares another topic's dead-letter or parked queue.
 const WarningForeignFailureQueue = "foreign_dead_end"

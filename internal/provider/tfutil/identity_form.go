@@ -26,7 +26,8 @@ type IdentityForm struct {
 type IdentityPart struct{ Name, Description string }
 
 // InTopic are the attributes by which the parts of a topic may be identified besides its name.
-var InTopic = []IdentityPart{{Name: "convention", Description: "The naming and argument scheme. Defaults to redeliver, whatever the provider's is."}, {Name: "consumer_group", Description: "The consumer group, under the shove convention."}}
+var InTopic = []IdentityPart{{Name: "convention", Description: "The naming and argument scheme. Defaults to redeliver, " +
+	"regardless of the provider's convention."}, {Name: "consumer_group", Description: "The consumer group, under the shove convention."}}
 
 // Schema is that of the identity.
 func (f IdentityForm) Schema() identityschema.Schema {
@@ -85,7 +86,7 @@ func (f IdentityForm) IdentifyAs(ctx context.Context, text string, identity *tfs
 	}
 	id, err := ParseImportID(text, strings.Join(form, "/"), params...)
 	if err != nil {
-		AddError(diags, "Could not tell what identifies the resource", err)
+		AddError(diags, "Could not determine the resource's identity", err)
 		return
 	}
 	set := func(name string, value types.String) {

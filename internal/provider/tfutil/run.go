@@ -157,7 +157,7 @@ func RuntimeOf[T any](data any, found *T, diags *diag.Diagnostics) {
 			return
 		}
 	}
-	diags.AddError("Unexpected provider data", fmt.Sprintf("The provider handed a resource %T. This is a bug in the provider.", data))
+	diags.AddError("Unexpected provider data", fmt.Sprintf("The provider passed %T to a resource. This is a bug in the provider.", data))
 }
 
 // ObjectKey names a queue or exchange across the run.

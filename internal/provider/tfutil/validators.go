@@ -44,7 +44,7 @@ func DurationText() []validator.String { return []validator.String{Duration} }
 // NameOf accepts what RabbitMQ takes as the name of a queue or exchange; kind says of which.
 func NameOf(kind string) []validator.String {
 	return []validator.String{textValidator{
-		"a name that RabbitMQ takes: UTF-8, at most 255 bytes, not starting with amq.", "Invalid name",
+		"a valid RabbitMQ name: UTF-8, at most 255 bytes, not starting with amq.", "Invalid name",
 		func(name string) error { return rmqtopology.ValidateName(kind, name) },
 	}}
 }
@@ -58,7 +58,8 @@ func VhostName() []validator.String {
 func BindingSource() []validator.String {
 	return []validator.String{textValidator{"the name of an exchange other than the default one", "Invalid binding", func(name string) error {
 		if name == "" {
-			return errors.New("the source is empty: every queue is bound to the default exchange by its own name already, and RabbitMQ allows no other binding to it")
+			return errors.New("the source is empty, which means the default exchange, and RabbitMQ allows no explicit bindings to it; " +
+				"name another exchange")
 		}
 		return nil
 	}}}

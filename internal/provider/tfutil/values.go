@@ -90,6 +90,6 @@ func WarningsAttribute(ids ...string) schema.Attribute {
 	return schema.SetAttribute{
 		Optional: true, ElementType: types.StringType,
 		Validators:          []validator.Set{setvalidator.ValueStringsAre(OneOf(ids)...)},
-		MarkdownDescription: "Standing warnings that were read and are accepted, so that plans show them no more: " + strings.Join(list, ", ") + ".",
+		MarkdownDescription: "The warnings to suppress in plans: " + strings.Join(list, ", ") + ".",
 	}
 }

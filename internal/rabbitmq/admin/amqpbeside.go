@@ -58,7 +58,7 @@ type foundAMQP struct {
 	failed atomic.Bool
 }
 
-var errFoundFailed = errors.New("it has just failed")
+var errFoundFailed = errors.New("the last attempt failed")
 
 // dial connects within the timeout, and returns a connection that was verified.
 func (f *foundAMQP) dial(ctx context.Context, a *amqpDepths, endpoint *url.URL, vhost, queue string) (*amqp091.Connection, net.Conn, error) {
@@ -94,10 +94,10 @@ func (f *foundAMQP) identify(ctx context.Context, a *amqpDepths, endpoint *url.U
 		_ = raw.Close()
 	}
 	if !errors.Is(err, amqp091.ErrSASL) {
-		return cmp.Or(err, errors.New("the listener asks for no login"))
+		return cmp.Or(err, errors.New("the listener requires no login"))
 	}
 	if name, _ := conn.Properties["cluster_name"].(string); name == "" || name != f.cluster {
-		return fmt.Errorf("this is another broker: its cluster is %q, and that of the management API is %q", name, f.cluster)
+		return fmt.Errorf("this is a different broker: its cluster is %q, but the management API's is %q", name, f.cluster)
 	}
 	return nil
 }
@@ -154,7 +154,7 @@ func (c *Client) findAMQP(ctx context.Context) (*amqpDepths, error) {
 
 // loseAMQP notes that what was found does not work.
 func (c *Client) loseAMQP(ctx context.Context, failed *amqpDepths, cause error) {
-	c.cfg.Logf(ctx, "AMQP beside the management API cannot be used: depths come from statistics", map[string]any{"error": cause.Error()})
+	c.cfg.Logf(ctx, "AMQP is not available on the management API's host: using statistics for queue depths", map[string]any{"error": cause.Error()})
 	b := &c.beside
 	b.turn <- struct{}{}
 	defer release(b.turn, 1)
@@ -194,7 +194,7 @@ func (c *Client) endpointsBeside(ctx context.Context) (found []*url.URL, why str
 			}
 		}
 		if len(found) == before {
-			why = fmt.Sprintf("the broker tells of no %s listener", strings.Join(schemes, " or "))
+			why = fmt.Sprintf("the broker reports no %s listener", strings.Join(schemes, " or "))
 		}
 	}
 	return found, why
@@ -254,7 +254,7 @@ func (c *Client) sameBroker(ctx context.Context, conn *amqp091.Connection, vhost
 	defer ch.Close()
 	name := queue + "-" + strings.ToLower(rand.Text())
 	if _, err := ch.QueueDeclare(name, false, true, true, false, amqp091.Table{"x-queue-type": "classic"}); err != nil {
-		return fmt.Errorf("declaring a queue to see whether this is the broker of the management API: %w", err)
+		return fmt.Errorf("declaring a queue to check that AMQP and the management API reach the same broker: %w", err)
 	}
 	defer func() { _, _ = ch.QueueDelete(name, false, false, false) }()
 	for begun := time.Now(); ; {
@@ -263,7 +263,7 @@ func (c *Client) sameBroker(ctx context.Context, conn *amqp091.Connection, vhost
 			return err
 		}
 		if time.Since(begun) > sameBrokerWithin {
-			return errors.New("this is another broker than that of the management API")
+			return errors.New("AMQP and the management API reach different brokers")
 		}
 		if err := sleep.For(ctx, sameBrokerPoll); err != nil {
 			return err

@@ -137,7 +137,7 @@ func (a *amqpDepths) ask(ctx context.Context, v *amqpVHost, vhost string, queues
 		if channel == nil {
 			var err error
 			if channel, err = v.conn.Channel(); err != nil {
-				return nil, fmt.Errorf("asking for the exact depth of queue %q in vhost %q over AMQP: %w", name, vhost, err)
+				return nil, fmt.Errorf("reading the exact depth of queue %q in vhost %q over AMQP: %w", name, vhost, err)
 			}
 		}
 		q, err := channel.QueueDeclarePassive(name, true, false, false, false, nil)
@@ -150,7 +150,7 @@ func (a *amqpDepths) ask(ctx context.Context, v *amqpVHost, vhost string, queues
 			channel = nil // the broker closed it
 		default:
 			channel = nil
-			return nil, fmt.Errorf("asking for the exact depth of queue %q in vhost %q over AMQP as %s: %w%s", name, vhost, a.cfg.amqpIdentity(), err, amqpAdvice(refusal))
+			return nil, fmt.Errorf("reading the exact depth of queue %q in vhost %q over AMQP as %s: %w%s", name, vhost, a.cfg.amqpIdentity(), err, amqpAdvice(refusal))
 		}
 	}
 	return out, nil
@@ -161,9 +161,9 @@ func amqpAdvice(refusal *amqp091.Error) string {
 	case refusal == nil:
 		return ""
 	case refusal.Code == amqp091.AccessRefused:
-		return "; the user needs a permission on this queue (configure, on some versions), or amqp_endpoints has to be left out: depths are then taken from statistics"
+		return "; give the user a permission on this queue (configure, on some versions), or remove amqp_endpoints to use statistics instead"
 	case refusal.Code == amqp091.ResourceLocked:
-		return "; the queue is exclusive to another connection and goes when that closes"
+		return "; the queue is exclusive to another connection and is deleted when that closes"
 	}
 	return ""
 }

@@ -40,7 +40,7 @@ func (cfg Config) token() (string, error) {
 		return "", fmt.Errorf("%w: it is empty", ErrToken)
 	}
 	if strings.ContainsAny(token, " \t") || !validHeaderValue(token) {
-		return "", fmt.Errorf("%w: there are spaces or line breaks in it, so that it is not one token", ErrToken)
+		return "", fmt.Errorf("%w: it contains spaces or line breaks", ErrToken)
 	}
 	return token, nil
 }
@@ -74,7 +74,7 @@ func (cfg Config) identity() string {
 	case cfg.Token != nil:
 		return "the access token's user"
 	case cfg.Username == "":
-		return "nobody (no user and no token is configured)"
+		return "an anonymous user (no username or token is configured)"
 	}
 	return fmt.Sprintf("user %q", cfg.Username)
 }
@@ -84,7 +84,7 @@ func (cfg Config) scope(missing string) string {
 	if cfg.Token == nil {
 		return ""
 	}
-	return " (with a token that is a scope like rabbitmq." + missing + ", where rabbitmq is the broker's resource_server_id)"
+	return " (a token needs a scope like rabbitmq." + missing + ", where rabbitmq is the broker's resource_server_id)"
 }
 
 // amqpIdentity says as who AMQP is asked.
@@ -101,17 +101,17 @@ func (cfg Config) notAccepted() string {
 	case cfg.Token != nil:
 		if token, err := cfg.token(); err == nil {
 			if expired := expiry(token); !expired.IsZero() && expired.Before(time.Now()) {
-				return "the access token expired at " + expired.UTC().Format(time.RFC3339) +
-					": give a new one (one in token_file is read again for every request, and can be renewed during a run)"
+				return "the access token expired at " + expired.UTC().Format(time.RFC3339) + ": get a new one. To renew a token during a run, use token_file"
 			}
 		}
-		return "RabbitMQ does not accept the access token: is it signed by an issuer that the broker's rabbitmq_auth_backend_oauth2 knows, and does its audience (aud) name the broker's resource_server_id?"
+		return "RabbitMQ does not accept the access token: check that rabbitmq_auth_backend_oauth2 trusts its issuer, " +
+			"and that its audience (aud) includes the broker's resource_server_id"
 	case cfg.Username == "":
-		return "requests to the management API are sent without authentication, for a server in front of it to add, and none was added: " +
-			"RabbitMQ itself takes username and password or a token there, and no client certificate"
+		return "the request was sent without authentication, and no proxy added any. " +
+			"The management API does not accept a client certificate as a login: set username and password, or a token"
 	}
-	return fmt.Sprintf("RabbitMQ does not accept user %q with this password: check both (RabbitMQ says the same to a user without the management tag, "+
-		"and to one that is limited to certain hosts, like \"guest\" to localhost)", cfg.Username)
+	return fmt.Sprintf("RabbitMQ does not accept user %q with this password: check both. "+
+		"The same error occurs if the user lacks the management tag or is limited to localhost, like \"guest\"", cfg.Username)
 }
 
 // amqpNotAccepted says the same of AMQP; "" where the error is another one.
@@ -119,11 +119,11 @@ func (cfg Config) amqpNotAccepted(err error) string {
 	var refusal *amqp091.Error
 	switch {
 	case errors.Is(err, amqp091.ErrSASL) && cfg.External:
-		return "the broker does not offer EXTERNAL: enable its plugin rabbitmq_auth_mechanism_ssl, and name EXTERNAL in its auth_mechanisms"
+		return "the broker does not offer EXTERNAL: enable the plugin rabbitmq_auth_mechanism_ssl, and add EXTERNAL to auth_mechanisms"
 	case !errors.As(err, &refusal) || refusal.Code != amqp091.AccessRefused:
 		return ""
 	case cfg.External:
-		return "the broker has no user of the name that it reads from the client certificate: its ssl_cert_login_from says from where"
+		return "the broker has no user with the name in the client certificate: create the user, or check ssl_cert_login_from"
 	case cfg.Token != nil:
 		return cfg.notAccepted()
 	}

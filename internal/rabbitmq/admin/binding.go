@@ -159,13 +159,14 @@ func checkBinding(vhost string, b rmqtopology.Binding) error {
 	var problem string
 	switch kind := destinationType(b); {
 	case kind != toQueue && kind != toExchange:
-		problem = fmt.Sprintf("a binding leads to a %q or an %q, not to a %q", toQueue, toExchange, kind)
+		problem = fmt.Sprintf("a binding's destination is a %q or an %q, not a %q", toQueue, toExchange, kind)
 	case b.Source == "":
-		problem = "every queue is bound to the default exchange by its own name, and nothing else can be; leave the binding out"
+		problem = "RabbitMQ binds every queue to the default exchange and allows no other bindings to it; remove the binding"
 	case strings.Contains(b.RoutingKey, "~") && len(b.Arguments) > 0:
-		problem = `RabbitMQ's management API answers 500 to every list that has a binding with arguments and a "~" in its routing key; use another key, or no arguments`
+		problem = "a binding with arguments and a \"~\" in its routing key makes RabbitMQ's management API fail with 500 when it lists bindings; " +
+			"use another key, or no arguments"
 	case (b.RoutingKey == "." || b.RoutingKey == "..") && len(b.Arguments) == 0:
-		problem = "RabbitMQ's management API cannot address a binding with this routing key, so that it could never be removed; use another key"
+		problem = "RabbitMQ's management API cannot address a binding with this routing key, so it could never be removed; use another key"
 	default:
 		return nil
 	}

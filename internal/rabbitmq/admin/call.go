@@ -231,7 +231,7 @@ func (x *call) failure(req *http.Request, status int, cause error) *Error {
 	case errors.Is(cause, context.Canceled):
 		e.Reason = "stopped before RabbitMQ answered: " + cause.Error()
 	case errors.Is(cause, context.DeadlineExceeded):
-		e.Reason = "the time for it ran out before RabbitMQ answered: " + cause.Error()
+		e.Reason = "timed out before RabbitMQ answered: " + cause.Error()
 	}
 	return e
 }

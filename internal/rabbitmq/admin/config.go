@@ -105,19 +105,19 @@ func (cfg Config) Anonymous() bool {
 func (cfg Config) validate() error {
 	switch {
 	case len(cfg.Endpoints) == 0:
-		return invalid("endpoints", `no endpoint of RabbitMQ's management API is given: set at least one, such as "http://localhost:15672"`)
+		return invalid("endpoints", "no management API endpoint is set: set at least one, such as \"http://localhost:15672\"")
 	case cfg.RequestTimeout < 0:
 		return invalid("request_timeout", "the request timeout is %s: it has to be positive, or 0 for %s", cfg.RequestTimeout, DefaultRequestTimeout)
 	case strings.Contains(cfg.Username, ":"):
-		return invalid("username", "the user name has a colon in it, which basic authentication cannot carry: use another user")
+		return invalid("username", "the user name contains a colon, which basic authentication does not allow: use another user")
 	case cfg.Username == "" && cfg.Password != "":
 		return invalid("username", "a password is given without a user name: set both, or neither")
 	case cfg.Token != nil && cfg.Username != "":
-		return invalid("token", "a token and a user name are given, and either authenticates: set one of them")
+		return invalid("token", "both a token and a user name are set: set only one of them")
 	case cfg.External && len(cfg.AMQPEndpoints) > 0 && (cfg.TLS == nil || len(cfg.TLS.Certificates) == 0):
-		return invalid("auth_mechanism", "EXTERNAL authenticates by a client certificate, and none is given: set one, with its key")
+		return invalid("auth_mechanism", "EXTERNAL needs a client certificate: set one, with its key")
 	case cfg.External && slices.ContainsFunc(cfg.AMQPEndpoints, func(a string) bool { return !strings.HasPrefix(a, "amqps://") }):
-		return invalid("auth_mechanism", "EXTERNAL authenticates by the certificate of a TLS connection, and an AMQP endpoint is without TLS: it has to begin with amqps://")
+		return invalid("auth_mechanism", "EXTERNAL needs TLS: every AMQP endpoint must begin with amqps://")
 	case cfg.Proxy != nil && (cfg.Proxy.Host == "" || cfg.Proxy.Scheme != "http" && cfg.Proxy.Scheme != "https"):
 		return invalid("http_proxy", "the HTTP proxy has to be an address like http://HOST:PORT or https://HOST:PORT")
 	case !validHeaderValue(cfg.UserAgent):
@@ -125,11 +125,12 @@ func (cfg Config) validate() error {
 	}
 	for name, values := range cfg.Headers {
 		if !validHeaderName(name) {
-			return invalid("headers", "header %q: this is not the name of an HTTP header; use letters, digits and hyphens", name)
+			return invalid("headers", "header %q: this is not a valid HTTP header name; use letters, digits and hyphens", name)
 		}
 		for _, value := range values {
 			if !validHeaderValue(value) {
-				return invalid("headers", "header %q: its value has a line break or another control character in it; remove it (is there a newline at the end of a file it was read from?)", name)
+				return invalid("headers", "header %q: its value contains a line break or another control character; "+
+					"remove it (if it comes from a file, check for a trailing newline)", name)
 			}
 		}
 	}

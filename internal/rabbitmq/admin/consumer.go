@@ -17,7 +17,7 @@ type Consumer struct {
 func (c Consumer) String() string {
 	switch {
 	case c.Tag == "":
-		return "one that only users with the tag \"monitoring\" may see"
+		return "details need the user tag \"monitoring\""
 	case c.Connection == "":
 		return fmt.Sprintf("%q", c.Tag)
 	default:

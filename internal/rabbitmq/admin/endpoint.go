@@ -31,7 +31,7 @@ func parseAMQPEndpoints(raw []string) ([]*url.URL, error) {
 			return nil, invalid("amqp_endpoints", "AMQP endpoint %w", err)
 		}
 		if strings.Trim(u.Path, "/") != "" {
-			return nil, invalid("amqp_endpoints", "AMQP endpoint %q: it names a vhost, which every resource names itself; write %s://%s", text, u.Scheme, u.Host)
+			return nil, invalid("amqp_endpoints", "AMQP endpoint %q: it must not include a vhost, because each resource sets its own; write %s://%s", text, u.Scheme, u.Host)
 		}
 		if u.Port() == "" {
 			port := "5672"
@@ -53,19 +53,19 @@ func parseAddress(text, plain, secure string) (*url.URL, error) {
 		return nil, fmt.Errorf("is not a URL: write %s://HOST:PORT, with the user and the password in their own settings", plain)
 	}
 	if u.User != nil {
-		return nil, fmt.Errorf("%q has credentials in it: put them into username and password, which are kept out of state and logs", u.Scheme+"://"+u.Host)
+		return nil, fmt.Errorf("%q contains credentials: move them to username and password, which are kept out of state and logs", u.Scheme+"://"+u.Host)
 	}
 	shown := fmt.Sprintf("%q", text)
 	if strings.ContainsAny(text, "@?") {
-		shown = "(not shown, because it may have credentials in it)"
+		shown = "(not shown, because it may contain credentials)"
 	}
 	switch {
 	case u.Scheme != plain && u.Scheme != secure:
 		return nil, fmt.Errorf("%s: it has to begin with %s:// or %s://", shown, plain, secure)
 	case u.Hostname() == "":
-		return nil, fmt.Errorf("%s: there is no host in it; write %s://HOST:PORT", shown, plain)
+		return nil, fmt.Errorf("%s: the host is missing; write %s://HOST:PORT", shown, plain)
 	case u.RawQuery != "" || u.Fragment != "" || u.ForceQuery:
-		return nil, fmt.Errorf("%s: it has a query or a fragment, and paths are appended to it; leave that out", shown)
+		return nil, fmt.Errorf("%s: it must not have a query or a fragment; remove that part", shown)
 	}
 	return u, nil
 }

@@ -114,7 +114,8 @@ type InequivalentError struct {
 }
 
 func (e *InequivalentError) Error() string {
-	return fmt.Sprintf("%s in vhost %q exists and differs: %s; RabbitMQ cannot change it in place: make the configuration equal to it, or delete it and create it again",
+	return fmt.Sprintf("%s in vhost %q exists and differs: %s. RabbitMQ cannot change it in place. Change the configuration to match, "+
+		"or delete and recreate it",
 		e.object(), e.VHost, e.Reason)
 }
 

@@ -23,7 +23,7 @@ func TestUnauthorized(t *testing.T) {
 		`{"error":"not_authorised","reason":"Not management user"}`:                        {false, true, `tag "management"`},
 		`{"error":"not_authorised","reason":"Not administrator user"}`:                     {false, true, "tag that the reason names"},
 		`{"error":"not_authorised","reason":"User not authorised to access virtual host"}`: {false, true, "no permissions in vhost"},
-		`{"error":"not_authorised","reason":"Access refused."}`:                            {false, true, "takes configure on it"},
+		`{"error":"not_authorised","reason":"Access refused."}`:                            {false, true, "needs configure permission on it"},
 		`<html>401 Authorization Required</html>`:                                          {false, false, "did not come from RabbitMQ"},
 	} {
 		t.Run(body, func(t *testing.T) {

@@ -79,7 +79,7 @@ func (c *Client) countedSince(ctx context.Context, vhost string, names []string)
 func (c *Client) ReadyBytes(ctx context.Context, vhost, queue string) (int64, error) {
 	counted, err := c.countedSince(ctx, vhost, []string{queue})
 	if err == nil && !counted[0].Known {
-		err = fmt.Errorf("nothing says how many bytes of messages queue %q holds. %s", queue, c.missingEvidence(ctx))
+		err = fmt.Errorf("the size in bytes of queue %q is unknown. %s", queue, c.missingEvidence(ctx))
 	}
 	if err != nil {
 		return 0, err
@@ -91,18 +91,19 @@ func (c *Client) ReadyBytes(ctx context.Context, vhost, queue string) (int64, er
 func (c *Client) missingEvidence(ctx context.Context) string {
 	var text strings.Builder
 	if broker, err := c.Ping(ctx); err == nil && broker.StatisticsDisabled {
-		text.WriteString("This broker keeps no statistics, so that the management API has no new count")
+		text.WriteString("This broker keeps no statistics, so the management API has no current count")
 	} else {
-		fmt.Fprintf(&text, "RabbitMQ took no new count within %s: is the queue's leader there, and how high is the broker's quorum_tick_interval?", c.countWait)
+		fmt.Fprintf(&text, "RabbitMQ reported no new count within %s. Check that the queue has a leader, and check the broker's quorum_tick_interval", c.countWait)
 	}
 	if c.amqp == nil {
 		c.beside.turn <- struct{}{}
 		defer release(c.beside.turn, 1)
 	}
 	if c.amqp == nil && c.beside.usable() == nil {
-		fmt.Fprintf(&text, ". An exact count takes AMQP, which was not found beside the management API (%s): set the provider's rabbitmq.amqp_endpoints", c.beside.why)
+		fmt.Fprintf(&text, ". An exact count needs AMQP, which is not available on the management API's host (%s): "+
+			"set the provider's rabbitmq.amqp_endpoints", c.beside.why)
 	} else {
-		text.WriteString(". Over AMQP only ready messages can be counted: stop the queue's consumers, which may hold others")
+		text.WriteString(". AMQP counts only ready messages: stop the queue's consumers, which may have unacknowledged ones")
 	}
 	return text.String()
 }

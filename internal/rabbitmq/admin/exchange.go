@@ -123,7 +123,7 @@ func (c *Client) DeleteExchange(ctx context.Context, vhost, name string) error {
 func (c *Client) deleteExchange(ctx context.Context, vhost, name string, ifUnused bool) error {
 	x := c.newCall(ctx, opDelete, exchangeObject(name), vhost)
 	if name == "" || strings.HasPrefix(name, "amq.") {
-		return fmt.Errorf("cannot delete %s in vhost %q: it is RabbitMQ's own", x.object, vhost)
+		return fmt.Errorf("cannot delete %s in vhost %q: it is built into RabbitMQ", x.object, vhost)
 	}
 	defer c.view.deletedExchange(vhost, name)
 	if ifUnused { // rabbit-hole has no option for it

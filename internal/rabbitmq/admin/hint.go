@@ -28,29 +28,29 @@ func connectionHint(err error) string {
 	)
 	switch {
 	case errors.As(err, &op) && op.Op == "proxyconnect":
-		return "that is the HTTP proxy: http_proxy, or HTTP_PROXY and HTTPS_PROXY of the environment, name it, and NO_PROXY exempts hosts"
+		return "the HTTP proxy is unreachable: check http_proxy, or the environment variables HTTP_PROXY, HTTPS_PROXY and NO_PROXY"
 	case proxyWantsCredentials(err):
-		return "the HTTP proxy wants credentials: put them into the URL in http_proxy"
+		return "the HTTP proxy requires credentials: add them to the URL in http_proxy"
 	case errors.As(err, &authority):
-		return "the server's certificate is signed by an authority that is not trusted here: give its CA certificate"
+		return "the server's certificate is signed by an untrusted authority: provide its CA certificate"
 	case errors.As(err, &hostname):
-		return "the certificate belongs to another host: use a name that is in it"
+		return "the certificate belongs to another host: use a host name that it lists"
 	case errors.As(err, &invalid):
-		return "the server's certificate is not valid: is it expired, or the clock wrong?"
+		return "the server's certificate is not valid: check its expiry date and the system clock"
 	case errors.As(err, &record) || strings.Contains(err.Error(), "server gave HTTP response to HTTPS client"):
 		return "the server does not speak TLS on this port: use http:// (management: 15672) or amqp://, or the port that does"
 	case strings.Contains(err.Error(), "malformed HTTP response"):
 		return "the server does not speak HTTP on this port: is it TLS (use https://), or the AMQP port 5672 instead of the management port 15672?"
 	case errors.As(err, &alert) || strings.Contains(err.Error(), "remote error: tls:"):
-		return "the server broke off the TLS handshake: does it want a client certificate, or another one?"
+		return "the server aborted the TLS handshake: it may require a client certificate, or a different one"
 	case errors.Is(err, amqp091.ErrClosed) || errors.Is(err, io.EOF):
-		return "the server closed the connection: does it want TLS, or a client certificate, or is this another port?"
+		return "the server closed the connection: check the port, and whether it requires TLS or a client certificate"
 	case errors.As(err, &dns) && dns.IsNotFound:
-		return "there is no host of this name"
+		return "the host name does not resolve"
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "nothing listens there: is the management plugin enabled, and the port right?"
+		return "nothing listens on this port: check the port, and that the management plugin is enabled"
 	case errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded):
-		return "is a firewall in between, or the broker overloaded? request_timeout can be raised"
+		return "check for a firewall or an overloaded broker, or raise request_timeout"
 	}
 	return ""
 }

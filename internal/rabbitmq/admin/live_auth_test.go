@@ -50,8 +50,8 @@ func TestLiveToken(t *testing.T) {
 		says  string
 	}{
 		"expired":        {issuer.Token("terraform", before, allScopes...), ErrCredentials, "the access token expired at " + before.UTC().Format(time.RFC3339)},
-		"another issuer": {brokertest.NewIssuer(t).Token("terraform", soon, allScopes...), ErrCredentials, "is it signed by an issuer"},
-		"no token":       {"opaque-token", ErrCredentials, "is it signed by an issuer"},
+		"another issuer": {brokertest.NewIssuer(t).Token("terraform", soon, allScopes...), ErrCredentials, "trusts its issuer"},
+		"no token":       {"opaque-token", ErrCredentials, "trusts its issuer"},
 		"no tag":         {issuer.Token("terraform", soon, allScopes[1:]...), ErrPermission, "tag:management"},
 		"another vhost":  {issuer.Token("terraform", soon, "tag:management", "read:elsewhere/*"), ErrVHostUnreadable, "the access token's user"},
 		"read only":      {issuer.Token("terraform", soon, "tag:management", "read:*/*"), ErrPermission, "a scope like rabbitmq.configure:VHOST/NAME"},
@@ -144,7 +144,7 @@ func TestLiveExternal(t *testing.T) {
 	}
 	mine := &tls.Config{RootCAs: ca.pool(), Certificates: []tls.Certificate{ca.issue("", time.Now().Add(time.Hour))}}
 	// The certificate's CN is "test": its user is not there yet, then without permissions, and then may read.
-	if err := as(mine, b.SecureAddress()); err == nil || !strings.Contains(err.Error(), "no user of the name that it reads from the client certificate") {
+	if err := as(mine, b.SecureAddress()); err == nil || !strings.Contains(err.Error(), "no user with the name in the client certificate") {
 		t.Errorf("a user that is not there: %v", err)
 	}
 	request := func(path string, body any) {
@@ -183,7 +183,7 @@ func TestLiveManagementKnowsNoCertificates(t *testing.T) {
 	}
 	must(t, ask(func(cfg *Config) { cfg.Username, cfg.Password = b.Username(), b.Password() }))
 	err := ask(func(cfg *Config) { cfg.Username, cfg.Password, cfg.External = "", "", true })
-	if !errors.Is(err, ErrCredentials) || !strings.Contains(err.Error(), "and no client certificate") {
+	if !errors.Is(err, ErrCredentials) || !strings.Contains(err.Error(), "does not accept a client certificate") {
 		t.Errorf("as user test, by the certificate alone: %v", err)
 	}
 	if err := ask(func(cfg *Config) { cfg.Username, cfg.Password, cfg.TLS.Certificates = b.Username(), b.Password(), nil }); err == nil {

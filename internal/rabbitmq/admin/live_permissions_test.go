@@ -90,7 +90,7 @@ func TestLivePermissions(t *testing.T) {
 			"delete":             c.DeleteQueue(t.Context(), vhost, "q"),
 			"delete exchange":    c.DeleteExchange(t.Context(), vhost, "e"),
 		} {
-			if !errors.Is(err, ErrPermission) || !errors.Is(err, ErrUnauthorized) || !strings.Contains(err.Error(), "takes ") {
+			if !errors.Is(err, ErrPermission) || !errors.Is(err, ErrUnauthorized) || !strings.Contains(err.Error(), "needs ") {
 				t.Errorf("%s: %v", what, err)
 			}
 		}

@@ -122,15 +122,15 @@ func TestLiveDeleteExchangeIfUnused(t *testing.T) {
 	must(t, c.Unbind(t.Context(), vhost, to))
 
 	makeQueue(t, c, vhost, "source", rmqtopology.Quorum, deadLettersTo("e", "k"))
-	try(false, `queue "source", whose x-dead-letter-exchange`)
+	try(false, `queue "source", as its x-dead-letter-exchange`)
 	must(t, c.DeleteQueue(t.Context(), vhost, "source"))
 
 	putPolicy(t, b, vhost, "dl", `{"pattern":"^q$","apply-to":"queues","definition":{"dead-letter-exchange":"e"}}`)
-	try(false, `queue "q", whose x-dead-letter-exchange`)
+	try(false, `queue "q", as its x-dead-letter-exchange`)
 	must(t, c.DeleteQueue(t.Context(), vhost, "q"))
 
 	must(t, c.CreateExchange(t.Context(), vhost, LiveExchange{Name: "front", Type: "direct", Durable: true, Arguments: topology.Arguments{"alternate-exchange": "e"}}))
-	try(false, `exchange "front", whose alternate-exchange`)
+	try(false, `exchange "front", as its alternate-exchange`)
 	must(t, c.DeleteExchange(t.Context(), vhost, "front"))
 
 	try(true)

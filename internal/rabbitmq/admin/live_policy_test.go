@@ -86,7 +86,7 @@ func TestLivePolicies(t *testing.T) {
 		}
 		p := rmqtopology.Policy{Name: "p", Pattern: "a", ApplyTo: "queues", Definition: topology.Arguments{"max-length": int64(1)}}
 		for what, err := range map[string]error{"put": u.PutPolicy(t.Context(), vhost, p), "delete": u.DeletePolicy(t.Context(), vhost, "p")} {
-			if may != (err == nil) || !may && (!errors.Is(err, ErrPermission) || !strings.Contains(err.Error(), `takes the user tag "policymaker"`)) {
+			if may != (err == nil) || !may && (!errors.Is(err, ErrPermission) || !strings.Contains(err.Error(), `needs the user tag "policymaker"`)) {
 				t.Errorf("%s as %s: %v", what, tag, err)
 			}
 		}

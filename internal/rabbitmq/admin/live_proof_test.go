@@ -137,7 +137,7 @@ func TestLiveAMQPOfAnotherBroker(t *testing.T) {
 	if exact, err := c.exactDepths(t.Context(), vhost, []string{"q"}); exact != nil || err != nil {
 		t.Errorf("the wrong broker was believed: %+v, %v", exact, err)
 	}
-	if !strings.Contains(c.beside.why, "another broker than") {
+	if !strings.Contains(c.beside.why, "reach different brokers") {
 		t.Error(c.beside.why)
 	}
 	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}})

@@ -21,7 +21,8 @@ func IsMigrating(ctx context.Context, at ExchangeReader, vhost, queue string) (b
 	case errors.Is(err, ErrNotFound):
 		return false, nil
 	case err != nil:
-		return false, fmt.Errorf("it cannot be told whether a migration of queue %q was interrupted: %w; nothing was changed, try again when the broker answers", queue, err)
+		return false, fmt.Errorf("cannot check whether a migration of queue %q was interrupted: %w. Nothing was changed. "+
+			"Try again when the broker is reachable", queue, err)
 	}
 	_, begun := rmqtopology.Replacing(hub.Arguments)
 	return begun, nil

@@ -64,7 +64,7 @@ func (e *PointedAtError) Error() string {
 	for i, name := range e.By {
 		quoted[i] = fmt.Sprintf("%q", name)
 	}
-	return fmt.Sprintf("refusing to delete %s from vhost %q: %s %s %s to it, and what they dead-letter would be lost; delete or change %s first",
+	return fmt.Sprintf("refusing to delete %s from vhost %q: %s %s %s to it, and those dead letters would be lost; delete or change %s first",
 		queueObject(e.Queue), e.VHost, plural(len(e.By), "queue", "queues"), strings.Join(quoted, ", "),
 		plural(len(e.By), "dead-letters", "dead-letter"), plural(len(e.By), "that queue", "those queues"))
 }
@@ -82,7 +82,8 @@ func (e *RestoreError) Error() string {
 	for i, b := range e.Missing {
 		missing[i] = bindingObject(b)
 	}
-	return fmt.Sprintf("%v. Moreover, bindings that were removed to look whether the queues are empty could not be restored, and messages are not routed until they are back (apply again to create them): %s in vhost %q: %v",
+	return fmt.Sprintf("%v. Bindings that were removed for the emptiness check could not be restored, "+
+		"so messages are not routed until you apply again: %s in vhost %q: %v",
 		e.Refusal, strings.Join(missing, "; "), e.VHost, e.Cause)
 }
 

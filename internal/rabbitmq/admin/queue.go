@@ -123,7 +123,7 @@ func (c *Client) queue(ctx context.Context, vhost, name string) (wireQueue, erro
 // somethingElse is the error when an answer is about another object than was asked for.
 func (x *call) somethingElse(name, vhost string) error {
 	e := x.failure(nil, 0, fmt.Errorf("the answer is about %q in vhost %q", name, vhost))
-	e.Advice = "is the endpoint RabbitMQ's management API, and does a proxy in between change paths?"
+	e.Advice = "check that the endpoint is RabbitMQ's management API, and that no proxy rewrites paths"
 	return e
 }
 

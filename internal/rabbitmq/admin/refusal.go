@@ -30,7 +30,7 @@ func (x *call) answerError(a *answer) *Error {
 	if own, ok := parseBrokerError(a.body); ok {
 		e.Reason = strings.TrimRight(own.Reason, ".")
 	} else if text := quote(a.body); text != "" {
-		e.Reason = "not RabbitMQ's own words: " + text
+		e.Reason = "non-RabbitMQ response: " + text
 	}
 	return e
 }
@@ -51,11 +51,11 @@ func quote(body []byte) string {
 func (x *call) strange(a *answer, cause error) *Error {
 	e := x.answerError(a)
 	e.cause = cause
-	e.Reason = "that is no answer of RabbitMQ's management API"
+	e.Reason = "the response is not from RabbitMQ's management API"
 	if text := quote(a.body); text != "" {
 		e.Reason += ": " + text
 	}
-	e.Advice = "is the endpoint right, and is there a proxy or a login page in between?"
+	e.Advice = "check the endpoint, and whether a proxy or a login page answered"
 	return e
 }
 
@@ -66,18 +66,18 @@ func (x *call) refused(a *answer) error {
 	switch {
 	case a.status < http.StatusBadRequest:
 		e.Reason = fmt.Sprintf("a redirect to %q", a.header.Get("Location"))
-		e.Advice = "redirects are not followed, because the credentials are not for others: set the endpoint to where RabbitMQ is"
+		e.Advice = "redirects are not followed, to protect the credentials: set the endpoint to RabbitMQ's own URL"
 	case a.status == http.StatusProxyAuthRequired:
-		e.Advice = "the HTTP proxy wants credentials: put them into the URL in http_proxy"
+		e.Advice = "the HTTP proxy requires credentials: add them to the URL in http_proxy"
 	case a.status == http.StatusUnauthorized || a.status == http.StatusForbidden:
 		x.unauthorized(e, own, isOwn)
 	case a.status == http.StatusBadRequest && strings.Contains(own.Reason, "exclusive access to locked queue"):
-		e.Advice = "the queue is exclusive to another connection, and goes when that closes"
+		e.Advice = "the queue is exclusive to another connection and is deleted when that closes"
 	case a.status == http.StatusNotFound:
 		return x.notFound(e, own, isOwn)
 	case (a.status == http.StatusMethodNotAllowed || a.status == http.StatusNotAcceptable) && !isOwn:
 		// What RabbitMQ's web interface answers to a path that is none of the API's.
-		e.Advice = "RabbitMQ's management API is not at this path: is the endpoint's path prefix right (it is without \"/api\")?"
+		e.Advice = "RabbitMQ's management API is not at this path: check the endpoint's path prefix (without \"/api\")"
 	}
 	return e
 }
@@ -92,13 +92,13 @@ func (x *call) unauthorized(e *Error, own brokerError, isOwn bool) {
 		e.kinds = append(e.kinds, ErrCredentials)
 		e.Advice = x.client.cfg.notAccepted()
 	case !isOwn:
-		e.Advice = "this did not come from RabbitMQ: does a proxy in between want credentials of its own (set them as headers), or does the endpoint lead elsewhere?"
+		e.Advice = "this did not come from RabbitMQ: check the endpoint, and set headers if a proxy requires its own credentials"
 	case own.Error == "not_authorized":
 		e.kinds = append(e.kinds, ErrCredentials)
 		e.Advice = x.client.cfg.notAccepted()
 	case own.Reason == "Not management user":
 		e.kinds = append(e.kinds, ErrPermission)
-		e.Advice = fmt.Sprintf("give %s the tag \"management\", without which RabbitMQ's management API is closed to it%s", user, x.client.cfg.scope("tag:management"))
+		e.Advice = fmt.Sprintf("give %s the tag \"management\", which the management API requires%s", user, x.client.cfg.scope("tag:management"))
 	case strings.HasPrefix(own.Reason, "Not ") && strings.HasSuffix(own.Reason, " user"):
 		e.kinds = append(e.kinds, ErrPermission)
 		e.Advice = fmt.Sprintf("give %s the tag that the reason names", user)
@@ -123,15 +123,17 @@ func (x *call) missingScope() string {
 func (x *call) needs() string {
 	switch {
 	case strings.HasPrefix(x.object, "queue") && x.op == opCreate:
-		return "creating a queue takes configure on it and, with a dead-letter exchange, read on it and write on that exchange (called amq.default where its name is empty)"
+		return "creating a queue needs configure permission on it; with a dead-letter exchange, " +
+			"it also needs read on the queue and write on that exchange (amq.default for the default exchange)"
 	case strings.HasPrefix(x.object, "policy"):
-		return "writing policies takes the user tag \"policymaker\" (or \"administrator\")"
+		return "writing policies needs the user tag \"policymaker\" (or \"administrator\")"
 	case strings.HasPrefix(x.object, "exchange") && x.op == opCreate:
-		return "creating an exchange takes configure on it and, with an alternate exchange, read on it and write on that one; names that begin with \"amq.\" are reserved"
+		return "creating an exchange needs configure permission on it; with an alternate exchange, " +
+			"it also needs read on it and write on the alternate; names that begin with \"amq.\" are reserved"
 	case strings.HasPrefix(x.object, "binding"):
-		return "a binding takes read on the exchange and write on the queue or exchange it leads to"
+		return "a binding needs read permission on the source exchange and write on the destination"
 	case x.op == opDelete:
-		return "deleting takes configure on it"
+		return "deleting needs configure permission on it"
 	}
 	return "check its configure, write and read expressions"
 }
@@ -141,7 +143,7 @@ func (x *call) needs() string {
 func (x *call) notFound(e *Error, own brokerError, isOwn bool) error {
 	switch {
 	case !isOwn, x.vhost == "", own.Error != "Object Not Found" && own.Error != "not_found":
-		e.Advice = "this did not come from where RabbitMQ keeps its objects: check the endpoint and its path prefix (without \"/api\")"
+		e.Advice = "this response is not about a RabbitMQ object: check the endpoint and its path prefix (without \"/api\")"
 		return e
 	case own.Reason == "vhost_not_found", x.object == vhostObject, x.op == opList:
 		x.vhostUnreadable(e)
@@ -157,7 +159,7 @@ func (x *call) notFound(e *Error, own brokerError, isOwn bool) error {
 		return e
 	case err != nil:
 		e.cause = err
-		e.Advice = fmt.Sprintf("that says nothing about the object as long as the vhost cannot be read: %v", err)
+		e.Advice = fmt.Sprintf("the object may still exist, because the vhost cannot be read: %v", err)
 		return e
 	}
 	e.kinds = []error{ErrNotFound}
@@ -171,6 +173,6 @@ func (x *call) vhostUnreadable(e *Error) {
 		return
 	}
 	e.kinds = append(e.kinds, ErrVHostUnreadable)
-	e.Advice = fmt.Sprintf("vhost %q does not exist, or %s has no permissions in it, or the endpoint's path is wrong: nothing is concluded about what is in it. "+
-		"To a user with the tag %q or %q RabbitMQ shows whether it exists%s", x.vhost, x.client.cfg.identity(), tagMonitoring, tagAdministrator, x.client.cfg.scope("tag:"+tagMonitoring))
+	e.Advice = fmt.Sprintf("vhost %q does not exist, or %s has no permissions in it, or the endpoint's path is wrong. Its objects may still exist. "+
+		"A user with the tag %q or %q can see whether the vhost exists%s", x.vhost, x.client.cfg.identity(), tagMonitoring, tagAdministrator, x.client.cfg.scope("tag:"+tagMonitoring))
 }

@@ -40,7 +40,7 @@ func (x *call) retry(req *http.Request) (*answer, error) {
 		if deadline, ok := x.ctx.Deadline(); ok && time.Until(deadline) < wait {
 			return nil, x.givenUp(outcome, round+1, 0)
 		}
-		c.cfg.Logf(x.ctx, "waiting before RabbitMQ is asked again", map[string]any{
+		c.cfg.Logf(x.ctx, "waiting to retry the request to RabbitMQ", map[string]any{
 			"object": x.object, "retry": round + 1, "wait_ms": wait.Milliseconds(),
 		})
 		if err := c.pause(x.ctx, wait); err != nil {
@@ -98,12 +98,12 @@ func (x *call) givenUp(out roundOutcome, tries int, wait time.Duration) error {
 		return &UnreachableError{Op: x.op, Object: x.object, VHost: x.vhost, Endpoints: out.endpoints, Causes: out.causes, Tries: tries}
 	}
 	e := x.answerError(out.answer)
-	e.Advice = fmt.Sprintf("this was try %d, and the server has the problem: look at its log, and try again", tries)
+	e.Advice = fmt.Sprintf("server error on attempt %d: check the server's log, and try again", tries)
 	if out.answer.status == http.StatusTooManyRequests {
-		e.Advice = fmt.Sprintf("this was try %d: lower the parallelism, or try again later", tries)
+		e.Advice = fmt.Sprintf("rate limited on attempt %d: lower the parallelism, or try again later", tries)
 	}
 	if wait > maxRetryAfter {
-		e.Advice = fmt.Sprintf("the server asks to be left alone for %s: try again then", wait.Round(time.Second))
+		e.Advice = fmt.Sprintf("the server asks for a pause of %s: try again after that", wait.Round(time.Second))
 	}
 	return e
 }

@@ -97,7 +97,7 @@ func TestRetryAfter(t *testing.T) {
 			c, waits := newClient(t, nil, f.URL)
 			_, err := c.Queue(t.Context(), "v", "q")
 			if want.givesUp {
-				if err == nil || len(*waits) != 0 || !strings.Contains(err.Error(), "asks to be left alone") {
+				if err == nil || len(*waits) != 0 || !strings.Contains(err.Error(), "asks for a pause") {
 					t.Fatalf("waits %v, error %v", *waits, err)
 				}
 				return
@@ -175,7 +175,7 @@ func TestUnreachable(t *testing.T) {
 	if !errors.As(err, &e) || len(e.Causes) != 2 || e.Tries != 1+DefaultMaxRetries || len(*waits) != DefaultMaxRetries {
 		t.Fatalf("error %#v, waits %v", err, *waits)
 	}
-	for _, want := range []string{dead.URL, "http://host.invalid:15672/prefix", "nothing listens there", `read queue "q" in vhost "v"`, "5 tries"} {
+	for _, want := range []string{dead.URL, "http://host.invalid:15672/prefix", "nothing listens on this port", `read queue "q" in vhost "v"`, "5 tries"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is not in the error: %v", want, err)
 		}

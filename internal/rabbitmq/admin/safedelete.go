@@ -278,6 +278,6 @@ func (d *deletion) restore(ctx context.Context, refusal error) error {
 	if len(failed.Missing) > 0 {
 		return failed
 	}
-	d.c.cfg.Logf(ctx, "bindings that were removed before a deletion are restored", map[string]any{"vhost": d.req.VHost, "bindings": len(d.removed)})
+	d.c.cfg.Logf(ctx, "restoring bindings that were removed before a deletion", map[string]any{"vhost": d.req.VHost, "bindings": len(d.removed)})
 	return refusal
 }

@@ -102,19 +102,19 @@ func TestTLS(t *testing.T) {
 		},
 		"unknown CA": {
 			&tls.Config{Certificates: []tls.Certificate{other.issue("127.0.0.1", tomorrow)}},
-			&tls.Config{RootCAs: ca.pool()}, "https", "give its CA certificate",
+			&tls.Config{RootCAs: ca.pool()}, "https", "provide its CA certificate",
 		},
 		"unknown CA, system roots": {
 			&tls.Config{Certificates: []tls.Certificate{ca.issue("127.0.0.1", tomorrow)}},
-			nil, "https", "give its CA certificate",
+			nil, "https", "provide its CA certificate",
 		},
 		"another host": {
 			&tls.Config{Certificates: []tls.Certificate{ca.issue("broker.example", tomorrow)}},
-			&tls.Config{RootCAs: ca.pool()}, "https", "use a name that is in it",
+			&tls.Config{RootCAs: ca.pool()}, "https", "use a host name that it lists",
 		},
 		"expired": {
 			&tls.Config{Certificates: []tls.Certificate{ca.issue("127.0.0.1", time.Now().Add(-time.Minute))}},
-			&tls.Config{RootCAs: ca.pool()}, "https", "is it expired",
+			&tls.Config{RootCAs: ca.pool()}, "https", "check its expiry date",
 		},
 		"no client certificate": {
 			&tls.Config{Certificates: []tls.Certificate{ca.issue("127.0.0.1", tomorrow)}, ClientCAs: ca.pool(), ClientAuth: tls.RequireAndVerifyClientCert},
@@ -199,7 +199,7 @@ func TestLiveAMQPS(t *testing.T) {
 		return err
 	}
 	must(t, secured(&tls.Config{RootCAs: ca.pool(), Certificates: []tls.Certificate{ca.issue("", time.Now().Add(time.Hour))}}))
-	if err := secured(nil); err == nil || !strings.Contains(err.Error(), "give its CA certificate") {
+	if err := secured(nil); err == nil || !strings.Contains(err.Error(), "provide its CA certificate") {
 		t.Errorf("without the CA: %v", err)
 	}
 	if err := secured(&tls.Config{RootCAs: ca.pool()}); err == nil || !strings.Contains(err.Error(), "client certificate") {

@@ -74,7 +74,7 @@ func (c *Client) usersIn(ctx context.Context, at reader, vhost, name string) (us
 	for queue, route := range routes {
 		if route.Exchange == name {
 			queues = append(queues, queue)
-			users = append(users, fmt.Sprintf("%s, whose %s it is", queueObject(queue), rmqtopology.ArgDeadLetterExchange))
+			users = append(users, fmt.Sprintf("%s, as its %s", queueObject(queue), rmqtopology.ArgDeadLetterExchange))
 		}
 	}
 	exchanges, err := at.exchanges(ctx, vhost)
@@ -83,7 +83,7 @@ func (c *Client) usersIn(ctx context.Context, at reader, vhost, name string) (us
 	}
 	for _, e := range exchanges {
 		if e.Arguments[argAlternateExchange] == name {
-			users = append(users, fmt.Sprintf("%s, whose %s it is", exchangeObject(e.Name), argAlternateExchange))
+			users = append(users, fmt.Sprintf("%s, as its %s", exchangeObject(e.Name), argAlternateExchange))
 		}
 	}
 	slices.Sort(users)

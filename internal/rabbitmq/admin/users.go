@@ -23,9 +23,9 @@ func (u ExchangeUser) String() string {
 	case u.Binding != nil:
 		return bindingObject(*u.Binding)
 	case u.Queue != "":
-		return fmt.Sprintf("%s, whose %s it is", queueObject(u.Queue), rmqtopology.ArgDeadLetterExchange)
+		return fmt.Sprintf("%s, as its %s", queueObject(u.Queue), rmqtopology.ArgDeadLetterExchange)
 	default:
-		return fmt.Sprintf("%s, whose %s it is", exchangeObject(u.Exchange), argAlternateExchange)
+		return fmt.Sprintf("%s, as its %s", exchangeObject(u.Exchange), argAlternateExchange)
 	}
 }
 

@@ -133,7 +133,7 @@ func (s Settings) Read() (rabbitmqadmin.Config, []*rabbitmqadmin.SettingError) {
 	})
 	parse("http_proxy", func(text string) (err error) {
 		if cfg.Proxy, err = url.Parse(text); err != nil { // which quotes the password
-			return errors.New("it is not a URL like http://HOST:PORT; special characters of a user and a password in it are percent-encoded")
+			return errors.New("it is not a URL like http://HOST:PORT; percent-encode special characters in the user and password")
 		}
 		return nil
 	})

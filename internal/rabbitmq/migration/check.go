@@ -20,11 +20,13 @@ type ByNameError struct {
 
 func (e *ByNameError) Error() string {
 	if len(e.By) == 0 {
-		return fmt.Sprintf("queue %q is bound to no exchange that applications publish to, so they publish by its name, through the default exchange, and what comes that way is lost in the moment in which there is no such queue (about a second). "+
-			"Bind it and have them publish to that exchange, or stop them and accept it", e.Queue)
+		return fmt.Sprintf("queue %q has no bindings for publishers, so they use the default exchange. "+
+			"Messages sent that way are lost while the queue is recreated (about a second). Bind the queue and publish to that exchange, "+
+			"or stop the publishers and accept the risk", e.Queue)
 	}
-	return fmt.Sprintf("queue %q is dead-lettered to by its name, through the default exchange, and what comes that way is lost in the moment in which there is no such queue (about a second): by %q. "+
-		"Have them dead-letter to an exchange that the queue is bound to, or wait until they are empty and accept it", e.Queue, e.By)
+	return fmt.Sprintf("queue %q receives dead letters through the default exchange from %q. "+
+		"They are lost while the queue is recreated (about a second). Dead-letter to an exchange that the queue is bound to, "+
+		"or drain those queues and accept the risk", e.Queue, e.By)
 }
 
 // refusal is a reason not to change a queue, in contrast to a broker that cannot be asked.
@@ -101,11 +103,11 @@ func (m *run) check(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
 	}
 	for _, args := range []topology.Arguments{live.Arguments, m.Queue.Arguments} {
 		if args[rmqtopology.ArgSingleActiveConsumer] == true {
-			return refusef("queue %q hands its messages to one consumer at a time, to keep their order, which moving them would not: it is replaced only while it is empty", m.Queue.Name)
+			return refusef("queue %q uses a single active consumer, and a migration would break the message order: replace it while it is empty", m.Queue.Name)
 		}
 	}
 	if live.Exclusive {
-		return refusef("queue %q is exclusive: it belongs to a connection and goes when that closes", m.Queue.Name)
+		return refusef("queue %q is exclusive: it is deleted when its connection closes", m.Queue.Name)
 	}
 	if err := m.checkLength(ctx, live); err != nil {
 		return err
@@ -145,7 +147,8 @@ func (m *run) checkSources(ctx context.Context) error {
 			return err
 		}
 		if !slices.Contains([]string{"direct", fanout, "topic", "headers"}, source.Type) {
-			return refusef("queue %q is bound to exchange %q of type %q, which cannot be led elsewhere for a while without changing what it sends to whom: the queue is replaced only while it is empty",
+			return refusef("queue %q is bound to exchange %q of type %q, and cannot be rebound without changing its routing: "+
+				"replace the queue while it is empty",
 				m.Queue.Name, b.Source, source.Type)
 		}
 	}
@@ -160,7 +163,8 @@ func (m *run) checkPolicies(ctx context.Context) error {
 	}
 	temp := m.names.Queue
 	for _, e := range temp.Hazards(policies) {
-		return refusef("the messages are to wait in queue %q, and %s: have the policy not match that name, such as by a $ at the end of its pattern", temp.Name, e)
+		return refusef("the migration keeps messages in queue %q, but %s: exclude that name from the policy, "+
+			"for example with a $ at the end of its pattern", temp.Name, e)
 	}
 	return nil
 }
@@ -169,7 +173,7 @@ func (m *run) checkPolicies(ctx context.Context) error {
 func (m *run) checkName(ctx context.Context) error {
 	temp, err := m.find(ctx, m.names.Queue.Name)
 	if err == nil && temp != nil {
-		err = fmt.Errorf("there is a queue %q, which no migration made, and its name is needed: delete it", m.names.Queue.Name)
+		err = fmt.Errorf("queue %q already exists, and the migration needs that name: delete the queue", m.names.Queue.Name)
 	}
 	return err
 }

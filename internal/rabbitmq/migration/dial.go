@@ -10,7 +10,7 @@ import (
 )
 
 // ErrNoAMQP says that messages cannot be moved, because the client knows no AMQP address.
-var ErrNoAMQP = errors.New("messages are moved over AMQP, and no amqp_endpoints are configured: set the provider's rabbitmq.amqp_endpoints")
+var ErrNoAMQP = errors.New("a migration needs AMQP, but no amqp_endpoints are configured: set the provider's rabbitmq.amqp_endpoints")
 
 // heartbeat is short, so that the connections of a run whose machine or network is gone are soon gone too, and with them its
 // lock and what it held of the queue. The client gives a silent connection up after one and a half of it, and the broker

@@ -37,8 +37,9 @@ func (e *LockedError) Error() string {
 		}
 		by += ")"
 	}
-	return fmt.Sprintf("another run%s migrates queue %q at this moment: it holds queue %q, which goes with its connection, and has not let go of it for %s. Two at once would multiply messages. "+
-		"Wait until it has ended and apply again, which finishes what it may leave; a state that is locked, as that of a remote backend is, keeps applies apart", by, e.Queue, e.Lock, lockPatience)
+	return fmt.Sprintf("another run%s is migrating queue %q: it has held the lock queue %q for at least %s. "+
+		"Concurrent migrations would duplicate messages. Wait for it to end and apply again, "+
+		"and use a backend with state locking to prevent this", by, e.Queue, e.Lock, lockPatience)
 }
 
 // LockLostError says that a run has stopped because another one may have begun.
@@ -48,7 +49,7 @@ type LockLostError struct {
 }
 
 func (e *LockLostError) Error() string {
-	return fmt.Sprintf("queue %q, which keeps other runs away as long as its connection lasts, was lost: %v. The run has stopped: apply again, which goes on from here", e.Lock, e.Err)
+	return fmt.Sprintf("the migration's lock queue %q was lost: %v. The run has stopped. Apply again to resume", e.Lock, e.Err)
 }
 
 // Unwrap returns what became of the lock.
@@ -73,7 +74,7 @@ func (m *run) lock(ctx context.Context) (held context.Context, release func(), e
 	deliveries, err := conn.Consume(ch, m.names.Lock, "lock")
 	if err != nil {
 		shut()
-		return nil, nil, fmt.Errorf("consuming from queue %q, which keeps other runs away: %w", m.names.Lock, amqp.Said(err))
+		return nil, nil, fmt.Errorf("consuming from lock queue %q: %w", m.names.Lock, amqp.Said(err))
 	}
 	held, lose := context.WithCancelCause(ctx)
 	go func() {
@@ -112,7 +113,7 @@ func (m *run) take(ctx context.Context, conn *amqp.Conn) (*amqp091.Channel, erro
 		case err == nil:
 			return ch, nil
 		case amqp.ReplyCode(err) != amqp091.ResourceLocked:
-			return nil, fmt.Errorf("declaring queue %q, which keeps other runs away: %w", m.names.Lock, amqp.Said(err))
+			return nil, fmt.Errorf("declaring lock queue %q: %w", m.names.Lock, amqp.Said(err))
 		}
 		locked := m.locked(ctx)
 		if time.Now().After(end) {

@@ -118,7 +118,7 @@ func TestLockLost(t *testing.T) {
 			}
 			_, err := Run(t.Context(), o)
 			var gone *LockLostError
-			if !errors.As(err, &gone) || !strings.Contains(err.Error(), "apply again") || after.Load() > 0 {
+			if !errors.As(err, &gone) || !strings.Contains(err.Error(), "Apply again") || after.Load() > 0 {
 				t.Errorf("%v, and %d steps after it", err, after.Load())
 			}
 			y.runTo(y.options())

@@ -50,11 +50,11 @@ type Step string
 // The steps, in their order.
 const (
 	StepLock    Step = "waiting for another run"
-	StepDivert  Step = "leading what is published to the migrating queue"
+	StepDivert  Step = "routing new messages to the migrating queue"
 	StepEmpty   Step = "moving messages to the migrating queue"
 	StepReplace Step = "replacing the queue"
 	StepReturn  Step = "moving messages back"
-	StepRestore Step = "giving bindings back"
+	StepRestore Step = "restoring bindings"
 )
 
 // Progress says how far a run is.
@@ -90,9 +90,10 @@ type UndoneError struct {
 func (e *UndoneError) Error() string {
 	arguments := "its old arguments"
 	if e.Other {
-		arguments = "the arguments with which somebody else declared it meanwhile"
+		arguments = "the arguments that another client declared meanwhile"
 	}
-	return fmt.Sprintf("changing the arguments of queue %q in vhost %q: %v; this was undone: the queue has %s, its bindings and its messages", e.Queue, e.VHost, e.Err, arguments)
+	return fmt.Sprintf("changing the arguments of queue %q in vhost %q: %v. The migration was rolled back: the queue has %s, "+
+		"its bindings and its messages", e.Queue, e.VHost, e.Err, arguments)
 }
 
 // Unwrap returns the cause.
@@ -165,7 +166,7 @@ func (m *run) run(ctx context.Context) error {
 	if !s.begun {
 		switch {
 		case s.queue == nil:
-			return errors.New("there is no such queue: somebody has deleted it, and the next plan makes it again")
+			return errors.New("the queue was deleted outside Terraform; the next apply recreates it")
 		case m.isWanted(*s.queue):
 			return nil
 		}
@@ -197,7 +198,7 @@ func (m *run) run(ctx context.Context) error {
 	case undone == nil:
 		return err
 	case err != nil:
-		return fmt.Errorf("%w; going back to what was before failed too, and is done when this is applied again: %w", undone, err)
+		return fmt.Errorf("%w; the rollback also failed, and the next apply retries it: %w", undone, err)
 	default:
 		return m.undone(ctx, replacing, undone)
 	}
@@ -328,7 +329,8 @@ func (m *run) replace(ctx context.Context, s state) (undone, err error) {
 		}
 		exists, s.temp = true, true // somebody was faster: an application that declares its queue
 	}
-	return fmt.Errorf("each time that the queue was away for a moment somebody else declared it with other arguments: stop the applications that declare queue %q, or have them declare it as it is to be",
+	return fmt.Errorf("another client redeclared the queue with other arguments each time it was deleted: stop the applications that declare queue %q, "+
+		"or make them declare the new arguments",
 		m.Queue.Name), m.rebindLate(ctx)
 }
 
@@ -352,7 +354,8 @@ func (m *run) create(ctx context.Context, q rmqtopology.Queue) (made bool, err e
 // recreate makes the queue that was, because the one that is to be is refused.
 func (m *run) recreate(ctx context.Context, replacing topology.Arguments, refusal error) error {
 	if err := m.Client.CreateQueue(ctx, m.VHost, m.before(replacing)); err != nil {
-		return fmt.Errorf("the new arguments are refused (%w), and to make the queue again as it was failed too: %w; what it held, and what is published to its exchanges, is in queue %q meanwhile",
+		return fmt.Errorf("the broker refused the new arguments (%w), and recreating the old queue also failed: %w. Its messages, "+
+			"and newly published ones, are in queue %q",
 			refusal, err, m.names.Queue.Name)
 	}
 	return m.rebindLate(ctx)

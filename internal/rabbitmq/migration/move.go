@@ -92,7 +92,7 @@ func (m *run) prepareReturn(ctx context.Context, s state) error {
 	if s.queue != nil {
 		q = m.before(argumentsOf(*s.queue))
 	} else if made, err := m.create(ctx, q); err != nil || !made { // it was deleted by somebody else since
-		return errors.Join(err, errors.New("the queue is gone and could not be made again"))
+		return errors.Join(err, errors.New("the queue was deleted and could not be recreated"))
 	}
 	if m.Replaced != nil && (s.queue == nil || m.isWanted(*s.queue)) {
 		if err := m.Replaced(ctx, m.made); err != nil {
@@ -158,7 +158,7 @@ func (m *run) empty(ctx context.Context, queue string, stop func() error) error 
 			m.progress(Progress{}) // how far the step came, which may have been over before anybody was told
 		}
 		if err != nil && ctx.Err() != nil && held != "" {
-			err = fmt.Errorf("%s, and its consumers have to settle what they hold: %w", held, ctx.Err())
+			err = fmt.Errorf("%s, and its consumers must settle their unacknowledged messages: %w", held, ctx.Err())
 		}
 		return err
 	}

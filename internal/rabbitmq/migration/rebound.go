@@ -23,8 +23,8 @@ func (e *BindingsChangedError) Error() string {
 	if len(e.To) > 0 {
 		to = "to " + strings.Join(e.To, " and to ")
 	}
-	return fmt.Sprintf("exchange %q leads %s, where a migration has it lead to %s and nowhere else: somebody has changed its bindings. Messages would be lost or multiplied, so no more are moved: "+
-		"remove the bindings of the exchange that lead elsewhere, and apply again, which goes on from here", e.Exchange, to, e.Want)
+	return fmt.Sprintf("exchange %q routes %s, but the migration needs it to route only to %s. Another client changed its bindings, "+
+		"so the migration stopped to avoid losing or duplicating messages. Remove the extra bindings, and apply again to resume", e.Exchange, to, e.Want)
 }
 
 // leads tells to which of the two queues the switch or its branch leads. That it leads elsewhere is a [BindingsChangedError].

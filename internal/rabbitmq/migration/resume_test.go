@@ -104,7 +104,7 @@ func TestResumed(t *testing.T) {
 			l.deleted()
 			y.request(http.MethodPut, "queues/%s/hold", map[string]any{"durable": true, "arguments": map[string]any{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders"}})
 			return ids
-		}, "dead-lettered to by its name", (*yard).before},
+		}, "receives dead letters through the default exchange", (*yard).before},
 		"no queue, and it is to be kept": {func(y *yard, o *Options) []string {
 			l := y.left(y.before())
 			ids := l.diverted(20)

@@ -43,7 +43,8 @@ func (m *run) checkFull(ctx context.Context) error {
 	}
 	depths, err := m.reader.Depths(ctx, m.VHost, []string{m.Queue.Name})
 	if err == nil && depths[0].Ready >= capacity.Messages {
-		return refusef("with %s = %d it is full, and has no room for what is published while it is migrated: take messages out of it first, or set a higher limit%s",
+		return refusef("with %s = %d it is full and cannot take messages published during the migration: remove messages from it first, "+
+			"or set a higher limit%s",
 			rmqtopology.ArgMaxLength, capacity.Messages, m.limitedBy(policies))
 	}
 	return err
@@ -60,7 +61,7 @@ func (m *run) checkBytes(ctx context.Context) error {
 }
 
 // ErrMayOverflow is a refusal that [Options.AllowOverflow] lifts.
-var ErrMayOverflow = errors.New("the queue drops its oldest messages if more than that gathers while it is migrated")
+var ErrMayOverflow = errors.New("the queue drops its oldest messages if it exceeds that limit during the migration")
 
 // limitedBy names the policies that set limits, which no argument raises; "" where none does.
 func (m *run) limitedBy(policies []rmqtopology.Policy) (text string) {
@@ -159,7 +160,7 @@ func (e *FullError) Error() string {
 	if e.Capacity.Bytes != rmqtopology.Unlimited {
 		limits = append(limits, fmt.Sprintf("%s = %d", rmqtopology.ArgMaxLengthBytes, e.Capacity.Bytes))
 	}
-	return fmt.Sprintf("queue %q is full (%s), and %d messages wait in queue %q for consumers to make room",
+	return fmt.Sprintf("queue %q is full (%s), and %d messages wait in queue %q until consumers free capacity",
 		e.Queue, strings.Join(limits, ", "), e.Left, e.Migrating)
 }
 
@@ -176,7 +177,7 @@ func (m *run) depths(ctx context.Context) (text string, total int64, err error) 
 			continue
 		}
 		if !d.Known {
-			return "", 0, fmt.Errorf("the broker does not tell how many messages queue %q holds: try again when the queue has a leader", d.Queue)
+			return "", 0, fmt.Errorf("the broker reports no message count for queue %q: try again when the queue has a leader", d.Queue)
 		}
 		if total += d.Total; d.Total > 0 {
 			texts = append(texts, d.String())
@@ -198,7 +199,7 @@ func (m *run) ready(ctx context.Context, queue string) (int64, error) {
 	}
 	q, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)
 	if err != nil {
-		return 0, fmt.Errorf("asking how many messages queue %q holds: %w", queue, amqp.Said(err))
+		return 0, fmt.Errorf("counting the messages in queue %q: %w", queue, amqp.Said(err))
 	}
 	return int64(q.Messages), nil
 }

@@ -42,9 +42,9 @@ func TestRefused(t *testing.T) {
 		"the broker refuses the arguments": {func(_ *yard, o *Options) {
 			o.Queue.Arguments[rmqtopology.ArgMessageTTL] = "soon"
 		}, []string{"nothing was changed, because the broker refuses the new arguments", rmqtopology.ArgMessageTTL}},
-		"it is dead-lettered to by its name": {func(y *yard, _ *Options) {
+		"it receives dead letters through the default exchange": {func(y *yard, _ *Options) {
 			y.request(http.MethodPut, "queues/%s/hold", map[string]any{"durable": true, "arguments": map[string]any{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders"}})
-		}, []string{"dead-lettered to by its name", `by ["hold"]`}},
+		}, []string{"receives dead letters through the default exchange", `from ["hold"]`}},
 		"it would drop messages": {func(y *yard, o *Options) {
 			y.fill(3)
 			o.Queue.Arguments[rmqtopology.ArgMaxLength] = int64(2)
@@ -52,7 +52,7 @@ func TestRefused(t *testing.T) {
 		"it would not take its messages back": {func(y *yard, o *Options) {
 			y.fill(3)
 			o.Queue.Arguments[rmqtopology.ArgMaxLength], o.Queue.Arguments[rmqtopology.ArgOverflow] = int64(2), "reject-publish"
-		}, []string{"holds 3 messages", "would not take all of them"}},
+		}, []string{"holds 3 messages", "would reject some of them"}},
 		"it would be full": {func(y *yard, o *Options) {
 			y.fill(3)
 			o.Queue.Arguments[rmqtopology.ArgMaxLength] = int64(3)
@@ -69,10 +69,10 @@ func TestRefused(t *testing.T) {
 		}, []string{`"orders-migrating"`, `policy "short"`, "max-length"}},
 		"it keeps an order": {func(_ *yard, o *Options) {
 			o.Queue.Arguments[rmqtopology.ArgSingleActiveConsumer] = true
-		}, []string{"one consumer at a time", "only while it is empty"}},
+		}, []string{"single active consumer", "replace it while it is empty"}},
 		"the migrating queue is somebody's, and empty": {func(y *yard, _ *Options) {
 			y.request(http.MethodPut, "queues/%s/orders-migrating", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "classic"}})
-		}, []string{`there is a queue "orders-migrating", which no migration made`, "its name is needed"}},
+		}, []string{`queue "orders-migrating" already exists`, "the migration needs that name"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -137,7 +137,7 @@ func TestUndone(t *testing.T) {
 	o.Client = y.refusing()
 	_, err := Run(t.Context(), o)
 	var undone *UndoneError
-	if !errors.As(err, &undone) || !strings.Contains(err.Error(), "invalid arg") || !strings.Contains(err.Error(), "this was undone") {
+	if !errors.As(err, &undone) || !strings.Contains(err.Error(), "invalid arg") || !strings.Contains(err.Error(), "was rolled back") {
 		t.Errorf("%v", err)
 	}
 	y.settled(y.before())

@@ -34,7 +34,7 @@ func (m *run) look(ctx context.Context) (s state, err error) {
 	switch {
 	case err == nil:
 		if s.replacing, s.begun = rmqtopology.Replacing(hub.Arguments); !s.begun {
-			return s, fmt.Errorf("there is an exchange %q, which no migration made, and its name is needed: delete it", m.names.Switch)
+			return s, fmt.Errorf("exchange %q already exists, and the migration needs that name: delete the exchange", m.names.Switch)
 		}
 	case !errors.Is(err, rabbitmqadmin.ErrNotFound):
 		return s, err

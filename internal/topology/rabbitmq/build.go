@@ -125,7 +125,7 @@ func (s Spec) BuildParkedQueue() (Objects, error) {
 		return Objects{}, err
 	}
 	if !s.Convention.HasParkedQueue() {
-		return Objects{}, fmt.Errorf("a parked queue under the %s convention is refused: its libraries have none; unreadable messages go to the dead-letter queue", s.Convention.OrDefault())
+		return Objects{}, fmt.Errorf("the %s convention has no parked queue; remove it, and unreadable messages go to the dead-letter queue", s.Convention.OrDefault())
 	}
 	name := s.ParkedQueue
 	if name == "" {
@@ -327,7 +327,8 @@ func (s Spec) withExtra(o Objects) (Objects, error) {
 		args := q.Arguments.Clone()
 		for _, key := range slices.Sorted(maps.Keys(extra)) {
 			if computed, taken := args[key]; taken {
-				return Objects{}, fmt.Errorf("extra_arguments %q: queue %q has it from the contract, as %s; change what it is computed from%s, or leave it out",
+				return Objects{}, fmt.Errorf("extra_arguments %q: the provider computes this argument of queue %q as %s; remove it, "+
+					"and change the attribute that sets it%s",
 					key, q.Name, topology.CanonicalJSON(computed), map[string]string{ArgQueueType: " (queue_type)", ArgMessageTTL: " (delays)"}[key])
 			}
 			args[key] = extra[key]

@@ -59,11 +59,11 @@ func (c Capacity) Shortfall(before Capacity, messages int64) string {
 	dropsNow := before.Refuses && !c.Refuses // a queue that refuses may hold more than its limit
 	switch short := messages > c.Messages && (c.Messages < before.Messages || dropsNow); {
 	case short && c.Refuses:
-		return fmt.Sprintf("with %s = %d the queue would not take all of them", ArgMaxLength, c.Messages)
+		return fmt.Sprintf("with %s = %d the queue would reject some of them", ArgMaxLength, c.Messages)
 	case short:
 		return fmt.Sprintf("with %s = %d the broker would drop the oldest of them", ArgMaxLength, c.Messages)
 	case messages > 0 && !c.Refuses && c.Bytes != Unlimited && (c.Bytes < before.Bytes || dropsNow):
-		return fmt.Sprintf("with %s = %d the broker may drop the oldest of them, since it does not tell in time how many bytes there are", ArgMaxLengthBytes, c.Bytes)
+		return fmt.Sprintf("with %s = %d the broker may drop the oldest of them, because their current size is unknown", ArgMaxLengthBytes, c.Bytes)
 	default:
 		return ""
 	}

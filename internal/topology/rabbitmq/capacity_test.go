@@ -22,7 +22,7 @@ func TestShortfall(t *testing.T) {
 		"just enough":       {after: length(10, "drop-head")},
 		"one too few":       {after: length(9, "drop-head"), want: "would drop"},
 		"none at all":       {after: topology.Arguments{ArgMaxLength: int64(0)}, want: "would drop"},
-		"refuses":           {after: length(9, "reject-publish-dlx"), want: "would not take"},
+		"refuses":           {after: length(9, "reject-publish-dlx"), want: "would reject"},
 		"unchanged":         {before: length(9, "drop-head"), after: length(9, "drop-head")},
 		"drops from now on": {before: length(9, "reject-publish"), after: length(9, "drop-head"), want: "would drop"},
 		"a policy is lower": {after: length(9, "drop-head"), policies: five},

@@ -94,10 +94,9 @@ var schemes = map[topology.Convention]scheme{
 		holdType:      Classic,
 	},
 	topology.Queuey: {
-		noLadder: "its applications declare hold queues that expire by themselves, on demand, " +
-			"and a queue that Terraform owns must not expire; leave the ladder out and set the topic's retry.delays",
-		noSequence: "its applications declare their work queues without " + ArgSingleActiveConsumer + " and cannot be told to, " +
-			"so that RabbitMQ would refuse their declaration (406) of a queue that has it",
+		noLadder: "its applications declare self-expiring hold queues on demand, which Terraform cannot manage; " +
+			"remove the ladder and set the topic's retry.delays",
+		noSequence:  "its applications always declare work queues without " + ArgSingleActiveConsumer + ", so RabbitMQ would refuse their declaration (406)",
 		workTypes:   []topology.QueueType{Classic},
 		holdType:    Classic,
 		deadType:    Classic,

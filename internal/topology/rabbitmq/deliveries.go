@@ -67,8 +67,9 @@ func (d Deliveries) Check(version string) error {
 		return fmt.Errorf("reading queue %q %w: the manifest does not state its type, and a quorum queue of RabbitMQ %s drops a message after %d deliveries by default. "+
 			"A classic queue is safe, and so is a high delivery limit", d.Queue.Name, ErrMayLose, version, limit)
 	}
-	return fmt.Errorf("reading queue %q %w: this quorum queue of RabbitMQ %s drops a message after %d deliveries, one that is given back (it was looked at, could not be moved, or the run was interrupted) was delivered, "+
-		"and what was delivered by the topic's own queue counts too. Give the queue a limit that nobody reaches, which a policy can where no argument sets a lower one (definition {\"delivery-limit\":%d} for pattern %q)",
+	return fmt.Errorf("reading queue %q %w: on RabbitMQ %s this quorum queue drops a message after %d deliveries. Each requeue (after a peek, "+
+		"a failed move or an interruption) counts, and so do deliveries from the work queue. "+
+		"Raise the limit with a policy (definition {\"delivery-limit\":%d} for pattern %q), and remove any lower limit in the queue's arguments",
 		d.Queue.Name, ErrMayLose, version, limit, failureQueueDeliveryLimit, "^"+regexp.QuoteMeta(d.Queue.Name)+"$")
 }
 

@@ -67,7 +67,7 @@ func (p Policy) String() string {
 		kind = "operator policy"
 	}
 	if p.assumed {
-		doubt = fmt.Sprintf(" (if it applies: its pattern %q cannot be read here)", p.Pattern)
+		doubt = fmt.Sprintf(" (if it applies: its pattern %q cannot be evaluated)", p.Pattern)
 	}
 	return fmt.Sprintf("%s %q%s", kind, p.Name, doubt)
 }
@@ -273,7 +273,7 @@ func has(effects []Effect, key string) bool {
 // String writes the effect on one line, for diagnostics.
 func (e Effect) String() string {
 	d := topology.Difference{Key: e.Key, Want: e.Argument, Live: e.Effective, Meaning: topology.ChangesBehaviour}
-	return fmt.Sprintf("%s sets %s: the queue's own is %s, and %s applies: %s", e.Policy, strings.TrimPrefix(e.Key, "x-"), topology.OrAbsent(e.Argument), e.Effective, explain(d))
+	return fmt.Sprintf("%s sets %s: the queue's argument is %s, but %s applies: %s", e.Policy, strings.TrimPrefix(e.Key, "x-"), topology.OrAbsent(e.Argument), e.Effective, explain(d))
 }
 
 // CheckConsumerTimeout refuses waits in the consumer that do not fit under the consumer timeout that a policy sets.

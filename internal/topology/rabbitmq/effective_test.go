@@ -72,9 +72,9 @@ func TestPatternsThatGoCannotRead(t *testing.T) {
 	}{
 		"read by another":             {Policy{Pattern: "^(?!shop)"}, readStartsNot, "orders", true, true, `policy "p" sets max-length`},
 		"read, and another name":      {Policy{Pattern: "^(?!shop)"}, readStartsNot, "shop", false, false, ""},
-		"read, and no answer":         {Policy{Pattern: "^(?!shop)"}, readStartsNot, "orders?", false, true, `policy "p" (if it applies: its pattern "^(?!shop)" cannot be read here) sets max-length`},
-		"read by nobody":              {Policy{Pattern: "^a++(?!b)"}, readStartsNot, "orders", false, true, `policy "p" (if it applies: its pattern "^a++(?!b)" cannot be read here) sets max-length`},
-		"without another reader":      {Policy{Pattern: "^(?!shop)"}, nil, "orders", false, true, "cannot be read here"},
+		"read, and no answer":         {Policy{Pattern: "^(?!shop)"}, readStartsNot, "orders?", false, true, `policy "p" (if it applies: its pattern "^(?!shop)" cannot be evaluated) sets max-length`},
+		"read by nobody":              {Policy{Pattern: "^a++(?!b)"}, readStartsNot, "orders", false, true, `policy "p" (if it applies: its pattern "^a++(?!b)" cannot be evaluated) sets max-length`},
+		"without another reader":      {Policy{Pattern: "^(?!shop)"}, nil, "orders", false, true, "cannot be evaluated"},
 		"for exchanges":               {Policy{Pattern: "^(?!shop)", ApplyTo: "exchanges"}, nil, "orders", false, false, ""},
 		"for another type of queue":   {Policy{Pattern: "^(?!shop)", ApplyTo: "classic_queues"}, nil, "orders", false, false, ""},
 		"with what keeps it off":      {Policy{Pattern: "^(?!shop)", Definition: topology.Arguments{"max-length": int64(1), "ha-mode": "all"}}, nil, "orders", false, false, ""},
@@ -106,7 +106,7 @@ func TestPatternsThatGoCannotRead(t *testing.T) {
 			}
 			own := Queue{Name: test.queue, Type: Quorum, Arguments: topology.Arguments{ArgDeliveryLimit: int64(5)}}.ViaPolicy()
 			merged, _, err := own.Merge(others)
-			if doubt := test.other && !test.applies; doubt != (err != nil && strings.Contains(err.Error(), "cannot be read here")) {
+			if doubt := test.other && !test.applies; doubt != (err != nil && strings.Contains(err.Error(), "cannot be evaluated")) {
 				t.Errorf("merging: %v", err)
 			}
 			if _, copied := merged.Policy.Definition["max-length"]; copied != test.applies {
@@ -191,7 +191,7 @@ func TestPolicyThatShortensTheConsumerTimeout(t *testing.T) {
 		t.Errorf("a minute does not fit into two: %v", err)
 	}
 	err = spec.CheckConsumerTimeout(effects(60_000))
-	if err == nil || !strings.Contains(err.Error(), `policy "short" sets consumer-timeout to 60000 ms for queue "orders": delay 1m cannot be waited in place`) {
+	if err == nil || !strings.Contains(err.Error(), `policy "short" sets consumer-timeout to 60000 ms for queue "orders": delay 1m is too long for an in-place retry`) {
 		t.Errorf("got %v", err)
 	}
 }

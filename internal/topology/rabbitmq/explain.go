@@ -31,21 +31,21 @@ type effect struct {
 // are measured ones; where brokers differ, the text says which does what.
 var effects = map[string]effect{
 	ArgQueueType: {
-		changed: "this is a {live} queue and not a {want} one: it stores, counts and dead-letters messages by other rules",
-		missing: "this is a classic queue and not a {want} one: it stores, counts and dead-letters messages by other rules",
-		added:   "this is a {live} queue and not a classic one: it stores, counts and dead-letters messages by other rules",
+		changed: "this is a {live} queue instead of a {want} queue: it stores, counts and dead-letters messages differently",
+		missing: "this is a classic queue instead of a {want} queue: it stores, counts and dead-letters messages differently",
+		added:   "this is a {live} queue instead of a classic queue: it stores, counts and dead-letters messages differently",
 		show:    showText,
 	},
 	ArgMessageTTL: {
 		changed: "messages leave this queue after {live} instead of {want}",
-		missing: "messages stay here until they are consumed instead of leaving after {want}: what is in a hold queue never goes home",
-		added:   "messages that wait here for {live} leave the queue: for its dead-letter exchange where it has one, else for good",
+		missing: "messages do not expire after {want}, so those in a hold queue never return to the work queue",
+		added:   "messages expire after {live}: they are dead-lettered, or dropped if the queue has no dead-letter exchange",
 		show:    showMilliseconds,
 	},
 	ArgDeadLetterExchange: {
 		changed: "rejected and expired messages go to {live} instead of {want}",
 		missing: "rejected and expired messages are discarded instead of going to {want}",
-		added:   "rejected and expired messages go to {live}, where the contract has them go nowhere",
+		added:   "rejected and expired messages go to {live} instead of being discarded",
 		show:    showExchange,
 	},
 	ArgDeadLetterKey: {
@@ -54,63 +54,65 @@ var effects = map[string]effect{
 		added:   "dead-lettered messages are routed by {live} instead of their own key and may reach another queue or none",
 	},
 	ArgDeadLetterStrategy: {
-		changed: "messages are dead-lettered {live} instead of {want}: at-most-once loses one that cannot be routed or is under way when a node fails",
-		missing: "messages are dead-lettered at most once instead of {want}: one that cannot be routed or is under way when a node fails is lost",
-		added:   "messages are dead-lettered {live}: under at-least-once, one whose target is missing is kept and tried again about every three minutes",
-		show:    showText,
+		changed: "messages are dead-lettered {live} instead of {want}: at-most-once loses a message that is unroutable, or in flight when a node fails",
+		missing: "messages are dead-lettered at most once instead of {want}: a message is lost if it is unroutable, or in flight when a node fails",
+		added: "messages are dead-lettered {live}: with at-least-once, " +
+			"a message whose target is missing is kept and retried about every three minutes",
+		show: showText,
 	},
 	ArgOverflow: {
-		changed: "a full queue does {live} instead of {want}, and at-least-once dead-lettering falls back to at-most-once without reject-publish",
-		missing: "a full queue drops its oldest messages instead of doing {want}, and at-least-once dead-lettering falls back to at-most-once without reject-publish",
-		added:   "a full queue does {live}, where the contract leaves it to the broker's default of dropping the oldest messages",
-		show:    showText,
+		changed: "a full queue uses {live} instead of {want}, and at-least-once dead-lettering falls back to at-most-once without reject-publish",
+		missing: "a full queue drops its oldest messages instead of using {want}, " +
+			"and at-least-once dead-lettering falls back to at-most-once without reject-publish",
+		added: "a full queue uses {live} instead of the default, which drops the oldest messages",
+		show:  showText,
 	},
 	ArgDeliveryLimit: {
-		changed: "the broker takes a message away after {live} redeliveries instead of {want}, whatever the retry policy says",
-		missing: "without a limit of {want} RabbitMQ 4 takes a message away after 20 redeliveries and 3.10 never does, so that a crash loop has no end there",
-		added:   "the broker takes a message away after {live} redeliveries, whatever the retry policy says",
+		changed: "the broker dead-letters or drops a message after {live} redeliveries instead of {want}, regardless of the retry policy",
+		missing: "without the limit of {want}, RabbitMQ 4 dead-letters or drops a message after 20 redeliveries, and 3.10 redelivers it forever",
+		added:   "the broker dead-letters or drops a message after {live} redeliveries, regardless of the retry policy",
 		show:    showLimit,
 	},
 	ArgMaxPriority: {
-		changed: "priorities count up to {live} instead of {want}: higher ones are treated alike",
-		missing: "priorities have no effect instead of counting up to {want}: a deferred message waits behind the backlog",
-		added:   "priorities count up to {live}, so that messages may overtake each other",
+		changed: "the maximum priority is {live} instead of {want}: higher priorities are treated as the maximum",
+		missing: "priorities up to {want} have no effect: a deferred message waits behind the backlog",
+		added:   "priorities up to {live} are enabled, so messages may overtake each other",
 	},
 	ArgConsumerTimeout: {
-		changed: "a consumer may hold a message for {live} instead of {want} before RabbitMQ takes it back",
-		missing: "a consumer may hold a message for the broker's own timeout (30m unless configured) instead of {want} before RabbitMQ takes it back",
-		added:   "a consumer may hold a message for {live} before RabbitMQ takes it back, where the contract counts on the broker's own timeout",
+		changed: "RabbitMQ requeues an unacknowledged message after {live} instead of {want}",
+		missing: "RabbitMQ requeues an unacknowledged message after the broker's consumer timeout (30m by default) instead of {want}",
+		added:   "RabbitMQ requeues an unacknowledged message after {live} instead of the broker's consumer timeout",
 		show:    showMilliseconds,
 	},
 	ArgMaxLength:      maxLength("messages"),
 	ArgMaxLengthBytes: maxLength("bytes of messages"),
 	ArgExpires: {
-		changed: "RabbitMQ deletes this queue with its messages when it was unused for {live} instead of {want}",
-		missing: "this queue is kept instead of being deleted when it was unused for {want}",
-		added:   "RabbitMQ deletes this queue with its messages when it was unused for {live}, and a queue that nobody consumes is unused",
+		changed: "RabbitMQ deletes this queue with its messages after it is unused for {live} instead of {want}",
+		missing: "this queue is kept instead of being deleted after it is unused for {want}",
+		added:   "RabbitMQ deletes this queue with its messages after it is unused for {live}; a queue without consumers counts as unused",
 		show:    showMilliseconds,
 	},
 	ArgSingleActiveConsumer: {
-		changed: "whether one consumer at a time receives messages is {live} instead of {want}: order across consumers depends on it",
-		missing: "all consumers receive messages at a time (single active consumer is absent instead of {want}): order across consumers depends on it",
-		added:   "whether one consumer at a time receives messages is {live}, where the contract lets all consumers work",
+		changed: "single active consumer is {live} instead of {want}: message order across consumers depends on it",
+		missing: "single active consumer is unset instead of {want}: all consumers receive messages, so order is not guaranteed",
+		added:   "single active consumer is {live} instead of unset: if it is true, only one consumer receives messages at a time",
 	},
 	ArgDelayedRetryType: {
 		changed: "RabbitMQ 4.3 delays {live} returned messages instead of {want}; older brokers ignore it",
-		missing: "returned messages come back at once instead of being delayed ({want})",
-		added:   "RabbitMQ 4.3 delays returned messages ({live}) in addition to what the retry policy waits; older brokers ignore it",
+		missing: "returned messages are redelivered immediately instead of being delayed ({want})",
+		added:   "RabbitMQ 4.3 delays returned messages ({live}) in addition to the retry policy's delay; older brokers ignore it",
 		show:    showText,
 	},
 	ArgDelayedRetryMin: {
 		changed: "a returned message waits {live} per retry instead of {want}",
 		missing: "a returned message does not wait {want} per retry",
-		added:   "a returned message waits {live} per retry on RabbitMQ 4.3 where delayed retry is on",
+		added:   "a returned message waits {live} per retry on RabbitMQ 4.3 if delayed retry is enabled",
 		show:    showMilliseconds,
 	},
 	ArgDelayedRetryMax: {
 		changed: "a returned message waits at most {live} instead of {want}",
-		missing: "the wait of a returned message does not grow towards {want}: without a maximum it stays at the minimum",
-		added:   "the wait of a returned message grows up to {live} on RabbitMQ 4.3 where delayed retry is on",
+		missing: "the delay of a returned message stays at the minimum instead of growing to {want}",
+		added:   "the delay of a returned message grows up to {live} on RabbitMQ 4.3 if delayed retry is enabled",
 		show:    showMilliseconds,
 	},
 	ArgQuorumGroupSize:       replicas,
@@ -126,27 +128,27 @@ var effects = map[string]effect{
 		changed: "RabbitMQ deletes the queue with its messages when its last consumer leaves",
 	},
 	KeyExclusive: {
-		changed: "the queue belongs to one connection and goes, with its messages, when that closes",
+		changed: "the queue belongs to one connection and is deleted with its messages when that closes",
 	},
 }
 
 var (
 	replicas = effect{
-		changed: "the queue starts with {live} replicas instead of {want}: how many nodes may fail before messages are out of reach",
-		missing: "the queue starts with the broker's own number of replicas instead of {want}: how many nodes may fail before messages are out of reach",
-		added:   "the queue starts with {live} replicas: how many nodes may fail before messages are out of reach",
+		changed: "the queue starts with {live} replicas instead of {want}, which determines how many node failures it tolerates",
+		missing: "the queue starts with the default number of replicas instead of {want}, which determines how many node failures it tolerates",
+		added:   "the queue starts with {live} replicas, which determines how many node failures it tolerates",
 	}
 	placement = effect{
-		changed: "the queue's leader was placed by {live} instead of {want}; messages fare the same",
-		missing: "the queue's leader was placed by the broker's default instead of {want}; messages fare the same",
-		added:   "the queue's leader was placed by {live}; messages fare the same",
+		changed: "the queue's leader was placed by {live} instead of {want}; messages are not affected",
+		missing: "the queue's leader was placed by the broker's default instead of {want}; messages are not affected",
+		added:   "the queue's leader was placed by {live}; messages are not affected",
 
 		harmless: true,
 	}
 	storage = effect{
-		changed: "a classic queue keeps messages on disk by {live} instead of {want}: memory and speed differ, not where messages go",
-		missing: "a classic queue keeps messages on disk by the broker's default instead of {want}: memory and speed differ, not where messages go",
-		added:   "a classic queue keeps messages on disk by {live}: memory and speed differ, not where messages go",
+		changed: "the classic queue's storage setting is {live} instead of {want}: this affects memory and speed, not routing",
+		missing: "the classic queue's storage setting is the default instead of {want}: this affects memory and speed, not routing",
+		added:   "the classic queue's storage setting is {live}: this affects memory and speed, not routing",
 
 		harmless: true,
 	}
@@ -154,33 +156,33 @@ var (
 
 func maxLength(of string) effect {
 	return effect{
-		changed: "the queue holds at most {live} " + of + " instead of {want}; past that its oldest are dropped or new ones refused, as x-overflow says",
+		changed: "the queue holds at most {live} " + of + " instead of {want}; beyond that it drops the oldest or rejects new ones, depending on x-overflow",
 		missing: "the queue grows without bound instead of holding at most {want} " + of,
-		added:   "the queue holds at most {live} " + of + "; past that its oldest are dropped or new ones refused, as x-overflow says",
+		added:   "the queue holds at most {live} " + of + "; beyond that it drops the oldest or rejects new ones, depending on x-overflow",
 	}
 }
 
 // ignoredByClassic are arguments that a classic queue accepts and does nothing
 // with: measured on 3.10, 4.0 and 4.3.
 var ignoredByClassic = map[string]string{
-	ArgDeliveryLimit:      "classic queues count no deliveries and ignore it",
+	ArgDeliveryLimit:      "classic queues do not count deliveries and ignore it",
 	ArgDeadLetterStrategy: "classic queues always dead-letter at most once and ignore it",
 }
 
 // explain says in one sentence what a difference means for messages.
 func explain(d topology.Difference) string {
 	if d.Meaning == topology.EqualInEffect && d.Key == ArgQueueType {
-		return "the queue has the right type either way: whether the argument is written out makes no difference to messages"
+		return "the queue has the right type with or without the argument, so messages are not affected"
 	}
 	e, known := effects[d.Key]
 	if !known {
 		switch {
 		case d.Want == "":
-			return "the contract does not have this argument and its effect on messages is not known here"
+			return "this argument is not in the configuration, and its effect on messages is unknown"
 		case d.Live == "":
-			return "the configuration asks for this argument and the queue lacks it; its effect on messages is not known here"
+			return "the queue lacks this configured argument; its effect on messages is unknown"
 		default:
-			return "the configuration asks for another value; the effect on messages is not known here"
+			return "the configuration has another value; the effect on messages is unknown"
 		}
 	}
 	show := e.show

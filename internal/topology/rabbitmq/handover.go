@@ -54,16 +54,17 @@ func (s Spec) WithHoldQueues(refs []HoldRef) (Spec, error) {
 			s.HoldDelays = append(s.HoldDelays, ref.Delay)
 			tiers = append(tiers, []time.Duration{ref.Delay})
 		case last < 0 || ref.Shard != len(tiers[last]):
-			return Spec{}, fmt.Errorf("hold queue %d (%q) is shard %d out of order; hand over the ladder's queues as they are", i+1, ref.Name, ref.Shard)
+			return Spec{}, fmt.Errorf("hold queue %d (%q) is shard %d out of order; pass the ladder's queues unchanged", i+1, ref.Name, ref.Shard)
 		case s.SequenceShards > 0 && ref.Delay != tiers[last][0]:
-			return Spec{}, fmt.Errorf("hold queue %d (%q) waits %s and that of shard 0 %s; hand over the ladder's queues as they are",
+			return Spec{}, fmt.Errorf("hold queue %d (%q) waits %s, but shard 0 waits %s; pass the ladder's queues unchanged",
 				i+1, ref.Name, topology.FormatDuration(ref.Delay), topology.FormatDuration(tiers[last][0]))
 		default:
 			tiers[last] = append(tiers[last], ref.Delay)
 		}
 		tier := len(s.HoldDelays) - 1
 		if want := s.holdQueueName(tier, s.HoldDelays[tier], ref.Shard); want != ref.Name {
-			return Spec{}, fmt.Errorf("hold queue %d is %q and under the %s convention topic %q has %q there; hand over the queues of this topic's own ladder%s",
+			return Spec{}, fmt.Errorf("hold queue %d is %q, but under the %s convention topic %q expects %q; "+
+				"pass the queues of this topic's own ladder%s",
 				i+1, ref.Name, s.Convention.OrDefault(), s.Topic, want, s.shardHint())
 		}
 	}
@@ -72,7 +73,7 @@ func (s Spec) WithHoldQueues(refs []HoldRef) (Spec, error) {
 		case s.SequenceShards > 0 && len(shards) != s.SequenceShards:
 			return Spec{}, fmt.Errorf("tier %d has the hold queues of %d shards and topic %q has %d; give the ladder the topic's sequence_shards", tier, len(shards), s.Topic, s.SequenceShards)
 		case len(shards) != len(tiers[0]):
-			return Spec{}, fmt.Errorf("tier %d has %d shards and tier 0 has %d; hand over the ladder's queues as they are", tier, len(shards), len(tiers[0]))
+			return Spec{}, fmt.Errorf("tier %d has %d shards and tier 0 has %d; pass the ladder's queues unchanged", tier, len(shards), len(tiers[0]))
 		}
 	}
 	if len(tiers) > 0 && s.SequenceShards == 0 {
@@ -86,7 +87,7 @@ func (s Spec) shardHint() string {
 	if schemeOf(s.Convention).shard == nil {
 		return ""
 	}
-	return ", whose sequence_shards have to be the topic's"
+	return ", with the same sequence_shards as the topic"
 }
 
 // RecogniseLadder finds the topic's hold queues among queues of a broker, by

@@ -235,7 +235,7 @@ func TestDecodeManifestRefusesImpossible(t *testing.T) {
 		"a shard of no name": {func(m *topology.Manifest) {
 			m.Sequence = &topology.ManifestSequence{Exchange: "e", Shards: []topology.ManifestQueue{{Type: Classic}}}
 		}, []string{"no name"}},
-		"many at a time": {func(m *topology.Manifest) { m.Sequence = &topology.ManifestSequence{} }, []string{`"orders"`, "one consumer at a time", "x-single-active-consumer"}},
+		"many at a time": {func(m *topology.Manifest) { m.Sequence = &topology.ManifestSequence{} }, []string{`"orders"`, "single active consumer", "x-single-active-consumer"}},
 		"out of order": {func(m *topology.Manifest) {
 			m.Retry.Strategy, m.Sequence = topology.Republish, &topology.ManifestSequence{}
 		}, []string{"sequence", `"republish"`}},

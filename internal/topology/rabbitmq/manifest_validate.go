@@ -20,7 +20,7 @@ func validateQueues(m topology.Manifest) error {
 	for _, q := range m.HoldQueues {
 		queues = append(queues, q.ManifestQueue)
 		if q.Delay <= 0 || q.Tier < 0 || q.Tier >= len(m.Retry.Delays) || q.Shard < 0 {
-			return fmt.Errorf("hold queue %q: tier %d, shard %d, delay %s has no place in a ladder of %d delays", q.Name, q.Tier, q.Shard, q.Delay, len(m.Retry.Delays))
+			return fmt.Errorf("hold queue %q: tier %d, shard %d, delay %s does not fit a ladder of %d delays", q.Name, q.Tier, q.Shard, q.Delay, len(m.Retry.Delays))
 		}
 	}
 	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
@@ -53,7 +53,7 @@ func validateManifestSequence(m topology.Manifest) error {
 	shards := m.Sequence.Shards
 	switch {
 	case m.Retry.Strategy != topology.InPlace:
-		return fmt.Errorf("sequence: the retries of a sequenced topic wait in place and not by the strategy %q", m.Retry.Strategy)
+		return fmt.Errorf("sequence: a sequenced topic must retry in place, not with the strategy %q", m.Retry.Strategy)
 	case (m.Sequence.Exchange == "") != (len(shards) == 0):
 		return fmt.Errorf("sequence: exchange %q spreads messages over %d shards", m.Sequence.Exchange, len(shards))
 	case len(shards) > 0 && shards[0].Name != m.WorkQueue.Name:
@@ -61,7 +61,7 @@ func validateManifestSequence(m topology.Manifest) error {
 	}
 	for _, q := range m.WorkQueues() {
 		if q.Arguments[ArgSingleActiveConsumer] != true {
-			return fmt.Errorf("queue %q: a sequenced topic's messages are received by one consumer at a time, and it lacks %s", q.Name, ArgSingleActiveConsumer)
+			return fmt.Errorf("queue %q: a sequenced topic needs a single active consumer, but the queue lacks %s", q.Name, ArgSingleActiveConsumer)
 		}
 	}
 	return nil

@@ -54,7 +54,7 @@ func (q Queue) Migrating() Migrating {
 // Validate refuses names that RabbitMQ cannot have.
 func (m Migrating) Validate(queue string) error {
 	if len(m.Branch) > MaxNameBytes {
-		return fmt.Errorf("queue %q: the name %q, which an exchange has while the queue's arguments change, has %d bytes and RabbitMQ allows %d; the queue can only be replaced while it is empty",
+		return fmt.Errorf("queue %q: the migration's exchange name %q has %d bytes and RabbitMQ allows %d; replace the queue while it is empty",
 			queue, m.Branch, len(m.Branch), MaxNameBytes)
 	}
 	return nil

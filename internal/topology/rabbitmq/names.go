@@ -83,8 +83,7 @@ func (id Identity) Validate() error {
 		return err
 	}
 	if base, ending := convention.Reserved(id.Topic); base != "" {
-		return fmt.Errorf("topic %q: under the %s convention a name that ends in %q belongs to what is derived from another topic, %q; "+
-			"give the topic another name", id.Topic, convention, ending, base)
+		return fmt.Errorf("topic %q: under the %s convention a name that ends in %q is reserved for topic %q; rename the topic", id.Topic, convention, ending, base)
 	}
 	if id.ConsumerGroup != "" {
 		if err := id.validateGroup(); err != nil {
@@ -127,14 +126,14 @@ func ValidateName(kind, name string) error {
 func validateText(kind, name string) error {
 	switch {
 	case name == "":
-		return fmt.Errorf("%s: the name is empty; RabbitMQ would make one up, so give it one", kind)
+		return fmt.Errorf("%s: the name is empty, so RabbitMQ would generate one; set a name", kind)
 	case !utf8.ValidString(name):
 		return fmt.Errorf("%s %q: the name is not valid UTF-8, and RabbitMQ's management API cannot address it; use UTF-8", kind, name)
 	case strings.ContainsRune(name, 0):
 		return fmt.Errorf("%s %q: the name has a NUL byte in it; remove it", kind, name)
 	case strings.ContainsAny(name, "\r\n"):
 		// Measured on 3.10.8: declaring "a\nb" makes "ab", of which another topic may be the owner.
-		return fmt.Errorf("%s %q: the name has a line break in it, which RabbitMQ takes out without a word: it would be called %q; remove it",
+		return fmt.Errorf("%s %q: the name contains a line break, which RabbitMQ would silently strip to give %q; remove it",
 			kind, name, strings.NewReplacer("\r", "", "\n", "").Replace(name))
 	case len(name) > MaxNameBytes:
 		return fmt.Errorf("%s %q: the name has %d bytes and RabbitMQ allows %d; shorten it by %d",

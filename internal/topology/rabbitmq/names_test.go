@@ -94,11 +94,11 @@ func TestNamesRefused(t *testing.T) {
 		id         Identity
 		essentials []string
 	}{
-		"empty":              {Identity{}, []string{"topic", "empty", "give it one"}},
+		"empty":              {Identity{}, []string{"topic", "empty", "set a name"}},
 		"not UTF-8":          {Identity{Topic: "a\xff"}, []string{`"a\xff"`, "not valid UTF-8", "use UTF-8"}},
 		"NUL":                {Identity{Topic: "a\x00"}, []string{`"a\x00"`, "NUL", "remove it"}},
-		"newline":            {Identity{Topic: "a\nb"}, []string{`"a\nb"`, "line break", `it would be called "ab"`, "remove it"}},
-		"carriage return":    {Identity{Topic: "a\r\nb"}, []string{`"a\r\nb"`, `it would be called "ab"`}},
+		"newline":            {Identity{Topic: "a\nb"}, []string{`"a\nb"`, "line break", `strip to give "ab"`, "remove it"}},
+		"carriage return":    {Identity{Topic: "a\r\nb"}, []string{`"a\r\nb"`, `strip to give "ab"`}},
 		"reserved":           {Identity{Topic: "amq.x"}, []string{`"amq.x"`, `"amq."`, "reserved by RabbitMQ"}},
 		"too long":           {Identity{Topic: strings.Repeat("x", 256)}, []string{"256 bytes", "allows 255", "shorten it by 1"}},
 		"too long in UTF-8":  {Identity{Topic: strings.Repeat("ü", 128)}, []string{"256 bytes", "allows 255"}},
@@ -109,13 +109,13 @@ func TestNamesRefused(t *testing.T) {
 		"convention":         {Identity{Topic: "t", Convention: "kafka"}, []string{`"kafka"`, `"redeliver", "shove", "acemq", "rabbitkit", "queuey"`}},
 		"group":              {Identity{Topic: "t", ConsumerGroup: "g"}, []string{`"g"`, "redeliver", "no consumer groups", "only shove", "leave it out"}},
 		"group, newline":     {Identity{Topic: "t", Convention: topology.Shove, ConsumerGroup: "g\n"}, []string{`"g\n"`, "line break"}},
-		"group, derived":     {Identity{Topic: "t", Convention: topology.Shove, ConsumerGroup: "dlq"}, []string{`"dlq"`, `"t-dlq"`, `"-dlq"`, "another name"}},
+		"group, derived":     {Identity{Topic: "t", Convention: topology.Shove, ConsumerGroup: "dlq"}, []string{`"dlq"`, `"t-dlq"`, `"-dlq"`, "rename the group"}},
 		"group, sequenced":   {Identity{Topic: "t", Convention: topology.Shove, ConsumerGroup: "seq-0"}, []string{`"seq-0"`, `"t-seq-0"`}},
 		"group, too long":    {Identity{Topic: strings.Repeat("x", 200), Convention: topology.Shove, ConsumerGroup: strings.Repeat("g", 52)}, []string{"257 bytes", "by 2"}},
 		"vhost not UTF-8":    {Identity{Topic: "t", VHost: "\xff"}, []string{"vhost", "not valid UTF-8"}},
 		"vhost too long":     {Identity{Topic: "t", VHost: strings.Repeat("v", 256)}, []string{"vhost", "256 bytes", "allows 255"}},
 		"vhost dot":          {Identity{Topic: "t", VHost: "."}, []string{`vhost "."`, "path segment"}},
-		"several line feeds": {Identity{Topic: "\n\n"}, []string{"line break", `called ""`}},
+		"several line feeds": {Identity{Topic: "\n\n"}, []string{"line break", `strip to give ""`}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -145,7 +145,7 @@ func TestReservedNames(t *testing.T) {
 			}
 		}
 	}
-	topologytest.Refused(t, Identity{Topic: "orders-hold-5s"}.Validate(), `"orders-hold-5s"`, "redeliver convention", `"-hold-5s"`, `another topic, "orders"`, "another name")
+	topologytest.Refused(t, Identity{Topic: "orders-hold-5s"}.Validate(), `"orders-hold-5s"`, "redeliver convention", `"-hold-5s"`, `reserved for topic "orders"`, "rename the topic")
 	for _, id := range []Identity{ // what one convention derives is a topic under another
 		{Topic: "x-dlq", Convention: topology.AceMQ}, {Topic: "x.dlq"}, {Topic: "x-parked", Convention: topology.Shove}, {Topic: "x.retry.1"}, {Topic: "x.dlq", Convention: topology.Queuey}, {Topic: "amq"},
 	} {

@@ -46,7 +46,7 @@ func Permissions(m topology.Manifest, role topology.AccessRole) (topology.Permis
 		}
 		notes = append(notes,
 			fmt.Sprintf("Replay publishes to the %s.", wayTo(m)),
-			"Reading a queue takes messages out of it as consuming does; depths and arguments also need the user tag \"management\" for the management API.")
+			"Reading a queue can remove messages, as consuming does. Depths and arguments also need the user tag \"management\".")
 	default:
 		return topology.PermissionSet{}, fmt.Errorf("access role %q is not known: use one of %s", role, topology.QuotedList(topology.AccessRoles()))
 	}
@@ -68,7 +68,7 @@ func entryOf(m topology.Manifest) string {
 // wayTo says in words which queue that is and how it is reached.
 func wayTo(m topology.Manifest) string {
 	if exchange := entryOf(m); exchange != "" {
-		return fmt.Sprintf("%d shards through the exchange %q, with the key of a message's sequence as its routing key", len(m.Sequence.Shards), exchange)
+		return fmt.Sprintf("%d shards through the exchange %q, with the ordering key as the routing key", len(m.Sequence.Shards), exchange)
 	}
 	return fmt.Sprintf("work queue %q through the default exchange", m.WorkQueue.Name)
 }

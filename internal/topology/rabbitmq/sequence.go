@@ -55,24 +55,24 @@ func (s Spec) validateSequence() error {
 	case !s.Sequenced:
 		return nil
 	case scheme.noSequence != "":
-		return fmt.Errorf("a sequenced topic under the %s convention is refused: %s", s.Convention.OrDefault(), scheme.noSequence)
+		return fmt.Errorf("the %s convention does not support sequenced topics: %s", s.Convention.OrDefault(), scheme.noSequence)
 	case scheme.shard != nil && s.SequenceShards == 0:
-		return fmt.Errorf("topic %q is sequenced and has no sequence_shards: the %s convention spreads a sequenced topic over several queues; "+
-			"set it to what its applications have (routing_shards, 8 unless they say otherwise)", s.Topic, s.Convention.OrDefault())
+		return fmt.Errorf("topic %q is sequenced and has no sequence_shards, which the %s convention requires; "+
+			"set it to the applications' routing_shards (8 by default)", s.Topic, s.Convention.OrDefault())
 	case outOfSequence[strategy] != "":
 		return fmt.Errorf("retry strategy %q: topic %q is sequenced, and %s; use %q, or leave sequenced out",
 			strategy, s.Topic, outOfSequence[strategy], topology.InPlace)
 	case s.maxPriority() > 0:
-		return fmt.Errorf("max_priority %d: topic %q is sequenced, and a message of a higher priority would overtake those of its key; leave it out", s.maxPriority(), s.Topic)
+		return fmt.Errorf("max_priority %d: topic %q is sequenced, and a higher-priority message would overtake others with the same key; leave it out", s.maxPriority(), s.Topic)
 	}
 	return nil
 }
 
 // outOfSequence says how a strategy breaks the order of a key's messages.
 var outOfSequence = map[topology.Strategy]string{
-	topology.BrokerDelayed: "a message that the broker delays comes back behind those of its key that follow it",
-	topology.Republish:     "the copy of a retried message comes back behind those of its key that follow it",
-	topology.Hybrid:        "the copy of a retried message comes back behind those of its key that follow it",
+	topology.BrokerDelayed: "a delayed message would return behind later messages with the same key",
+	topology.Republish:     "a republished message would return behind later messages with the same key",
+	topology.Hybrid:        "a republished message would return behind later messages with the same key",
 }
 
 // validateShards refuses a number of shards that the convention does not have.

@@ -100,25 +100,25 @@ func TestSequencedTopicRefuses(t *testing.T) {
 		essentials []string
 	}{
 		"queuey":               {topology.Queuey, func(*Spec) {}, []string{"queuey", "x-single-active-consumer", "406"}},
-		"shove without shards": {topology.Shove, func(s *Spec) { s.SequenceShards = 0 }, []string{`"orders"`, "no sequence_shards", "routing_shards, 8"}},
+		"shove without shards": {topology.Shove, func(s *Spec) { s.SequenceShards = 0 }, []string{`"orders"`, "no sequence_shards", "routing_shards (8 by default)"}},
 		"too many shards":      {topology.Shove, func(s *Spec) { s.SequenceShards = MaxSequenceShards + 1 }, []string{"sequence_shards 1001", "1 to 1000"}},
 		"negative shards":      {topology.Shove, func(s *Spec) { s.SequenceShards = -1 }, []string{"sequence_shards -1", "1 to 1000"}},
 		"shards elsewhere":     {topology.Redeliver, func(s *Spec) { s.SequenceShards = 2 }, []string{"sequence_shards 2", "redeliver", "one work queue", "only shove", "leave it out"}},
 		"shards of nothing":    {topology.Shove, func(s *Spec) { s.Sequenced = false }, []string{"sequence_shards 2", "not sequenced", "sequenced = true"}},
-		"republish":            {topology.Redeliver, func(s *Spec) { s.Retry.Strategy = topology.Republish }, []string{`"republish"`, `"orders" is sequenced`, "behind those of its key", `"in_place"`}},
-		"hybrid":               {topology.AceMQ, func(s *Spec) { s.Retry.Strategy = topology.Hybrid }, []string{`"hybrid"`, "behind those of its key"}},
-		"broker delayed":       {topology.Redeliver, brokerDelayed, []string{`"broker_delayed"`, "broker delays", `"in_place"`}},
+		"republish":            {topology.Redeliver, func(s *Spec) { s.Retry.Strategy = topology.Republish }, []string{`"republish"`, `"orders" is sequenced`, "behind later messages with the same key", `"in_place"`}},
+		"hybrid":               {topology.AceMQ, func(s *Spec) { s.Retry.Strategy = topology.Hybrid }, []string{`"hybrid"`, "behind later messages with the same key"}},
+		"broker delayed":       {topology.Redeliver, brokerDelayed, []string{`"broker_delayed"`, "a delayed message", `"in_place"`}},
 		"a strategy of none":   {topology.Redeliver, func(s *Spec) { s.Retry.Strategy = "wait" }, []string{`retry strategy "wait"`}},
 		"priorities":           {topology.Shove, func(s *Spec) { s.MaxPriority = &number }, []string{"max_priority 5", "overtake"}},
 		"the argument twice": {
 			topology.Redeliver, func(s *Spec) {
 				s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {ArgSingleActiveConsumer: false}}
 			},
-			[]string{`"x-single-active-consumer"`, "from the contract, as true"},
+			[]string{`"x-single-active-consumer"`, "computes this argument of queue \"orders\" as true"},
 		},
 		"all waits in one delivery": {
 			topology.Redeliver, func(s *Spec) { s.Retry.MaxRetries = 20 },
-			[]string{"max_retries 20", "sequenced topic", "one delivery", "up to 43m54s together", "only 22m30s", "raise x-consumer-timeout"},
+			[]string{"max_retries 20", "sequenced topic", "one delivery", "up to 43m54s, but", "only 22m30s", "raise x-consumer-timeout"},
 		},
 		"dead letters in a shard's hold queue": {topology.Shove, func(s *Spec) { s.DeadLetterQueue = "orders-seq-9-hold-7s" }, []string{`"orders-seq-9-hold-7s"`, "itself uses this name"}},
 	} {
@@ -177,7 +177,7 @@ func TestInPlaceTotal(t *testing.T) {
 	}
 	s := plain(t, topology.Shove)
 	s.Retry.MaxRetries = math.MaxInt
-	topologytest.Refused(t, s.Validate(), "max_retries 9223372036854775807", "classic queue", "106751d23h47m16s854ms together", `"republish" or "hybrid"`)
+	topologytest.Refused(t, s.Validate(), "max_retries 9223372036854775807", "classic queue", "106751d23h47m16s854ms, but", `"republish" or "hybrid"`)
 	s.Retry.MaxRetries = 5000
 	topologytest.Refused(t, s.Validate(), "max_retries 5000", "8d7h55m54s")
 	s = plain(t, topology.RabbitKit)
@@ -203,7 +203,7 @@ func TestShardsAreHandedOver(t *testing.T) {
 		"a ladder of fewer":       {[]HoldRef{hold("orders-seq-0-hold-5s", 5*time.Second, 0)}, []string{"1 shards", "has 2", "sequence_shards"}},
 		"another delay": {
 			[]HoldRef{hold("orders-seq-0-hold-5s", 5*time.Second, 0), hold("orders-seq-1-hold-5s", 6*time.Second, 1)},
-			[]string{`"orders-seq-1-hold-5s"`, "waits 6s", "shard 0 5s"},
+			[]string{`"orders-seq-1-hold-5s"`, "waits 6s", "shard 0 waits 5s"},
 		},
 	} {
 		_, err := topic.WithHoldQueues(tc.refs)

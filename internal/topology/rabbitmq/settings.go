@@ -162,10 +162,12 @@ func (q Queue) Merge(others []Policy) (merged Queue, kept []topology.Difference,
 	}
 	other := others[0]
 	if other.MayMatch(q) {
-		return q, nil, fmt.Errorf("%s may match queue %q: its pattern %q cannot be read here, so that it is not known whether to copy it; write the pattern without what only Erlang reads", other, q.Name, other.Pattern)
+		return q, nil, fmt.Errorf("%s may match queue %q, but its pattern %q cannot be evaluated, so it cannot be merged; "+
+			"remove Erlang-only syntax from the pattern", other, q.Name, other.Pattern)
 	}
 	if len(others) > 1 && others[1].Priority == other.Priority && topology.CanonicalJSON(others[1].Definition) != topology.CanonicalJSON(other.Definition) {
-		return q, nil, fmt.Errorf("%s and %s match queue %q with the same priority %d, and RabbitMQ does not say which of them applies, so that it is not known what to copy; give them different priorities",
+		return q, nil, fmt.Errorf("%s and %s match queue %q with the same priority %d, so it is undefined which one applies; "+
+			"give them different priorities",
 			other, others[1], q.Name, other.Priority)
 	}
 	own := *q.Policy
@@ -243,9 +245,9 @@ func DelayChanges(differences []topology.Difference) bool {
 
 var propertyMeaning = map[string]string{
 	policyName:     "it is another policy",
-	policyPattern:  "it applies to other queues than this one, or to none, which then have or lack its settings",
-	policyApplyTo:  "it applies to other kinds of objects, or not to this queue, which then lacks its settings",
-	policyPriority: "another policy that matches the queue may apply in its place, alone",
+	policyPattern:  "the policy may match other queues, or miss this one, which then lacks its settings",
+	policyApplyTo:  "the policy may apply to other kinds of objects, or miss this queue, which then lacks its settings",
+	policyPriority: "another policy that matches the queue may apply instead",
 }
 
 func union(a, b map[string]string) map[string]string {

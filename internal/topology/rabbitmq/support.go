@@ -25,7 +25,7 @@ type support struct {
 
 const (
 	brokerRefuses = "the broker refuses the queue"
-	brokerIgnores = "the broker takes it and does nothing"
+	brokerIgnores = "the broker ignores it"
 )
 
 // supported is what is known about arguments that not every broker and queue type carries out: measured on 3.10.8,
@@ -36,7 +36,7 @@ var supported = map[string][]support{
 	ArgDelayedRetryMax:  delayedRetry,
 	ArgDeliveryLimit: {
 		{types: []topology.QueueType{Quorum}, otherwise: brokerRefuses},
-		{since: "4.0", fits: negative, otherwise: "the broker takes a message away after a single delivery"},
+		{since: "4.0", fits: negative, otherwise: "the broker dead-letters or drops a message after a single delivery"},
 	},
 	ArgConsumerTimeout: {
 		{since: "3.12", otherwise: brokerIgnores},
@@ -54,7 +54,7 @@ var supported = map[string][]support{
 	ArgQuorumTargetSize:      {{types: []topology.QueueType{Quorum}, since: "3.13", otherwise: brokerIgnores}},
 	"x-max-age":              {{types: []topology.QueueType{"stream"}, otherwise: brokerRefuses}},
 	ArgOverflow: {{
-		types: []topology.QueueType{Classic}, otherwise: "the broker takes it and drops the oldest messages instead",
+		types: []topology.QueueType{Classic}, otherwise: "the broker ignores it and drops the oldest messages",
 		fits: func(value any) bool { return value == "reject-publish-dlx" },
 	}},
 }
@@ -80,7 +80,8 @@ func (q Queue) CheckArguments(version string) error {
 				continue
 			}
 			if needs := rule.needs(q.Type, version); needs != "" {
-				failed = errors.Join(failed, fmt.Errorf("%s = %s of queue %q: it takes %s, and this is a %s queue on RabbitMQ %s, where %s; leave it out (and name it in ignore_arguments where the queue has it already), or change what it takes",
+				failed = errors.Join(failed, fmt.Errorf("%s = %s of queue %q needs %s. This is a %s queue on RabbitMQ %s, where %s. "+
+					"Remove the argument (and add it to ignore_arguments if the queue already has it), or change the queue type or broker version",
 					key, topology.CanonicalJSON(settings[key]), q.Name, needs, q.Type, version, rule.otherwise))
 				break
 			}
@@ -147,7 +148,7 @@ func (q Queue) CheckReplicasOf(policies []Policy, live string, nodes int) error 
 func tooMany(replicas int64, nodes int) bool { return nodes > 0 && replicas > int64(nodes) }
 
 func hasNodes(nodes int) string {
-	return fmt.Sprintf("the cluster has %d %s, and RabbitMQ would make a queue of as many replicas without a word", nodes, map[bool]string{true: "node", false: "nodes"}[nodes == 1])
+	return fmt.Sprintf("the cluster has %d %s, so RabbitMQ would silently create fewer replicas", nodes, map[bool]string{true: "node", false: "nodes"}[nodes == 1])
 }
 
 // DeclaresWithoutType reports whether applications of the convention declare classic queues without saying so, which a

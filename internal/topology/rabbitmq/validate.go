@@ -58,7 +58,8 @@ func (s Spec) validateFailureQueues() error {
 	case "":
 	case topology.ParkReject:
 		if s.parkMode() != topology.ParkReject {
-			return fmt.Errorf("park = %q with a parked queue under the strategy %q: its consumers write to the topic's queues anyway and publish there what they park; leave park out, or parked_queue",
+			return fmt.Errorf("park = %q has no effect with the strategy %q, whose consumers always publish to the parked queue; "+
+				"remove park or parked_queue",
 				s.Park, s.Retry.StrategyOrDefault())
 		}
 	case topology.ParkPublish:
@@ -88,7 +89,7 @@ func (s Spec) ValidateFailureQueue(role topology.Role, name string) error {
 func (s Spec) ValidateLadder() error {
 	scheme := schemeOf(s.Convention)
 	if len(s.HoldDelays) > 0 && scheme.noLadder != "" {
-		return fmt.Errorf("a hold ladder under the %s convention is refused: %s", s.Convention.OrDefault(), scheme.noLadder)
+		return fmt.Errorf("the %s convention does not support a hold ladder: %s", s.Convention.OrDefault(), scheme.noLadder)
 	}
 	if err := s.Convention.ValidateDelays(s.HoldDelays); err != nil {
 		return err
@@ -101,10 +102,10 @@ func (s Spec) ValidateLadder() error {
 	}
 	if s.JitterShards > 1 {
 		if !scheme.sharded {
-			return fmt.Errorf("jitter_shards %d: the %s convention has one hold queue a tier; leave it out", s.JitterShards, s.Convention.OrDefault())
+			return fmt.Errorf("jitter_shards %d: the %s convention has one hold queue per tier; leave it out", s.JitterShards, s.Convention.OrDefault())
 		}
 		if s.shardDelays == nil && !(s.JitterFactor > 0 && s.JitterFactor < 1) {
-			return fmt.Errorf("jitter_factor %v: with jitter_shards it is above 0 and below 1", s.JitterFactor)
+			return fmt.Errorf("jitter_factor %v: with jitter_shards it must be above 0 and below 1", s.JitterFactor)
 		}
 	} else if s.JitterFactor != 0 {
 		return fmt.Errorf("jitter_factor %v has no effect without jitter_shards above 1; leave it out or set jitter_shards", s.JitterFactor)
@@ -118,7 +119,7 @@ func (s Spec) ValidateLadder() error {
 				return err
 			}
 			if ttl := s.shardTTL(tier, shard); ttl < 1 || ttl > topology.MaxDelay.Milliseconds() {
-				return fmt.Errorf("delay %s: its shard %d would wait %d ms, and a hold queue holds for 1 to %d; change the delay or jitter_factor",
+				return fmt.Errorf("delay %s: its shard %d would wait %d ms, outside the range of 1 to %d; change the delay or jitter_factor",
 					topology.FormatDuration(delay), shard, ttl, topology.MaxDelay.Milliseconds())
 			}
 		}
@@ -164,18 +165,18 @@ func (s Spec) extra(role topology.Role) (topology.Arguments, error) {
 		return nil, fmt.Errorf("extra_arguments: %w", err)
 	}
 	if value, ok := args[ArgExpires]; ok {
-		return nil, fmt.Errorf("extra_arguments %q = %s: RabbitMQ would delete the queue with its messages while nobody consumes it; leave it out",
+		return nil, fmt.Errorf("extra_arguments %q = %s: RabbitMQ would delete the queue with its messages while it has no consumers; leave it out",
 			ArgExpires, topology.CanonicalJSON(value))
 	}
 	if value, ok := args[ArgConsumerTimeout]; ok {
 		if ms, isInt := value.(int64); !isInt || ms < 1 || ms > longestTimeout {
-			return nil, fmt.Errorf("extra_arguments %q = %s: a consumer timeout is a number of whole milliseconds from 1 to %d, which no RabbitMQ before 3.12 checks; use one",
+			return nil, fmt.Errorf("extra_arguments %q = %s: a consumer timeout must be a whole number of milliseconds from 1 to %d",
 				ArgConsumerTimeout, topology.CanonicalJSON(value), longestTimeout)
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(args)) {
 		if allowed, ok := extraValues[key]; ok && !allowed.fits(args[key]) {
-			return nil, fmt.Errorf("extra_arguments %q = %s: it must be %s; the broker would refuse the queue, and where it is replaced the old one would be gone by then",
+			return nil, fmt.Errorf("extra_arguments %q = %s: it must be %s, or the broker would refuse the queue",
 				key, topology.CanonicalJSON(args[key]), allowed.text)
 		}
 	}
@@ -234,7 +235,7 @@ func settable(args topology.Arguments) (topology.Arguments, error) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(normal)) {
 		if holdsNull(normal[key]) {
-			return nil, fmt.Errorf("argument %q is null or holds one, which RabbitMQ refuses; leave it out", key)
+			return nil, fmt.Errorf("argument %q is or contains null, which RabbitMQ refuses; leave it out", key)
 		}
 	}
 	return normal, nil

@@ -26,7 +26,7 @@ func (s Spec) validateRetry() error {
 	case r.MaxRetries < 0:
 		return fmt.Errorf("retry.max_retries %d: use 0 (never retry) or more", r.MaxRetries)
 	case r.GiveUpAfter < 0 || r.GiveUpAfter%time.Millisecond != 0:
-		return fmt.Errorf("retry.give_up_after %s: use a positive duration in whole milliseconds, or leave it out to never give up by age", r.GiveUpAfter)
+		return fmt.Errorf("retry.give_up_after %s: use a positive duration in whole milliseconds, or omit it for no age limit", r.GiveUpAfter)
 	case !(r.Jitter >= 0 && r.Jitter < 1):
 		return fmt.Errorf("retry.jitter %v: use 0 (none) to below 1", r.Jitter)
 	case r.HoldFrom != 0 && strategy != topology.Hybrid:
@@ -40,7 +40,7 @@ func (s Spec) validateRetry() error {
 		return s.validateLoop()
 	}
 	if (strategy == topology.Republish || strategy == topology.Hybrid) && len(s.HoldDelays) == 0 && r.MaxRetries > 0 {
-		return fmt.Errorf("retry strategy %q waits in hold queues and topic %q was handed none; set hold_queues, or use %q", strategy, s.Topic, topology.InPlace)
+		return fmt.Errorf("retry strategy %q needs hold queues, but topic %q has none; set hold_queues, or use %q", strategy, s.Topic, topology.InPlace)
 	}
 	return s.validateInPlaceWaits()
 }
@@ -50,7 +50,8 @@ func (s Spec) validateRetry() error {
 // default.
 func ValidateHoldFrom(holdFrom time.Duration) error {
 	if holdFrom <= 0 || holdFrom%time.Millisecond != 0 {
-		return fmt.Errorf("retry.hold_from %s: use a positive duration in whole milliseconds; never and always are the strategies %s and %s",
+		return fmt.Errorf("retry.hold_from %s: use a positive duration in whole milliseconds. To never or always use hold queues, "+
+			"use the strategy %s or %s",
 			topology.FormatDuration(holdFrom), topology.InPlace, topology.Republish)
 	}
 	return nil
@@ -65,10 +66,10 @@ func (s Spec) validateRetryDelays() error {
 	case r.DelayMin != 0 || r.DelayMax != 0:
 		return fmt.Errorf("retry.delay_min and retry.delay_max are for the %s strategy, not %s; leave them out", topology.BrokerDelayed, r.StrategyOrDefault())
 	case len(s.HoldDelays) > 0 && len(r.Delays) > 0 && !slices.Equal(r.Delays, s.HoldDelays):
-		return fmt.Errorf("retry.delays (%s) are not those of the hold queues (%s): tier k would wait one thing and be named another; leave retry.delays out, the ladder's are taken",
+		return fmt.Errorf("retry.delays (%s) differ from the delays of hold_queues (%s); remove retry.delays to use the ladder's",
 			joinDelays(r.Delays), joinDelays(s.HoldDelays))
 	case r.MaxRetries > 0 && len(delays) == 0:
-		return fmt.Errorf("topic %q retries %d times but has no delays; hand it a ladder's queues (hold_queues), set retry.delays, or set retry.max_retries = 0",
+		return fmt.Errorf("topic %q retries %d times but has no delays; set hold_queues, retry.delays, or retry.max_retries = 0",
 			s.Topic, r.MaxRetries)
 	case schemeOf(s.Convention).onePerAttempt && len(s.HoldDelays) > 0 && len(delays) < r.MaxRetries && !r.LastDelayRepeats:
 		return fmt.Errorf("the %s convention has one hold queue per attempt: %d retries need %d delays and there are %d; "+
@@ -91,9 +92,10 @@ func (s Spec) validateBrokerDelayed() error {
 	case len(s.HoldDelays) > 0:
 		return fmt.Errorf("retry strategy %q: messages wait in the work queue itself and hold queues would stay empty; leave hold_queues out, or use %q", topology.BrokerDelayed, topology.Republish)
 	case r.DelayMin <= 0 || r.DelayMin%time.Millisecond != 0:
-		return fmt.Errorf("retry.delay_min %s: the %s strategy needs a positive one in whole milliseconds", r.DelayMin, topology.BrokerDelayed)
+		return fmt.Errorf("retry.delay_min %s: the %s strategy needs a positive duration in whole milliseconds", r.DelayMin, topology.BrokerDelayed)
 	case r.DelayMax < r.DelayMin || r.DelayMax > topology.MaxDelay || r.DelayMax%time.Millisecond != 0:
-		return fmt.Errorf("retry.delay_max %s: the %s strategy needs one from retry.delay_min (%s) to %s in whole milliseconds; without it the wait would not grow",
+		return fmt.Errorf("retry.delay_max %s: the %s strategy needs a duration from retry.delay_min (%s) to %s in whole milliseconds; "+
+			"without it the delay would not grow",
 			r.DelayMax, topology.BrokerDelayed, topology.FormatDuration(r.DelayMin), topology.FormatDuration(topology.MaxDelay))
 	}
 	return nil
@@ -112,22 +114,22 @@ func (s Spec) validateInPlaceWaits() error {
 	}
 	for _, delay := range s.delays() {
 		if longest := float64(delay) * (1 + s.Retry.Jitter); s.waitsInPlace(delay) && longest > float64(bound) {
-			return fmt.Errorf("delay %s cannot be waited in place: with jitter it is up to %s, and of RabbitMQ's consumer timeout of %s only %s may be used; "+
-				"shorten it, %sor raise %s in extra_arguments (RabbitMQ 3.12 and later)",
+			return fmt.Errorf("delay %s is too long for an in-place retry. With jitter it is up to %s, "+
+				"but RabbitMQ's consumer timeout of %s allows only %s. Shorten it, %sor raise %s in extra_arguments (RabbitMQ 3.12 and later)",
 				topology.FormatDuration(delay), topology.FormatWait(longest), topology.FormatDuration(timeout), topology.FormatDuration(bound), way, ArgConsumerTimeout)
 		}
 	}
-	kind := "on a classic queue, which counts no deliveries,"
+	kind := "On a classic queue, which does not count deliveries,"
 	switch {
 	case s.Sequenced:
-		kind = "in a sequenced topic, where a requeue would change the order,"
+		kind = "In a sequenced topic, where a requeue would change the order,"
 	case s.queueType() != Classic:
 		return nil // each retry is a delivery of its own
 	}
 	if total := s.inPlaceTotal(); total > float64(bound) {
-		return fmt.Errorf("retry.max_retries %d cannot all be waited in place: %s all retries of a message live in one delivery, "+
-			"with jitter they take up to %s together, and of RabbitMQ's consumer timeout of %s only %s may be used; "+
-			"lower retry.max_retries or the delays, %sor raise %s in extra_arguments (RabbitMQ 3.12 and later)",
+		return fmt.Errorf("retry.max_retries %d is too high for in-place retries. %s all retries share one delivery. With jitter they take up to %s, "+
+			"but RabbitMQ's consumer timeout of %s allows only %s. Lower retry.max_retries or the delays, "+
+			"%sor raise %s in extra_arguments (RabbitMQ 3.12 and later)",
 			s.Retry.MaxRetries, kind, topology.FormatWait(total), topology.FormatDuration(timeout), topology.FormatDuration(bound), way, ArgConsumerTimeout)
 	}
 	return nil
@@ -191,7 +193,7 @@ func (s Spec) validateLimits() error {
 	case s.DeliveryLimit < 0:
 		return fmt.Errorf("delivery_limit %d: a negative limit drops a message after one delivery on RabbitMQ 3.10; use a large one, such as 1000000", s.DeliveryLimit)
 	case s.DeliveryLimit > 0 && !quorum:
-		return fmt.Errorf("delivery_limit %d: classic queues count no deliveries; leave it out", s.DeliveryLimit)
+		return fmt.Errorf("delivery_limit %d: classic queues do not count deliveries; leave it out", s.DeliveryLimit)
 	case s.DeliveryLimit > 0 && counts && s.DeliveryLimit < s.Retry.MaxRetries:
 		return fmt.Errorf("delivery_limit %d is below retry.max_retries %d: the broker would dead-letter messages that still have retries; set it to %d or more",
 			s.DeliveryLimit, s.Retry.MaxRetries, s.Retry.MaxRetries+topology.DeliveryHeadroom)
@@ -204,7 +206,7 @@ func (s Spec) validateLimits() error {
 	case s.MaxPriority != nil && (*s.MaxPriority < 0 || *s.MaxPriority > 255):
 		return fmt.Errorf("max_priority %d: use 1 to 255, or 0 for none", *s.MaxPriority)
 	case s.MaxPriority != nil && *s.MaxPriority > 0 && quorum:
-		return fmt.Errorf("max_priority %d: quorum queues refuse it on every version of RabbitMQ, and from 4.0 on give priorities without it; leave it out", *s.MaxPriority)
+		return fmt.Errorf("max_priority %d: quorum queues do not accept it, and have built-in priorities from RabbitMQ 4.0; leave it out", *s.MaxPriority)
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func TestValidateRefuses(t *testing.T) {
 		"parked queue's name":                    {topology.Redeliver, func(s *Spec) { s.ParkedQueue = strings.Repeat("p", 300) }, []string{"parked queue", "300 bytes", "allows 255"}},
 		"no parked queue in the convention":      {topology.RabbitKit, func(s *Spec) { s.ParkedQueue = "parked" }, []string{`parked_queue "parked"`, "rabbitkit", "leave it out"}},
 		"park":                                   {topology.Redeliver, func(s *Spec) { s.Park = "drop" }, []string{`park "drop"`, `"reject"`, `"publish"`}},
-		"park = reject under republish":          {topology.Redeliver, func(s *Spec) { s.Park, s.Retry.Strategy = topology.ParkReject, topology.Republish }, []string{`park = "reject"`, `"republish"`, "leave park out"}},
+		"park = reject under republish":          {topology.Redeliver, func(s *Spec) { s.Park, s.Retry.Strategy = topology.ParkReject, topology.Republish }, []string{`park = "reject"`, `"republish"`, "remove park"}},
 		"park without a parked queue":            {topology.Redeliver, func(s *Spec) { s.Park, s.ParkedQueue = topology.ParkPublish, "" }, []string{`park = "publish"`, "no parked queue", "set parked_queue"}},
 
 		"a ladder for queuey": {
@@ -49,7 +49,7 @@ func TestValidateRefuses(t *testing.T) {
 		"microseconds":          {topology.Redeliver, func(s *Spec) { s.HoldDelays[0] = 1500 * time.Microsecond }, []string{"delay 1 is 1.5ms", "whole milliseconds", "use 2ms"}},
 		"too long":              {topology.Redeliver, func(s *Spec) { s.HoldDelays[2] = topology.MaxDelay + time.Millisecond }, []string{"delay 3 is 3650d1ms", "RabbitMQ refuses", "at most 3650d,"}},
 		"too long when doubled": {topology.Queuey, func(s *Spec) { s.Retry.Delays[2] = topology.MaxDelay/2 + second }, []string{"delay 3 is 1825d1s", "queuey", "twice the delay", "at most 1825d,"}},
-		"repeated delay":        {topology.Redeliver, func(s *Spec) { s.HoldDelays[1] = 5 * second }, []string{"delay 2 repeats 5s", "leave the duplicate out"}},
+		"repeated delay":        {topology.Redeliver, func(s *Spec) { s.HoldDelays[1] = 5 * second }, []string{"delay 2 repeats 5s", "remove the duplicate"}},
 		"descending delays":     {topology.Redeliver, func(s *Spec) { s.HoldDelays[1] = second }, []string{"delay 2 (1s)", "before it (5s)", "shortest first"}},
 		"long hold name": {
 			topology.Redeliver, func(s *Spec) {
@@ -75,7 +75,7 @@ func TestValidateRefuses(t *testing.T) {
 		"strategy":            {topology.Redeliver, func(s *Spec) { s.Retry.Strategy = "wait" }, []string{`"wait"`, `"in_place", "broker_delayed", "republish", "hybrid"`}},
 		"no delays":           {topology.Redeliver, func(s *Spec) { s.HoldDelays = nil }, []string{`"orders"`, "retries 3 times", "no delays", "hold_queues", "max_retries = 0"}},
 		"bad retry delays":    {topology.Redeliver, func(s *Spec) { s.HoldDelays, s.Retry.Delays = nil, topologytest.Durations(t, "5s 5s") }, []string{"retry.delays", "delay 2 repeats 5s"}},
-		"other retry delays":  {topology.Redeliver, func(s *Spec) { s.Retry.Delays = topologytest.Durations(t, "5s 30s") }, []string{"(5s, 30s)", "(5s, 30s, 2m)", "leave retry.delays out"}},
+		"other retry delays":  {topology.Redeliver, func(s *Spec) { s.Retry.Delays = topologytest.Durations(t, "5s 30s") }, []string{"(5s, 30s)", "(5s, 30s, 2m)", "remove retry.delays"}},
 		"negative retries":    {topology.Redeliver, func(s *Spec) { s.Retry.MaxRetries = -1 }, []string{"max_retries -1", "0 (never retry)"}},
 		"too few hold queues": {topology.RabbitKit, func(s *Spec) { s.Retry.MaxRetries = 5 }, []string{"rabbitkit", "5 retries need 5 delays", "there are 3", "last_delay_repeats = true"}},
 		"give up":             {topology.Redeliver, func(s *Spec) { s.Retry.GiveUpAfter = -second }, []string{"give_up_after -1s", "positive"}},
@@ -84,10 +84,10 @@ func TestValidateRefuses(t *testing.T) {
 		"jitter is no number": {topology.Redeliver, func(s *Spec) { s.Retry.Jitter = math.NaN() }, []string{"jitter NaN"}},
 		"negative jitter":     {topology.Redeliver, func(s *Spec) { s.Retry.Jitter = -0.1 }, []string{"jitter -0.1"}},
 		"hold_from elsewhere": {topology.Redeliver, func(s *Spec) { s.Retry.HoldFrom = second }, []string{"hold_from", "hybrid strategy, not in_place"}},
-		"negative hold_from":  {topology.Redeliver, func(s *Spec) { s.Retry.Strategy, s.Retry.HoldFrom = topology.Hybrid, -second }, []string{"hold_from -1s", "in_place and republish"}},
+		"negative hold_from":  {topology.Redeliver, func(s *Spec) { s.Retry.Strategy, s.Retry.HoldFrom = topology.Hybrid, -second }, []string{"hold_from -1s", "in_place or republish"}},
 		"republish without a ladder": {
 			topology.Redeliver, func(s *Spec) { s.Retry.Strategy, s.Retry.Delays, s.HoldDelays = topology.Republish, s.HoldDelays, nil },
-			[]string{`"republish"`, `"orders"`, "handed none", `"in_place"`},
+			[]string{`"republish"`, `"orders"`, "has none; set hold_queues", `"in_place"`},
 		},
 		"in place, too long": {
 			topology.Redeliver, func(s *Spec) { s.HoldDelays[2] = 20 * time.Minute },
@@ -140,11 +140,11 @@ func TestValidateRefuses(t *testing.T) {
 		"extra, expires": {topology.Redeliver, func(s *Spec) { s.Extra = map[topology.Role]topology.Arguments{topology.RoleHold: {ArgExpires: 60000}} }, []string{`"x-expires" = 60000`, "delete the queue", "leave it out"}},
 		"extra, timeout": {topology.Redeliver, func(s *Spec) {
 			s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {ArgConsumerTimeout: "60000"}}
-		}, []string{`"x-consumer-timeout" = "60000"`, "whole milliseconds"}},
+		}, []string{`"x-consumer-timeout" = "60000"`, "whole number of milliseconds"}},
 		"extra, no timeout": {topology.Redeliver, func(s *Spec) {
 			s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {ArgConsumerTimeout: 0}}
 		}, []string{`"x-consumer-timeout" = 0`, "from 1"}},
-		"extra, negative": {topology.Redeliver, func(s *Spec) { s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {"x-max-length": -5}} }, []string{`"x-max-length" = -5`, "a whole number from 0", "gone by then"}},
+		"extra, negative": {topology.Redeliver, func(s *Spec) { s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {"x-max-length": -5}} }, []string{`"x-max-length" = -5`, "a whole number from 0", "the broker would refuse the queue"}},
 		"extra, fraction": {topology.Redeliver, func(s *Spec) {
 			s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {"x-max-length": 1.5}}
 		}, []string{`"x-max-length" = 1.5`, "whole number"}},
@@ -159,7 +159,7 @@ func TestValidateRefuses(t *testing.T) {
 		}, []string{`"here"`, `"balanced"`}},
 		"extra, in contract": {topology.Redeliver, func(s *Spec) {
 			s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {ArgDeliveryLimit: 7}}
-		}, []string{`"x-delivery-limit"`, `queue "orders"`, "as 50", "leave it out"}},
+		}, []string{`"x-delivery-limit"`, `queue "orders"`, "as 50", "remove it"}},
 		"extra, queue type": {topology.Shove, func(s *Spec) {
 			s.Extra = map[topology.Role]topology.Arguments{topology.RoleDeadLetter: {ArgQueueType: "quorum"}}
 		}, []string{`"x-queue-type"`, `queue "orders-dlq"`, `"classic"`}},
@@ -237,7 +237,7 @@ func TestDefaultDeliveryLimit(t *testing.T) {
 
 func TestValidateHoldFrom(t *testing.T) {
 	t.Parallel()
-	topologytest.Refused(t, ValidateHoldFrom(0), "hold_from 0s", "positive", "never and always are the strategies in_place and republish")
+	topologytest.Refused(t, ValidateHoldFrom(0), "hold_from 0s", "positive", "To never or always use hold queues, use the strategy in_place or republish")
 	topologytest.Refused(t, ValidateHoldFrom(time.Microsecond), "whole milliseconds")
 	if err := ValidateHoldFrom(time.Millisecond); err != nil {
 		t.Error(err)

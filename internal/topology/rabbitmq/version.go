@@ -18,8 +18,8 @@ func (s Spec) CheckVersion(have string) error {
 	if s.Retry.StrategyOrDefault() != topology.BrokerDelayed || AtLeast(have, BrokerDelayedSince) {
 		return nil
 	}
-	return fmt.Errorf("retry strategy %q of topic %q needs RabbitMQ %s or later and this broker is %s: it would take the queue's arguments and give a retried message back at once; "+
-		"upgrade the broker, or use %q (the consumer waits), or %q or %q with hold queues", topology.BrokerDelayed, s.Topic, BrokerDelayedSince, have, topology.InPlace, topology.Republish, topology.Hybrid)
+	return fmt.Errorf("retry strategy %q of topic %q needs RabbitMQ %s or later, but this broker is %s and would redeliver retries immediately. "+
+		"Upgrade the broker, or use %q (the consumer waits), or %q or %q with hold queues", topology.BrokerDelayed, s.Topic, BrokerDelayedSince, have, topology.InPlace, topology.Republish, topology.Hybrid)
 }
 
 // CheckExchangeTypes refuses a topic whose exchanges a broker with these types of exchange cannot have.
@@ -27,8 +27,8 @@ func (s Spec) CheckExchangeTypes(types []string) error {
 	if s.SequenceShards == 0 || slices.Contains(types, ExchangeConsistentHash) {
 		return nil
 	}
-	return fmt.Errorf("topic %q is spread over %d shards by an exchange of type %q, which this broker does not have: enable the plugin %s, which comes with RabbitMQ, "+
-		"on every node (rabbitmq-plugins enable %s), then plan again", s.Topic, s.SequenceShards, ExchangeConsistentHash, ConsistentHashPlugin, ConsistentHashPlugin)
+	return fmt.Errorf("topic %q has %d shards and needs the exchange type %q, which this broker lacks. "+
+		"Enable the bundled plugin %s on every node (rabbitmq-plugins enable %s), then plan again", s.Topic, s.SequenceShards, ExchangeConsistentHash, ConsistentHashPlugin, ConsistentHashPlugin)
 }
 
 // AtLeast reports whether a broker's version, such as "4.3.6", is least or later. A release candidate counts as its

@@ -25,7 +25,7 @@ func (r Route) String() string {
 		exchange = "the default exchange"
 	}
 	if r.KeepsKey {
-		key = "with the routing keys that messages came with"
+		key = "with the messages' original routing keys"
 	}
 	return exchange + " " + key
 }
@@ -68,7 +68,7 @@ func (r Reached) or(other Reached) Reached {
 	slices.Sort(all)
 	out := Reached{Certain: both, Possible: slices.DeleteFunc(slices.Compact(all), func(queue string) bool { return has(both, queue) })}
 	if len(out.Possible) > 0 {
-		out.Unknown = "it depends on the routing keys that messages come with"
+		out.Unknown = "the route depends on the messages' original routing keys"
 	}
 	return out
 }

@@ -200,7 +200,7 @@ func (e *exchange) steps(message Message) []step {
 			}
 		}
 	default:
-		add(maybe, fmt.Sprintf("exchange %q is of type %q, whose rules are not known here", e.Name, e.Type), e.bindings...)
+		add(maybe, fmt.Sprintf("exchange %q is of type %q, whose routing rules are unknown", e.Name, e.Type), e.bindings...)
 	}
 	return out
 }
@@ -216,7 +216,7 @@ func (m *Map) alternates(e *exchange) []step {
 	for _, p := range m.ExchangePolicies(e.Name) { // the first that matches applies alone
 		_, known := p.MatchesName(e.Name)
 		if !known {
-			how, unknown = maybe, fmt.Sprintf("the pattern of policy %q cannot be read here, which may give exchange %q an alternate exchange", p.Name, e.Name)
+			how, unknown = maybe, fmt.Sprintf("the pattern of policy %q cannot be evaluated, and the policy may give exchange %q an alternate exchange", p.Name, e.Name)
 		}
 		if to, ok := p.Definition[argAlternateExchange].(string); ok {
 			out = append(out, step{to: to, match: how, unknown: unknown})

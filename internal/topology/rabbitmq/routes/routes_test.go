@@ -55,7 +55,7 @@ func TestDeadLetters(t *testing.T) {
 		},
 		"a binding with another key": {queue: deadLettering("dead", "jobs"), in: VHost{Exchanges: dead("direct", nil), Bindings: []rabbitmq.Binding{toQueue("dead", "job", "jobs_error")}}},
 		"the key of its only binding": {
-			queue: deadLettering("dead"), possible: []string{"jobs_error"}, unknown: "routing keys that messages come with",
+			queue: deadLettering("dead"), possible: []string{"jobs_error"}, unknown: "messages' original routing keys",
 			in: VHost{Exchanges: append(dead("direct", nil), Exchange{"shop", "direct", nil}), Bindings: []rabbitmq.Binding{toQueue("dead", "new", "jobs_error"), toQueue("shop", "new", "jobs")}},
 		},
 		"both keys": {

@@ -37,7 +37,7 @@ func (m *Map) Breaks(topic topology.Manifest, settings SettingsOf) []Break {
 		if reached := m.Publish(to.Exchange, message); !has(reached.Certain, hold.Name) {
 			breaks = append(breaks, Break{
 				From: work, To: hold.Name, Unpublishable: true,
-				Why: fmt.Sprintf("retries are published to %s, which leads to %s", Route{Exchange: to.Exchange, Key: to.RoutingKey}, reached),
+				Why: fmt.Sprintf("retries are published to %s, which routes to %s", Route{Exchange: to.Exchange, Key: to.RoutingKey}, reached),
 			})
 			continue
 		}
@@ -126,9 +126,9 @@ func outcome(route Route, message Message, reached Reached, to string) string {
 	case has(reached.Possible, to):
 		return "and " + reached.Unknown
 	case route.KeepsKey && !message.AnyKey:
-		return fmt.Sprintf("and the key %q leads to %s", message.Key, reached)
+		return fmt.Sprintf("and the key %q routes to %s", message.Key, reached)
 	default:
-		return "which leads to " + reached.String()
+		return "which routes to " + reached.String()
 	}
 }
 
