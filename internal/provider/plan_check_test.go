@@ -73,7 +73,7 @@ resource "redeliver_rabbitmq_binding" "orders" {
 	out = c.plan()
 	expect(t, out, `Warning: Queue "orders-dlq" exists and is adopted`, `apply takes over "orders-dlq" in vhost`)
 	expect(t, out, `Warning: Queue "orders-hold-5s" exists and cannot be adopted`, "has different arguments, and RabbitMQ cannot change them", "x-message-ttl: want 30000, live 31000", "Accept a difference with ignore_arguments")
-	expect(t, out, `Warning: Exchange "shop" exists and cannot be adopted`, "it is direct, durable, and the configuration says topic, durable")
+	expect(t, out, `Warning: Exchange "shop" exists and cannot be adopted`, "it is direct, durable, but the configuration says topic, durable")
 	expect(t, out, `Warning: Binding from exchange "amq.topic" to "orders-dlq" exists and is adopted`)
 }
 

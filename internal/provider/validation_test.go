@@ -73,7 +73,7 @@ func TestRefusals(t *testing.T) {
 		"sequenced by copies":      {topic(good + "sequenced = true\n" + holds + `retry = { strategy = "republish" }`), `topic "orders" is sequenced, and a republished message would return behind later messages with the same key`},
 		"sequenced under queuey":   {topic(`name = "orders"` + "\nsequenced = true\nconvention = \"queuey\"\ndead_letter_queue = \"orders.dead\"\n" + `retry = { delays = ["5s"] }`), "The queuey convention does not support sequenced topics"},
 		"sequenced without shards": {topic(good + "sequenced = true\nconvention = \"shove\"\n" + `retry = { delays = ["5s"] }`), `Topic "orders" is sequenced and has no sequence_shards`},
-		"shards elsewhere":         {topic(good + "sequenced = true\nsequence_shards = 2\n" + `retry = { delays = ["5s"] }`), "only shove does shards; leave it out"},
+		"shards elsewhere":         {topic(good + "sequenced = true\nsequence_shards = 2\n" + `retry = { delays = ["5s"] }`), "only shove has shards; leave it out"},
 		"shards of no sequence":    {topic(good + "sequence_shards = 2\nconvention = \"shove\"\n" + `retry = { delays = ["5s"] }`), "not sequenced; set sequenced = true"},
 		"no shards":                {topic(good + "sequenced = true\nsequence_shards = 0\nconvention = \"shove\"\n" + `retry = { delays = ["5s"] }`), "between 1 and 1000"},
 		"shards without the plugin": {
