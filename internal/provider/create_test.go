@@ -276,6 +276,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 
 // TestCreateWithoutPermissionOnOneQueue removes the others again, and makes all of them once it may.
 func TestCreateWithoutPermissionOnOneQueue(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	user, password := brokertest.User(t, b.broker, b.vhost, "^orders(-retry|-hold-5s|-hold-30s)$", ".*", ".*", "management")
 	ladder := `

@@ -135,7 +135,7 @@ check "orders" {
 	text := fmt.Sprint(objects)
 	for _, part := range []string{
 		"messages leave this queue after 4s instead of 5s", "rejected and expired messages are discarded instead of going to the default exchange",
-		"what is taken out of a hold queue does not wait its delay", "key:x-message-ttl operator:false policy:short",
+		"consumed messages skip the delay", "key:x-message-ttl operator:false policy:short",
 	} {
 		if !strings.Contains(text, part) {
 			t.Errorf("%q is not in %s", part, text)

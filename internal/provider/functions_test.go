@@ -112,7 +112,7 @@ func TestBuildNamesRefusals(t *testing.T) {
 		`Option "delays" is unknown: use one of broker, consumer_group, fifo`:                                {"orders", "redeliver", object(map[string]attr.Value{"broker": types.StringValue("sqs"), "delays": texts("5s")}), 2},
 		`Option fifo must be true or false`:                                                                  {"orders", "redeliver", object(map[string]attr.Value{"broker": types.StringValue("sqs"), "fifo": types.StringValue("x")}), 2},
 		`Convention "none" is not known`:                                                                     {"orders", "none", object(map[string]attr.Value{"broker": types.StringValue("sqs")}), 1},
-		`names on SQS have no dots`:                                                                          {"orders", "acemq", object(map[string]attr.Value{"broker": types.StringValue("sqs")}), 0},
+		`SQS names cannot contain dots`:                                                                      {"orders", "acemq", object(map[string]attr.Value{"broker": types.StringValue("sqs")}), 0},
 		`set fifo = true and call the topic "orders"`:                                                        {"orders.fifo", "redeliver", object(map[string]attr.Value{"broker": types.StringValue("sqs")}), 0},
 		"has no consumer groups":                                                                             {"orders", "acemq", object(map[string]attr.Value{"consumer_group": types.StringValue("eu")}), 0},
 		"queuey convention does not support a hold ladder":                                                   {"orders", "queuey", object(map[string]attr.Value{"delays": texts("5s")}), 2},
@@ -167,7 +167,7 @@ func TestBuildSchedule(t *testing.T) {
 		`Option "initial" is unknown: use one of attempts, broker, delay, granularity`: {"fixed", exponential("5", "1s", "60s")},
 		"Delay 0s: a delay must be positive":                                           {"fixed", map[string]attr.Value{"attempts": num("2")}},
 		`Option initial: duration "1M"`:                                                {"exponential", exponential("5", "1M", "60s")},
-		"Delay 12h cannot be waited on SQS":                                            {"fixed", map[string]attr.Value{"attempts": num("2"), "delay": types.StringValue("12h"), "broker": types.StringValue("sqs")}},
+		"Delay 12h is too long for SQS":                                                {"fixed", map[string]attr.Value{"attempts": num("2"), "delay": types.StringValue("12h"), "broker": types.StringValue("sqs")}},
 		"is shorter than the initial one":                                              {"exponential", exponential("5", "2m", "60s")},
 	} {
 		if _, err := call(t, buildScheduleFunction{}, types.StringValue(test.kind), object(test.options)); err == nil || !strings.Contains(err.Text, says) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // everything has one resource of each kind.
@@ -45,6 +46,7 @@ var independent = strings.NewReplacer(
 
 // TestNotFoundOfSomebodyElseEmptiesNoState lets a proxy and a broker say "not found" about what is there.
 func TestNotFoundOfSomebodyElseEmptiesNoState(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	user, password := brokertest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")

@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // forwardProxy is an HTTP proxy as companies have them: it takes absolute URLs and CONNECT, and leads to one address
@@ -91,6 +93,7 @@ func (b *bundle) managementAddress() string {
 }
 
 func TestHTTPProxy(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	forward := newForwardProxy(t, b.managementAddress(), "user", "t0p secret")
 	config := func(password string) string {

@@ -115,6 +115,7 @@ func hcl(text string) string {
 func escaped(text string) string { return strings.ReplaceAll(text, "%", "%%") }
 
 func TestImportRefusesIDsItCannotRead(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + orders("") + shop + `
 resource "redeliver_rabbitmq_binding" "shop" {

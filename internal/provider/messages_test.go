@@ -261,6 +261,7 @@ func TestTierThatExistsAlreadyIsNotAdded(t *testing.T) {
 }
 
 func TestTierThatIsRemovedIsWaitedOut(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	config := func(delays string) string {
 		return b.provider + strings.Replace(orders(""), `["5s", "30s", "2m"]`, delays, 1)

@@ -62,6 +62,7 @@ func (b *bundle) holdsEach(queue string, n int) {
 const migratingQueue, migratingSwitch = "queues/%s/orders-migrating", "exchanges/%s/orders-migrating"
 
 func TestQueueIsMigratedWhileMessagesArePublished(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + migratingOrders("delivery_limit = 100"))
 	c.apply()
@@ -376,6 +377,7 @@ func TestProgressIsLogged(t *testing.T) {
 
 // TestMovedTopicIsRefusedWhileItHoldsMessages: nothing moves messages to another name or vhost.
 func TestMovedTopicIsRefusedWhileItHoldsMessages(t *testing.T) {
+	testtier.Full(t)
 	for name, change := range map[string]func(b *bundle, other string) string{
 		"to another name":  func(*bundle, string) string { return `name = "purchases"` },
 		"to another vhost": func(_ *bundle, other string) string { return fmt.Sprintf("name = \"orders\"\n vhost = %q", other) },

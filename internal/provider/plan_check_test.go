@@ -243,6 +243,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 }
 
 func TestPlanSaysWhoConsumesAHoldQueue(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + orders(""))
 	expectNot(t, c.apply(), "has consumers")
@@ -317,6 +318,7 @@ func (c *counting) take() []string {
 }
 
 func TestPlansTakeAFewRequestsWhateverTheirSize(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	var requests counting

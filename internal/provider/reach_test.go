@@ -29,6 +29,7 @@ resource "redeliver_rabbitmq_exchange" "shop" {
 `
 
 func TestEndpointMayHaveAPathPrefixAndATrailingSlash(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "/ops/rabbit mq")
 	b.run(resource.TestStep{
@@ -38,6 +39,7 @@ func TestEndpointMayHaveAPathPrefixAndATrailingSlash(t *testing.T) {
 }
 
 func TestHeadersReachTheServer(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	p.answer(func(w http.ResponseWriter, r *http.Request) bool {
@@ -54,6 +56,7 @@ func TestHeadersReachTheServer(t *testing.T) {
 }
 
 func TestAnotherEndpointIsUsedWhenOneIsDead(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	dead := httptest.NewServer(http.NotFoundHandler())
 	dead.Close()

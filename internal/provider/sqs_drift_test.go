@@ -150,6 +150,7 @@ func TestSQSPolicyByMeaning(t *testing.T) {
 
 // TestSQSDeletedByHand: what is gone is planned again.
 func TestSQSDeletedByHand(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsOrders("")))
 	c.apply()

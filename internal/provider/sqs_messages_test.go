@@ -58,6 +58,7 @@ func TestSQSMessagesAreKept(t *testing.T) {
 
 // TestSQSRedrivenTo: a dead-letter queue is not deleted while a queue redrives to it.
 func TestSQSRedrivenTo(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsDeadLetters("")))
 	c.apply()
@@ -79,6 +80,7 @@ resource "redeliver_sqs_topic" "orders" {
 
 // TestSQSReplaced: a topic is replaced under its own name, which SQS gives out again a minute after a deletion.
 func TestSQSReplaced(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsOrders("")))
 	c.apply()

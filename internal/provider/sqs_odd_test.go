@@ -21,6 +21,7 @@ func TestSQSOddValues(t *testing.T) {
 
 // TestSQSAdoptedTwice: two resources that both take over one queue would set each other's settings back for ever.
 func TestSQSAdoptedTwice(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsDeadLetters("adopt_existing = true") + `
 resource "redeliver_sqs_dead_letter_queue" "again" {

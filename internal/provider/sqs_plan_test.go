@@ -65,6 +65,7 @@ func TestSQSShortDeadLife(t *testing.T) {
 
 // TestSQSDeadLetterQueueMissing: nothing redrives to a queue that is not there.
 func TestSQSDeadLetterQueueMissing(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(`
 resource "redeliver_sqs_topic" "orders" {
@@ -83,6 +84,7 @@ resource "redeliver_sqs_topic" "orders" {
 // TestSQSTopicRenamed: a dead-letter queue that has a name of its own stays when its topic gets another name. It takes messages as
 // large as the topic's.
 func TestSQSTopicRenamed(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	config := func(name, size string) string {
 		return b.config(`

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // sendFrom is an access policy that lets a service send to the test's queue.
@@ -14,6 +16,7 @@ func (b *sqsBundle) sendFrom(service string) string {
 // TestSQSPolicyOfAnother: an access policy that the topic never had configured is its owner's business, such as an
 // aws_sqs_queue_policy. One that was configured goes with its configuration.
 func TestSQSPolicyOfAnother(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	has := func(service string) {
 		t.Helper()
@@ -49,6 +52,7 @@ func TestSQSPolicyOfAnother(t *testing.T) {
 
 // TestSQSSharedDeadLetterQueue: several topics can have one dead-letter queue, and who may redrive there can be left to others.
 func TestSQSSharedDeadLetterQueue(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	with := func(more string) string {
 		topic := func(label string) string {

@@ -97,6 +97,7 @@ const deadLetterWindow = 32
 // TestBrokerKilled: kill -9 for the broker, twice where everything is tested.
 func TestBrokerKilled(t *testing.T) {
 	t.Parallel()
+	testtier.Full(t)
 	b := brokertest.Dedicated(t, hurried())
 	var trials []*trial
 	for _, change := range strategiesOn(b) {

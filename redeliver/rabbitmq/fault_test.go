@@ -124,6 +124,7 @@ func TestBrokerGoneForGood(t *testing.T) {
 // acknowledges, and what cannot be parked is kept until it can.
 func TestBlockedPublisher(t *testing.T) {
 	t.Parallel()
+	testtier.Full(t)
 	b := brokertest.Dedicated(t, brokertest.Options{})
 	w := newWorldOn(t, b, parking)
 	w.publish("a", "unreadable", "b")

@@ -23,6 +23,7 @@ var allScopes = []string{"tag:management", "configure:*/*", "write:*/*", "read:*
 
 func TestLiveToken(t *testing.T) {
 	t.Parallel()
+	testtier.Full(t)
 	issuer := brokertest.NewIssuer(t)
 	b := brokertest.Dedicated(t, issuer.Options())
 	vhost := brokertest.VHost(t, b)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
@@ -149,6 +150,7 @@ func (y *yard) closeHolder(o Options) {
 // connection, and the next run waits for that.
 func TestLockOfADeadPeer(t *testing.T) {
 	t.Parallel()
+	testtier.Full(t)
 	y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
 	ids := y.fill(10)
 	r := newRelay(t, y.b.Address())

@@ -148,6 +148,7 @@ func TestUndone(t *testing.T) {
 // undone.
 func TestConsumerThatHolds(t *testing.T) {
 	t.Parallel()
+	testtier.Full(t)
 	for _, kind := range []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum} {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
