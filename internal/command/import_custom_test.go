@@ -75,7 +75,7 @@ func TestImportConfigOfAnEstate(t *testing.T) {
 	b.request(http.MethodDelete, "policies", "dead%20letters", nil)
 	b.run("verify", "pol.two.json").exits(1).says("no dead-letter exchange")
 	b.request(http.MethodDelete, "exchanges", "again", nil)
-	b.run("verify", "mail.json").exits(1).says("leads to no queue")
+	b.run("verify", "mail.json").exits(1).says("routes to no queue")
 }
 
 // TestReplayKeepsTheRoute: a replay by the queue's name changes the routing key, by which this queue dead-letters.
