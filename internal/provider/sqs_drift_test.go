@@ -158,6 +158,6 @@ func TestSQSDeletedByHand(t *testing.T) {
 	b.drop(b.name("-parked"))
 	out := c.plan()
 	expect(t, out, "2 to add, 0 to change, 0 to destroy")
-	expectNot(t, out, "exists already")
+	expectNot(t, out, "already exists")
 	c.apply("-destroy")
 }

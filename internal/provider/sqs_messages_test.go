@@ -100,8 +100,8 @@ func TestSQSExists(t *testing.T) {
 	c.apply()
 	other := b.commandLine(b.config(sqsOrders(`visibility_timeout = "2m"`)))
 	id := b.service.QueueARN(b.topic)
-	expect(t, other.plan(), "exists already", "VisibilityTimeout", "to = redeliver_sqs_topic.NAME", id)
-	expect(t, other.applyFails(), "Could not create", "exists already, so it was not created", "import {", "adopt_existing = true")
+	expect(t, other.plan(), "already exists", "VisibilityTimeout", "to = redeliver_sqs_topic.NAME", id)
+	expect(t, other.applyFails(), "Could not create", "already exists, so it was not created", "import {", "adopt_existing = true")
 	if got := b.live(b.topic)["VisibilityTimeout"]; got != "30" {
 		t.Errorf("the queue was changed: %s", got)
 	}

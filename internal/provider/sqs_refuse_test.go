@@ -75,7 +75,7 @@ func TestSQSRenamedToTaken(t *testing.T) {
 	b.create(b.name("-taken"), nil)
 	c.configure(config("TOPIC-taken", "TOPIC-b", ""))
 	for _, refresh := range []string{"-refresh=true", "-refresh=false"} {
-		expect(t, c.planFails(refresh), b.name("-taken"), "exists already", b.name("-a"), "adopt_existing = true")
+		expect(t, c.planFails(refresh), b.name("-taken"), "already exists", b.name("-a"), "adopt_existing = true")
 	}
 	c.configure(config("TOPIC-c", "TOPIC-c", ""))
 	expect(t, c.planFails(), "Two resources have")
@@ -91,7 +91,7 @@ func TestSQSRenamedToTaken(t *testing.T) {
 	c.plan("-out=saved")
 	b.create(b.name("-late"), nil)
 	out := c.applyFails("saved")
-	expect(t, out, "exists already", "This apply has already deleted", b.name("-taken"))
+	expect(t, out, "already exists", "This apply has already deleted", b.name("-taken"))
 	expectNot(t, out, "nothing was changed")
 }
 

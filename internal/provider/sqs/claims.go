@@ -74,7 +74,7 @@ func (p *planning) refuseTaken(ctx context.Context) {
 	case err != nil:
 		p.rt.saySQSUnchecked(&p.resp.Diagnostics, err)
 	case !p.rt.claims.Await(ctx, func() bool { return p.rt.deletes(arn) }):
-		p.resp.Diagnostics.AddError(fmt.Sprintf("Queue %q exists already", name),
+		p.resp.Diagnostics.AddError(fmt.Sprintf("Queue %q already exists", name),
 			fmt.Sprintf("This plan replaces queue %q with it. Apply would delete the old queue and then fail to create "+
 				"the new one. Choose another name, set adopt_existing = true to adopt the queue, or free the name in an earlier apply.", old))
 	}

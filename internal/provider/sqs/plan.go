@@ -153,7 +153,7 @@ func (p *planning) settle(ctx context.Context, name string, attributes sqstopolo
 			"adopt_existing is true: apply adopts the queue with its messages and consumers, and updates its attributes.\n"+
 				comparedSQS(attributes, live.Attributes))
 	default:
-		p.resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q exists already", name),
+		p.resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q already exists", name),
 			fmt.Sprintf("Apply will refuse to create it.\n%s\n%s\nTo manage the existing queue, "+
 				"import it:\n%s\nor set adopt_existing = true.",
 				comparedSQS(attributes, live.Attributes), tfutil.ExistsCause, tfutil.ImportBlock(p.resourceType, p.plan.ID.ValueString())))

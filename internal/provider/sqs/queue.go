@@ -74,7 +74,7 @@ func (rt *runtime) createSQS(ctx context.Context, place location, m *partModel, 
 	if rt.WasCreated(key) {
 		cause = "This apply created it for another resource: two resources have one name. Give one of them another name, or remove it."
 	}
-	return false, fmt.Errorf("queue %q exists already, so it was not created.\n%s\n%s\nTo manage the existing queue, "+
+	return false, fmt.Errorf("queue %q already exists, so it was not created.\n%s\n%s\nTo manage the existing queue, "+
 		"import it:\n%s\nor set adopt_existing = true", queue.Name, comparedSQS(queue.Attributes, live.Attributes), cause, tfutil.ImportBlock(resourceType, m.ID.ValueString()))
 }
 
