@@ -42,15 +42,22 @@ archives:
       - { src: bin/completions/*, dst: completions, strip_parent: true }
       - { src: docs/man/*.1, dst: man/man1, strip_parent: true }
 
+# The registry reads every line of this file as a part of the provider, so the command's archives are signed one by one.
 checksum:
+  ids: [provider]
   name_template: "{{ .ProjectName }}_{{ .Version }}_SHA256SUMS"
   extra_files: &manifest
     - glob: terraform-registry-manifest.json
       name_template: "{{ .ProjectName }}_{{ .Version }}_manifest.json"
 
 signs:
-  - artifacts: checksum
-    args: [--batch, --local-user, "{{ .Env.GPG_FINGERPRINT }}", --output, "${signature}", --detach-sign, "${artifact}"]
+  - id: provider
+    artifacts: checksum
+    args: &gpg [--batch, --local-user, "{{ .Env.GPG_FINGERPRINT }}", --output, "${signature}", --detach-sign, "${artifact}"]
+  - id: cli
+    artifacts: archive
+    ids: [cli]
+    args: *gpg
 
 snapshot:
   version_template: "{{ .Env.VERSION }}"

@@ -15,7 +15,7 @@ TOOL := go tool -modfile=tools/go.mod
 VERSION := $(shell scripts/version.sh)
 BUILDFLAGS = -trimpath -ldflags '-X main.version=$(VERSION)'
 # The local plugin mirror, which Terraform and OpenTofu search without any configuration.
-PLUGIN_DIR := $(if $(filter Windows_NT,$(OS)),$(APPDATA)/terraform.d,$(HOME)/.terraform.d)/plugins
+PLUGIN_DIR ?= $(if $(filter Windows_NT,$(OS)),$(APPDATA)/terraform.d,$(HOME)/.terraform.d)/plugins
 # The platforms that dist builds. Empty means all in .goreleaser.yml.
 TARGETS :=
 # Installed programs to use instead of the pinned ones in tools/, which take minutes to build.
@@ -67,7 +67,7 @@ withbroker:
 	@go build -o bin/withbroker ./internal/brokertest/withbroker
 
 .PHONY: broker
-broker: withbroker ## a private RabbitMQ to try things on, until Ctrl-C; prints the variables that lead there
+broker: withbroker ## run a private RabbitMQ until Ctrl-C, and print the variables to export
 	@bin/withbroker -- scripts/broker.sh
 
 # What cannot be had is to be known before anything takes long: npm first, then the broker. Then test.sh gets terraform.
@@ -202,5 +202,5 @@ demo-sqs: emulators ## the demonstration on Amazon SQS, without an AWS account
 	bin/demo-sqs
 
 .PHONY: clean
-clean: ## remove what was built or installed here; what is in the user's cache directory (redeliver/) stays
+clean: ## remove build output and the emulators; the user's cache directory is kept
 	rm -rf bin dist internal/sqstest/npm/node_modules

@@ -23,7 +23,7 @@ var ErrDraining = errors.New("the consumer is shutting down")
 var ErrSequencedDefer = errors.New("a message of a sequenced topic cannot be deferred, because its successors wait for it: it is retried")
 
 // ErrSequenceFailed is the reason why a message was dead-lettered unhandled under [FailAll]: an earlier message with
-// the same key failed permanently.
+// the same key failed permanently. Its text is stored in dead letters, so it does not change.
 var ErrSequenceFailed = errors.New("a message of the same key failed for good before this one")
 
 // ErrDeferCounts is the reason why a deferred message failed: it had no retries left, and the broker (Amazon SQS)

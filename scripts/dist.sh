@@ -2,7 +2,7 @@
 # dist.sh VERSION [OS_ARCH]...
 #
 # Builds the release files into dist/ and publishes nothing. Without targets it builds all of .goreleaser.yml. It signs
-# the checksums if GPG_FINGERPRINT names a key. GORELEASER names a program to use instead of the pinned one.
+# them if GPG_FINGERPRINT names a key. GORELEASER names a program to use instead of the pinned one.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

@@ -82,6 +82,9 @@ prints 'Good signature' env LC_ALL=C gpg --verify "$sums.sig" "$sums"
 for file in "$platform.zip" manifest.json; do
 	prints "${name}_${version}_$file: OK" env LC_ALL=C sha256sum -c "$sums"
 done
+prints 2 grep -c '' "$sums"
+cli=redeliver_${version}_$platform.tar.gz
+prints 'Good signature' env LC_ALL=C gpg --verify "$cli.sig" "$cli"
 
 new_user developer
 mkdir "$work/app"

@@ -28,7 +28,7 @@ jobs:
           # Releases use the newest patch of Go, not the oldest one that go.mod allows.
           go-version: 1.26.x
           check-latest: true
-      - uses: crazy-max/ghaction-import-gpg@v6
+      - uses: crazy-max/ghaction-import-gpg@e89d40939c28e39f97cf32126055eeae86ba74ec # v6.3.0; pinned, because it gets the key
         id: gpg
         with:
           gpg_private_key: ${{ secrets.GPG_PRIVATE_KEY }}

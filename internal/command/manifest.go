@@ -2,6 +2,7 @@ package command
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -142,6 +143,9 @@ The exit code is 1 if a manifest is invalid, and 2 if a file cannot be read or i
 			valid := true
 			for i, s := range found {
 				m, err := s.decode()
+				if errors.As(err, new(topology.TooLargeError)) {
+					return fmt.Errorf("%s: %w", s.name(), err)
+				}
 				verdicts[i] = verdict{File: s.file, Address: s.address, Topic: m.Topic, Valid: err == nil}
 				if err != nil {
 					verdicts[i].Error = err.Error()

@@ -85,9 +85,10 @@ func TestInputErrors(t *testing.T) {
 		"unknown format":                    strings.Replace(state, `"version": 4`, `"version": 3`, 1),
 		"the state has no topic":            `{"format_version":"1.0"}`,
 		"no output contains a manifest":     `{"password": {"sensitive": true, "type": "string", "value": "s3cr3t"}}`,
-		"output.m: manifest: the JSON ends": `{"m": {"sensitive": false, "value": "{\"work_queue\": {"}}`,
+		"output.m: manifest: the JSON ends": `{"m": {"sensitive": false, "value": "{\"fingerprint\": \"f\", \"work_queue\": {"}}`,
 		"the state is encrypted":            `{"encrypted_data": "s3cr3t", "encryption_version": "v0"}`,
 		"deeper than 10,000 levels":         strings.Repeat("[", 10001),
+		"saved plan":                        "PK\x03\x04\x00",
 		"not UTF-8 or UTF-16":               "{\xe9}",
 		"a.b: the manifest is not known":    `{"format_version":"1.2","planned_values":{"root_module":{"resources":[{"address":"a.b","mode":"managed","type":"redeliver_sqs_topic"}]}}}`,
 	} {

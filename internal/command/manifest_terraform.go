@@ -89,6 +89,9 @@ func (r resourceAttributes) source(address string) source {
 // findManifests returns the manifests in a file, at least one. If the file is not Terraform's JSON, the result is the
 // file itself, so that the manifest decoder reports what is wrong with it.
 func findManifests(raw []byte) ([]source, error) {
+	if bytes.HasPrefix(raw, []byte("PK\x03\x04")) {
+		return nil, errors.New(`this is a zip file, such as a saved plan: pass the output of "terraform show -json PLAN" instead`)
+	}
 	text, err := topology.DecodeText(raw)
 	if err != nil {
 		return nil, err
@@ -212,14 +215,7 @@ func (o outputValues) sources() (found []source) {
 // manifestsInValue finds the manifests at any depth of an output's value. It numbers them if there are several,
 // because the keys of a sensitive map are sensitive too.
 func manifestsInValue(address string, text []byte) (found []source) {
-	if !bytes.Contains(text, []byte("work_queue")) {
-		return nil
-	}
-	var value any
-	dec := json.NewDecoder(bytes.NewReader(text))
-	dec.UseNumber()
-	_ = dec.Decode(&value) // findManifests checked the syntax
-	texts := manifestTexts(value)
+	texts := manifestTexts(text)
 	for i, text := range texts {
 		s := source{address: address, text: text}
 		if len(texts) > 1 {
@@ -230,33 +226,52 @@ func manifestsInValue(address string, text []byte) (found []source) {
 	return found
 }
 
-func manifestTexts(value any) (texts [][]byte) {
-	switch value := value.(type) {
-	case string:
-		if looksLikeManifest(value) {
-			return [][]byte{[]byte(value)}
-		}
-	case []any:
-		for _, element := range value {
-			texts = append(texts, manifestTexts(element)...)
-		}
-	case map[string]any:
-		if _, is := value["fingerprint"].(string); is && value["work_queue"] != nil { // the result of jsondecode
-			text, _ := json.Marshal(value)
-			return [][]byte{text}
-		}
-		for _, key := range slices.Sorted(maps.Keys(value)) {
-			texts = append(texts, manifestTexts(value[key])...)
-		}
+// manifestTexts reads a value token by token, because a decoded one can take twenty times the memory of its text.
+func manifestTexts(text []byte) (texts [][]byte) {
+	if !bytes.Contains(text, []byte("work_queue")) || !bytes.Contains(text, []byte("fingerprint")) || !json.Valid(text) {
+		return nil
 	}
+	dec := json.NewDecoder(bytes.NewReader(text))
+	dec.UseNumber()
+	var walk func() json.Token // reads one value and returns its first token
+	walk = func() json.Token {
+		first, _ := dec.Token()
+		if value, ok := first.(string); ok && looksLikeManifest(value) {
+			texts = append(texts, []byte(value))
+		}
+		if _, nested := first.(json.Delim); !nested {
+			return first
+		}
+		start, before := dec.InputOffset()-1, len(texts)
+		var hasFingerprint, hasQueue bool
+		for dec.More() {
+			var key json.Token
+			if first == json.Delim('{') {
+				key, _ = dec.Token()
+			}
+			value := walk()
+			_, isText := value.(string)
+			hasFingerprint = hasFingerprint || key == "fingerprint" && isText
+			hasQueue = hasQueue || key == "work_queue" && value == json.Delim('{')
+		}
+		_, _ = dec.Token()
+		if hasFingerprint && hasQueue { // the result of jsondecode
+			texts = append(texts[:before], text[start:dec.InputOffset()])
+		}
+		return first
+	}
+	walk()
 	return texts
 }
 
 // looksLikeManifest also accepts a manifest with a syntax error, so that it is reported and not skipped.
 func looksLikeManifest(text string) bool {
+	if !strings.Contains(text, `"work_queue"`) || !strings.Contains(text, `"fingerprint"`) {
+		return false
+	}
 	var keys map[string]jsonKind
 	if json.Unmarshal([]byte(text), &keys) == nil {
 		return keys["fingerprint"] == '"' && keys["work_queue"] == '{'
 	}
-	return strings.HasPrefix(text, "{") && strings.Contains(text, `"work_queue"`)
+	return strings.HasPrefix(text, "{")
 }

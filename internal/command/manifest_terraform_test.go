@@ -15,7 +15,10 @@ func TestFindManifestsSkipsOtherResources(t *testing.T) {
 		{"mode": "managed", "type": "redeliver_sqs_topic", "name": "c", "instances": [
 			{"index_key": "a\u0026b", "deposed": "00000001", "attributes": {"manifest": "old"}},
 			{"index_key": "a\u0026b", "attributes": {"manifest": "new"}}]}],
-		"outputs": {"decoded": {"value": [{"fingerprint": "f", "work_queue": {"n": 9007199254740993}}]}}}`))
+		"outputs": {
+			"template": {"value": "{\"work_queue\": ${name}}"},
+			"other": {"value": {"fingerprint": "f", "work_queue": "orders"}},
+			"decoded": {"value": [1, {"fingerprint":"f","work_queue":{"n":9007199254740993}}]}}}`))
 	var got []string
 	for _, s := range found {
 		got = append(got, s.address+" "+string(s.text))

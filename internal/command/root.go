@@ -120,7 +120,7 @@ func (a *app) root() *cobra.Command {
   redeliver verify orders.json
   redeliver status --watch orders.json
   redeliver dlq replay orders.json --dry-run`,
-		SilenceErrors: true, SilenceUsage: true, DisableAutoGenTag: true,
+		Version: a.version, SilenceErrors: true, SilenceUsage: true, DisableAutoGenTag: true,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: false},
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if !slices.Contains(outputs, a.output) {

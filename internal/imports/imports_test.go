@@ -40,9 +40,9 @@ var rules = []rule{
 		deny: []string{terraform, rabbitHole, amqp, aws, module},
 	},
 	{
-		why:  "every client may load certificates, so what loads them links nothing",
+		why:  "every client may load certificates, so what loads them links no client",
 		dirs: []string{"internal/tlsconfig"},
-		deny: []string{terraform, rabbitHole, amqp, aws, module},
+		deny: []string{terraform, rabbitHole, amqp, aws},
 	},
 	{
 		why:  "brokertest is what the others are tested with",

@@ -4,7 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // respell applies a configuration, then again with other spellings of the same durations.
@@ -24,7 +26,6 @@ func (b *bundle) respell(config, topic string, spellings ...string) {
 }
 
 func TestRespellingDurations(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	b.respell(b.provider+`
 resource "redeliver_rabbitmq_hold_ladder" "orders" {
@@ -36,9 +37,24 @@ resource "redeliver_rabbitmq_topic" "orders" {
   name               = "orders"
   allow_message_loss = true
   hold_queues        = redeliver_rabbitmq_hold_ladder.orders.queues
-  retry              = { strategy = "hybrid", hold_from = "5m", give_up_after = "1d" }
+  retry              = { strategy = "hybrid", delays = ["1500ms", "5m"], hold_from = "5m", give_up_after = "1d" }
 }
 `, "redeliver_rabbitmq_topic.orders", "1500ms", "1.5 S", `"5m"`, `"5min"`, `"10m"`, `"10 minutes"`, `"1d"`, `"PT24H"`)
+}
+
+func TestBrokerDelayedRespelling(t *testing.T) {
+	b := setup(t)
+	if !brokertest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
+		t.Skip("needs RabbitMQ 4.3")
+	}
+	b.respell(b.provider+`
+resource "redeliver_rabbitmq_topic" "orders" {
+  name               = "orders"
+  allow_message_loss = true
+  settings_via       = "arguments"
+  retry              = { strategy = "broker_delayed", delay_min = "1500ms", delay_max = "5m" }
+}
+`, "redeliver_rabbitmq_topic.orders", "1500ms", "1.5 S", `"5m"`, `"5min"`)
 }
 
 func TestSQSRespellingDurations(t *testing.T) {

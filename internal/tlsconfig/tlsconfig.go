@@ -3,14 +3,14 @@
 package tlsconfig
 
 import (
-	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Part is what an [Error] is about.
@@ -98,16 +98,16 @@ func read(part Part, text string) ([]byte, error) {
 // maxFileSize is the size limit of a PEM file in bytes.
 const maxFileSize = 8 << 20
 
-// readFile reads a PEM file and drops its byte order mark, which would hide the first block.
+// readFile reads a PEM file. It converts UTF-16 and drops a byte order mark, which would hide the first block.
 func readFile(name string) ([]byte, error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	content, err := io.ReadAll(io.LimitReader(file, maxFileSize+1))
-	if len(content) > maxFileSize {
-		return nil, fmt.Errorf("the file is larger than %d MiB: check the path", maxFileSize>>20)
+	content, err := topology.ReadAtMost(file, maxFileSize)
+	if text, notText := topology.DecodeText(content); notText == nil {
+		content = text
 	}
-	return bytes.TrimPrefix(content, []byte("\ufeff")), err
+	return content, err
 }

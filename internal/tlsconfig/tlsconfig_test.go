@@ -10,11 +10,13 @@ import (
 func TestReadFile(t *testing.T) {
 	t.Parallel()
 	name := filepath.Join(t.TempDir(), "ca.pem")
-	if err := os.WriteFile(name, []byte("\ufeff-----BEGIN"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if got, err := read(CA, name); err != nil || string(got) != "-----BEGIN" {
-		t.Errorf("a file with a byte order mark: %q, %v", got, err)
+	for _, content := range []string{"\ufeff--", "\xff\xfe-\x00-\x00"} {
+		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := read(CA, name); err != nil || string(got) != "--" {
+			t.Errorf("file %q: %q, %v", content, got, err)
+		}
 	}
 	if err := os.Truncate(name, maxFileSize+1); err != nil {
 		t.Fatal(err)

@@ -30,27 +30,26 @@ type Manifest struct {
 	Topic string `json:"topic"`
 	// Convention names the naming and argument scheme.
 	Convention Convention `json:"convention"`
-	// ConsumerGroup is part of derived names where it is set.
+	// ConsumerGroup is part of derived names if it is set.
 	ConsumerGroup string `json:"consumer_group,omitempty"`
-	// WorkQueue is the queue that is consumed; the first of them where a sequenced topic has shards.
+	// WorkQueue is the queue that is consumed; the first shard if a sequenced topic has shards.
 	WorkQueue ManifestQueue `json:"work_queue"`
-	// Sequence says that messages of one key are handled in order, and in which queues they are; absent where order is
-	// not kept.
+	// Sequence says that messages of one key are handled in order, and names their queues; absent if order is not
+	// kept.
 	Sequence *ManifestSequence `json:"sequence,omitempty"`
-	// HoldQueues are the ladder, shortest delay first; empty where no ladder was handed over.
+	// HoldQueues are the ladder, by tier; empty if the topic has no ladder.
 	HoldQueues []ManifestHoldQueue `json:"hold_queues"`
-	// RetryExchange is the exchange that hold queues are published to through; empty is the default exchange, and where
-	// there are no hold queues.
+	// RetryExchange routes retries to the hold queues; empty for the default exchange, or if there are no hold queues.
 	RetryExchange string `json:"retry_exchange"`
-	// DeadLetter is where messages go that failed for good; null where they are discarded.
+	// DeadLetter receives messages that failed permanently; null if they are discarded.
 	DeadLetter *ManifestTarget `json:"dead_letter"`
-	// Parked is where messages go that nobody could read; null where they are dead-lettered.
+	// Parked receives unreadable messages; null if they are dead-lettered.
 	Parked *ManifestTarget `json:"parked"`
 	// Retry is the retry policy.
 	Retry ManifestRetry `json:"retry"`
-	// Final says how a message that failed for good leaves the work queue: "broker" (rejected, and the queue's own
-	// dead-letter exchange, or on SQS its redrive policy, carries it, or nothing does where there is none) or "publish"
-	// (published to the dead-letter target, then acknowledged).
+	// Final says how a permanently failed message leaves the work queue: "broker" (the queue's dead-letter exchange or
+	// redrive policy moves it; without one it is dropped) or "publish" (the consumer publishes it to the dead-letter
+	// queue, then acknowledges it).
 	Final FinalMode `json:"final"`
 	// Park says how Park is carried out: "reject" (as a failed message) or "publish" (to the parked target).
 	Park ParkMode `json:"park"`
@@ -63,7 +62,7 @@ type Manifest struct {
 	Fingerprint string `json:"fingerprint"`
 }
 
-// FinalMode says how a message that failed for good leaves the work queue.
+// FinalMode says how a permanently failed message leaves the work queue.
 type FinalMode string
 
 // The final modes.
@@ -79,14 +78,14 @@ type ManifestQueue struct {
 	// Type is the queue's type: "classic" or "quorum" on RabbitMQ, "standard" or "fifo" on SQS. Under the custom
 	// convention it is absent for RabbitMQ queues other than the work queue.
 	Type QueueType `json:"type,omitempty"`
-	// URL is where SQS has the queue; absent on RabbitMQ.
+	// URL is the queue's URL on SQS; absent on RabbitMQ.
 	URL string `json:"url,omitempty"`
 	// ARN is the queue's Amazon Resource Name; absent on RabbitMQ.
 	ARN string `json:"arn,omitempty"`
 	// Arguments are all of the queue's arguments, x-queue-type included; absent on SQS.
 	Arguments Arguments `json:"arguments,omitzero"`
-	// Attributes are the queue's attributes on SQS but for its access policy, and without those that are not set; absent on
-	// RabbitMQ. Of a dead-letter or parked queue there is at most the key that it is encrypted with.
+	// Attributes are the queue's attributes on SQS, except its access policy; absent on RabbitMQ. A dead-letter or
+	// parked queue has at most its encryption key here.
 	Attributes SQSAttributes `json:"attributes,omitempty"`
 }
 
@@ -97,10 +96,9 @@ type SQSAttributes map[string]string
 // its queues have x-single-active-consumer, so that one consumer at a time
 // receives the messages of each. On SQS its queue is a FIFO queue.
 type ManifestSequence struct {
-	// Exchange spreads messages over the shards by their routing key, which is their key; empty where the work queue is
-	// the only one.
+	// Exchange spreads messages over the shards by their routing key, which is their key; empty if there are no shards.
 	Exchange string `json:"exchange"`
-	// Shards are the queues that are consumed, all of them and each on its own; empty where the work queue is the only one.
+	// Shards are the queues that are consumed, each separately; empty if the work queue is the only one.
 	Shards []ManifestQueue `json:"shards"`
 }
 
@@ -110,10 +108,10 @@ type ManifestHoldQueue struct {
 	// Delay is how long the queue holds a message.
 	Delay Duration `json:"delay"`
 	// Tier and Shard place the queue in the ladder, both from 0. In the ladder of a sequenced topic with shards, Shard is
-	// the one that messages go home to.
+	// the one that messages return to.
 	Tier  int `json:"tier"`
 	Shard int `json:"shard"`
-	// Route leads to the queue; absent if the retry exchange does, by the queue's name.
+	// Route is the route to the queue; absent if the retry exchange routes to it by its name.
 	Route *ManifestRoute `json:"route,omitempty"`
 }
 
@@ -133,10 +131,10 @@ func (m Manifest) HoldTarget(q ManifestHoldQueue) *ManifestTarget {
 	return &ManifestTarget{ManifestQueue: q.ManifestQueue, Exchange: m.RetryExchange, RoutingKey: q.Name}
 }
 
-// ManifestTarget is a queue that messages are set aside in and the route that leads there.
+// ManifestTarget is a queue that a consumer publishes to, with the route to it.
 type ManifestTarget struct {
 	ManifestQueue
-	// Exchange and RoutingKey lead to the queue; an empty exchange is the default one. On SQS, which has no exchanges, the
+	// Exchange and RoutingKey route to the queue; an empty exchange is the default one. On SQS, which has no exchanges, the
 	// routing key is the queue's name.
 	Exchange   string `json:"exchange"`
 	RoutingKey string `json:"routing_key"`
@@ -144,11 +142,11 @@ type ManifestTarget struct {
 
 // ManifestRetry is the retry policy.
 type ManifestRetry struct {
-	// Strategy says where the delay of a retry is waited.
+	// Strategy says where a retry waits.
 	Strategy Strategy `json:"strategy"`
 	// MaxRetries is the number of Retry outcomes that are honoured; 0 is none.
 	MaxRetries int `json:"max_retries"`
-	// Delays are the tiers, shortest first; the last one repeats. Empty under the broker_delayed strategy.
+	// Delays are the tiers, in the order of retries; the last one repeats. Empty under the broker_delayed strategy.
 	Delays []Duration `json:"delays"`
 	// DelayMin and DelayMax are the waits of the broker_delayed strategy: min(delay_min * retries, delay_max). Absent
 	// under the others.
@@ -156,7 +154,7 @@ type ManifestRetry struct {
 	DelayMax Duration `json:"delay_max,omitempty"`
 	// HoldFrom is the shortest delay that the hybrid strategy waits in a hold queue; absent under the others.
 	HoldFrom Duration `json:"hold_from,omitempty"`
-	// GiveUpAfter is the age at which a message is retried no more; absent is never.
+	// GiveUpAfter is the age at which a message is no longer retried; absent is never.
 	GiveUpAfter Duration `json:"give_up_after,omitempty"`
 	// Jitter is the factor by which waits in the consumer vary both ways.
 	Jitter float64 `json:"jitter"`
@@ -170,7 +168,7 @@ type ManifestBinding struct {
 	Exchange string `json:"exchange"`
 	// RoutingKey is the binding's key or pattern; it may be empty.
 	RoutingKey string `json:"routing_key"`
-	// Arguments are the binding's arguments, such as what a headers exchange matches; absent where there are none.
+	// Arguments are the binding's arguments, such as what a headers exchange matches; absent if there are none.
 	Arguments Arguments `json:"arguments,omitempty"`
 }
 

@@ -17,11 +17,16 @@ func (e TooLargeError) Error() string { return fmt.Sprintf("the input is larger 
 
 // ReadAtMost reads r to its end. It stops with a [TooLargeError] as soon as r exceeds limit bytes.
 func ReadAtMost(r io.Reader, limit int) ([]byte, error) {
-	raw, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
-	if len(raw) > limit {
-		return nil, TooLargeError(limit)
+	const chunkSize = 1 << 20 // chunks are joined last, so that refusing input takes no more memory than the limit
+	var chunks [][]byte
+	for size := 0; size <= limit; {
+		chunk, err := io.ReadAll(io.LimitReader(r, int64(min(chunkSize, limit+1-size))))
+		chunks, size = append(chunks, chunk), size+len(chunk)
+		if err != nil || len(chunk) < chunkSize && size <= limit {
+			return bytes.Join(chunks, nil), err
+		}
 	}
-	return raw, err
+	return nil, TooLargeError(limit)
 }
 
 var errEncoding = errors.New("the input is not UTF-8 or UTF-16 text: save it as UTF-8")

@@ -1,7 +1,7 @@
 // Module goreleaser pins that tool. It is a module of its own, so that only the targets that run it download it.
 module github.com/redeliver/terraform-provider-redeliver/tools/goreleaser
 
-go 1.26.8
+go 1.26.1
 
 tool github.com/goreleaser/goreleaser/v2
 

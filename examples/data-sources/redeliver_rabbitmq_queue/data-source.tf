@@ -8,6 +8,6 @@ data "redeliver_rabbitmq_queue" "dead_letters" {
 check "no_dead_letters" {
   assert {
     condition     = try(data.redeliver_rabbitmq_queue.dead_letters.messages.total, 0) == 0
-    error_message = "Messages of orders failed for good: look into ${data.redeliver_rabbitmq_queue.dead_letters.name}."
+    error_message = "Messages of orders were dead-lettered: inspect ${data.redeliver_rabbitmq_queue.dead_letters.name}."
   }
 }

@@ -56,7 +56,7 @@ func (r *topicResource) Configure(_ context.Context, req resource.ConfigureReque
 func (r *topicResource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
 	var config topicModel
 	if resp.Diagnostics.Append(req.Config.Get(ctx, &config)...); !resp.Diagnostics.HasError() {
-		config.refuseDelaysTwice(&resp.Diagnostics)
+		config.refuseDelaysTwice(ctx, &resp.Diagnostics)
 	}
 }
 
@@ -229,7 +229,7 @@ func eachFailureQueue(manifest string, reached func(vhost string, route rmqtopol
 		}
 		if !ok {
 			return fmt.Errorf("queue %q in vhost %q does not exist or is not bound to exchange %q with its name as the key, "+
-				"so messages from topic %q would not reach it. Take the name from the queue resource of topic %q, "+
+				"so messages from topic %q would not reach it. Set dead_letter_queue or parked_queue to the name attribute of the queue resource of topic %q, "+
 				"or bind another topic's queue with a redeliver_rabbitmq_binding. Topics with convention = \"custom\" can share a queue",
 				target.Name, m.VHost, target.Exchange, m.Topic, m.Topic)
 		}

@@ -17,13 +17,17 @@ import (
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
-// refuseDelaysTwice refuses delays beside a ladder, as far as both are known. Those that the ladder has are what the command
-// line writes down of a topic that is imported.
-func (m *topicModel) refuseDelaysTwice(diags *diag.Diagnostics) {
+// refuseDelaysTwice refuses retry.delays that differ from the ladder's. Terraform writes equal ones for an imported topic.
+func (m *topicModel) refuseDelaysTwice(ctx context.Context, diags *diag.Diagnostics) {
 	if m.HoldQueues.IsNull() || m.HoldQueues.IsUnknown() || m.Retry.IsNull() || m.Retry.IsUnknown() {
 		return
 	}
-	if delays := m.Retry.Attributes()["delays"]; !delays.IsNull() && !m.delaysOf().Equal(delays) {
+	delays, _ := m.Retry.Attributes()["delays"].(types.List)
+	if delays.IsNull() || m.delaysOf().Equal(delays) {
+		return
+	}
+	own, known, _ := tfutil.Durations(ctx, delays)
+	if ladder, _, _ := tfutil.Durations(ctx, m.delaysOf()); !known || own == nil || !slices.Equal(own, ladder) {
 		diags.AddAttributeError(path.Root("retry").AtName("delays"), "Delays are given twice",
 			"The topic takes its delays from hold_queues. Remove either retry.delays or hold_queues.")
 	}
@@ -44,7 +48,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	plan.VHost, plan.Convention, plan.ConsumerGroup = config.VHost, config.Convention, config.ConsumerGroup
 	plan.takeConfigured(config)
 	plan.Migrating = types.BoolNull()
-	plan.refuseDelaysTwice(&resp.Diagnostics)
+	plan.refuseDelaysTwice(ctx, &resp.Diagnostics)
 	var before *partModel
 	replacing := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
 	if state != nil {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/hashicorp/terraform-plugin-framework-validators/float64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -111,7 +110,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 							"It does not apply to a message of unknown age. No limit by default.",
 					},
 					"jitter": schema.Float64Attribute{
-						Optional: true, Computed: true, Validators: []validator.Float64{float64validator.Between(0, 1)},
+						Optional: true, Computed: true,
 						MarkdownDescription: fmt.Sprintf("The factor by which in-place delays vary up or down, from 0 to below 1. Defaults to `%v`.", topology.DefaultJitter),
 					},
 				},

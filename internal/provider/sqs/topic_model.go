@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/hashicorp/terraform-plugin-framework-validators/float64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -103,7 +102,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 							"retried, even if it has retries left. Defaults to no limit.",
 					},
 					"jitter": schema.Float64Attribute{
-						Optional: true, Validators: []validator.Float64{float64validator.Between(0, 1)},
+						Optional: true,
 						MarkdownDescription: fmt.Sprintf("The fraction by which each delay randomly varies up or down, "+
 							"from 0 to below 1. Defaults to `%v`.", topology.DefaultJitter),
 					},

@@ -109,6 +109,8 @@ func (cfg Config) notAccepted() string {
 	case cfg.Username == "":
 		return "the request was sent without authentication, and no proxy added any. " +
 			"The management API does not accept a client certificate as a login: set username and password, or a token"
+	case cfg.Password == "":
+		return fmt.Sprintf("no password is set for user %q: set password or REDELIVER_RABBITMQ_PASSWORD", cfg.Username)
 	}
 	return fmt.Sprintf("RabbitMQ does not accept user %q with this password: check both. "+
 		"The same error occurs if the user lacks the management tag or is limited to localhost, like \"guest\"", cfg.Username)

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -137,7 +138,11 @@ func (c *Client) Bind(ctx context.Context, vhost string, b rmqtopology.Binding) 
 func (c *Client) bind(ctx context.Context, vhost string, b rmqtopology.Binding) error {
 	x := c.newCall(ctx, opBind, bindingObject(b), vhost)
 	defer c.view.bound(vhost, b)
-	return x.done(x.api().DeclareBinding(vhost, bindingInfo(b)))
+	err := x.done(x.api().DeclareBinding(vhost, bindingInfo(b)))
+	if errors.Is(err, ErrNotFound) {
+		return fmt.Errorf("%w. Check the names in the binding. If Terraform manages the exchange, refer to its name attribute", err)
+	}
+	return err
 }
 
 func bindingInfo(b rmqtopology.Binding) rabbithole.BindingInfo {

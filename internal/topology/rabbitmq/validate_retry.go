@@ -28,7 +28,7 @@ func (s Spec) validateRetry() error {
 	case r.GiveUpAfter < 0 || r.GiveUpAfter%time.Millisecond != 0:
 		return fmt.Errorf("retry.give_up_after %s: use a positive duration in whole milliseconds, or omit it for no age limit", r.GiveUpAfter)
 	case !(r.Jitter >= 0 && r.Jitter < 1):
-		return fmt.Errorf("retry.jitter %v: use 0 (none) to below 1", r.Jitter)
+		return fmt.Errorf("retry.jitter %v is out of range: use a fraction from 0 to below 1, such as 0.2 for 20%%", r.Jitter)
 	case r.HoldFrom != 0 && strategy != topology.Hybrid:
 		return fmt.Errorf("retry.hold_from is for the %s strategy, not %s; leave it out", topology.Hybrid, strategy)
 	case r.HoldFrom != 0:
@@ -40,7 +40,7 @@ func (s Spec) validateRetry() error {
 		return s.validateLoop()
 	}
 	if (strategy == topology.Republish || strategy == topology.Hybrid) && len(s.HoldDelays) == 0 && r.MaxRetries > 0 {
-		return fmt.Errorf("retry strategy %q needs hold queues, but topic %q has none; set hold_queues, or use %q", strategy, s.Topic, topology.InPlace)
+		return fmt.Errorf("retry strategy %q needs hold queues, but topic %q has none; set hold_queues to the queues of a redeliver_rabbitmq_hold_ladder, or use %q", strategy, s.Topic, topology.InPlace)
 	}
 	return s.validateInPlaceWaits()
 }

@@ -155,7 +155,7 @@ func (s Spec) validateRetry() error {
 	case r.MaxRetries > 0 && len(r.Delays) == 0:
 		return fmt.Errorf("topic %q retries %d times but has no delays; set retry.delays, or set retry.max_retries = 0", s.Topic, r.MaxRetries)
 	case !(r.Jitter >= 0 && r.Jitter < 1):
-		return fmt.Errorf("retry.jitter %v: use 0 (none) to below 1", r.Jitter)
+		return fmt.Errorf("retry.jitter %v is out of range: use a fraction from 0 to below 1, such as 0.2 for 20%%", r.Jitter)
 	case r.GiveUpAfter < 0 || r.GiveUpAfter%time.Millisecond != 0:
 		return fmt.Errorf("retry.give_up_after %s: use a positive duration in whole milliseconds, or leave it out to never give up by age", r.GiveUpAfter)
 	case r.GiveUpAfter >= s.retention():
