@@ -39,7 +39,7 @@ func TestSQSCustom(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsCustom))
-	expect(t, c.apply(), "Warning: A dead letter may be silently deleted on arrival", "4 added")
+	expect(t, c.apply(), "Warning: A dead letter may be deleted as it arrives", "4 added")
 	for _, suffix := range []string{"_errors", "_unreadable"} {
 		if policy := b.live(b.name(suffix))["RedriveAllowPolicy"]; policy != "" {
 			t.Errorf("%s has the redrive allow policy %s", suffix, policy)
@@ -153,7 +153,7 @@ data "redeliver_sqs_topology" "jobs" { manifest = redeliver_sqs_topic.jobs["TOPI
 	if queue["dead_letter_queue"] != b.name("_errors") || queue["max_receive_count"] != 11.0 || queue["arn"] != b.service.QueueARN(b.topic) {
 		t.Errorf("the queue is %v", queue)
 	}
-	if report["in_order"] != true || !strings.Contains(fmt.Sprint(report["warnings"]), "deleted as it arrives") {
+	if report["in_order"] != true || !strings.Contains(fmt.Sprint(report["warnings"]), "silently deleted on arrival") {
 		t.Errorf("the report is %v", report)
 	}
 	t.Run("drifted", func(t *testing.T) {

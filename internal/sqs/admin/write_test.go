@@ -47,10 +47,12 @@ func TestDeadline(t *testing.T) {
 		"CreateQueue":        {{body: map[string]any{"QueueUrl": "http://x/123456789012/orders"}}},
 		"GetQueueAttributes": {attributes(sqstopology.AttrVisibilityTimeout, "30")},
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var log lines
-	made, err := s.client(&log).Create(ctx, sixty(s))
+	c := s.client(&log)
+	c.cfg.Progressf = func(context.Context, string, map[string]any) { cancel() } // the time is over while it waits
+	made, err := c.Create(ctx, sixty(s))
 	if !made {
 		t.Error("the queue is there, and not said to be")
 	}
