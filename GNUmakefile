@@ -170,12 +170,12 @@ lint-workflows: ## check the GitHub workflows with actionlint
 .PHONY: fmt
 fmt: ## format Go and Terraform files
 	$(TOOL) golangci-lint fmt
-	terraform=$(TERRAFORM); "$$terraform" fmt -recursive examples modules
+	terraform=$(TERRAFORM); "$$terraform" fmt -recursive examples modules monitoring
 
 .PHONY: fmt-check
 fmt-check: ## fail when fmt would change something
 	$(TOOL) golangci-lint fmt --diff
-	terraform=$(TERRAFORM); "$$terraform" fmt -check -diff -recursive examples modules
+	terraform=$(TERRAFORM); "$$terraform" fmt -check -diff -recursive examples modules monitoring
 
 # The schema is dumped in process: the CLI's own dump lacks what that CLI does not know.
 .PHONY: generate

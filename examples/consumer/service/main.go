@@ -4,7 +4,7 @@
 //	terraform output -raw orders_manifest   > orders.manifest.json
 //	terraform output -raw invoices_manifest > invoices.manifest.json
 //	AMQP_URL=amqp://user:password@localhost:5672 go run ./service
-//	curl localhost:8080/readyz
+//	curl localhost:8080/readyz localhost:8080/metrics
 //
 // The first SIGTERM or SIGINT begins one shutdown of both topics, the second
 // ends the process at once.
@@ -20,7 +20,6 @@ import (
 	"os"
 	"time"
 
-	sdkmetric "go.opentelemetry.io/otel/sdk/metric"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -32,7 +31,7 @@ func main() {
 	var s service
 	flag.StringVar(&s.ordersManifest, "orders", "orders.manifest.json", "file with the manifest of the topic orders")
 	flag.StringVar(&s.invoicesManifest, "invoices", "invoices.manifest.json", "file with the manifest of the topic invoices")
-	listen := flag.String("listen", "localhost:8080", "where health is asked for")
+	listen := flag.String("listen", "localhost:8080", "address of the health and metrics endpoints")
 	flag.Parse()
 	s.url, s.log = os.Getenv("AMQP_URL"), slog.Default()
 	if err := s.main(*listen); err != nil {
@@ -47,6 +46,7 @@ type service struct {
 	ordersManifest, invoicesManifest string
 	log                              *slog.Logger
 	telemetry                        redeliverotel.Config
+	metrics                          http.Handler
 	ship                             func(context.Context, order) error
 	book                             func(context.Context, invoice) error
 }
@@ -55,8 +55,12 @@ func (s service) main(listen string) error {
 	ctx, stop := redeliver.ShutdownSignals(context.Background())
 	defer stop()
 
-	// Add the exporters of your choice: sdkmetric.WithReader(...), sdktrace.WithBatcher(...).
-	meters, traces := sdkmetric.NewMeterProvider(), sdktrace.NewTracerProvider()
+	meters, metrics, err := prometheusMeters()
+	if err != nil {
+		return err
+	}
+	traces := sdktrace.NewTracerProvider() // add an exporter with sdktrace.WithBatcher
+	s.metrics = metrics
 	s.telemetry = redeliverotel.Config{MeterProvider: meters, TracerProvider: traces}
 	s.ship = func(context.Context, order) error { return nil }
 	s.book = func(context.Context, invoice) error { return nil }
@@ -79,7 +83,10 @@ func (s service) run(ctx context.Context, listener net.Listener) error {
 	if err != nil {
 		return err
 	}
-	server := &http.Server{Handler: healthHandler(group.Health), ReadHeaderTimeout: time.Second}
+	mux := http.NewServeMux()
+	mux.Handle("/", healthHandler(group.Health))
+	mux.Handle("GET /metrics", s.metrics)
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Second}
 	go func() { _ = server.Serve(listener) }() // until it is closed
 	defer server.Close()
 	return group.Run(ctx)

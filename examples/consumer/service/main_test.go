@@ -51,6 +51,7 @@ func TestService(t *testing.T) {
 			MeterProvider:  sdkmetric.NewMeterProvider(sdkmetric.WithReader(reader)),
 			TracerProvider: sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(spans)),
 		},
+		metrics: http.NotFoundHandler(),
 		ship: func(_ context.Context, o order) error {
 			if attempts.Add(1) == 1 {
 				return errors.New("the warehouse does not answer") // retried
