@@ -25,6 +25,8 @@ type Filters struct {
 	Reason, Where string
 	// OlderThan and NewerThan are durations since a message failed.
 	OlderThan, NewerThan string
+	// Groups are ids from a [Summary], and Keys are values of [Message.Key]. A message matches a list if it matches any entry.
+	Groups, Keys []string
 
 	// misfits are the messages that the expression could not be evaluated on, and misfit is why the first one was none.
 	misfits int
@@ -39,7 +41,10 @@ var errTooLong = errors.New("it took longer than " + evaluationTimeout.String())
 
 // Filter is nil if nothing is set. An expression that does not come to an end calls end.
 func (f *Filters) Filter(ctx context.Context, end context.CancelCauseFunc) (Filter, error) {
-	var all []Filter
+	all, err := f.selections()
+	if err != nil {
+		return nil, err
+	}
 	for _, text := range f.Headers {
 		name, value, ok := strings.Cut(text, "=")
 		if !ok || name == "" {
@@ -90,6 +95,31 @@ func (f *Filters) Filter(ctx context.Context, end context.CancelCauseFunc) (Filt
 		}
 		return true
 	}, nil
+}
+
+// selections are the filters for Groups and Keys.
+func (f *Filters) selections() (all []Filter, err error) {
+	for _, s := range []struct {
+		flag, source string
+		ids          []string
+		length       int
+		of           func(*Message) string
+	}{
+		{"--group", "summary", f.Groups, groupIDLength, func(msg *Message) string { return groupOf(msg).ID }},
+		{"--key", "inspect --output json", f.Keys, keyLength, (*Message).Key},
+	} {
+		wanted := make(map[string]bool, len(s.ids))
+		for _, id := range s.ids {
+			if len(id) != s.length || strings.Trim(id, "0123456789abcdef") != "" {
+				return nil, Invalidf("%s %.60q is not valid: copy the %d hexadecimal digits that %s prints", s.flag, id, s.length, s.source)
+			}
+			wanted[id] = true
+		}
+		if len(wanted) > 0 {
+			all = append(all, func(msg *Message) bool { return wanted[s.of(msg)] })
+		}
+	}
+	return all, nil
 }
 
 // scope is what an expression may use.
@@ -168,6 +198,7 @@ func (f *Filters) Misfits() MisfitView {
 }
 
 // bodyOf is a body as an expression sees it: decoded where it is JSON, else text where it is that.
+// A gzip body is decompressed first.
 func bodyOf(body []byte) any {
 	var decoded any
 	if json.Unmarshal(body, &decoded) == nil {
@@ -175,6 +206,9 @@ func bodyOf(body []byte) any {
 	}
 	if utf8.Valid(body) {
 		return string(body)
+	}
+	if d := Decode(body); d != nil && !d.Cut && utf8.Valid(d.Body) {
+		return bodyOf(d.Body)
 	}
 	return nil
 }

@@ -2,13 +2,18 @@ package ops
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/base64"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer/jsonl"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -20,43 +25,77 @@ type Message struct {
 	redeliver.DeadMessage
 	// Group is its message group, on a broker that has groups.
 	Group string
+	// Record returns the message as it is exported.
+	Record func() jsonl.Record
+}
+
+// keyLength is the number of hexadecimal digits in a message's key.
+const keyLength = 32
+
+// Key is a fingerprint that stays the same if the message is requeued. Exact duplicates have the same key.
+func (m *Message) Key() string {
+	headers := make(map[string]any, len(m.Headers))
+	maps.Copy(headers, m.Headers)
+	delete(headers, topology.HeaderDeliveryCount)
+	delete(headers, topology.HeaderAcquiredCount)
+	texts := []string{m.ID, m.Type, m.ContentType, m.ContentEncoding, m.CorrelationID, m.ReplyTo, m.AppID, m.UserID, m.Expiration, m.Exchange, m.RoutingKey}
+	hash := sha256.New()
+	fmt.Fprintf(hash, "%+q %d %d %#v\n", texts, m.Priority, m.Timestamp.UnixMilli(), headers)
+	hash.Write(m.Body)
+	return hex.EncodeToString(hash.Sum(nil)[:keyLength/2])
 }
 
 // NewMessage is a message of the manifest's topic. If it does not say when it failed, the time it was first seen stands in.
 func NewMessage(m topology.Manifest, dead redeliver.DeadMessage) Message {
 	dead.Topic = m.Topic
+	addForeignFailure(&dead)
 	if dead.FailedAt.IsZero() {
 		dead.FailedAt = dead.FirstSeen
 	}
 	return Message{DeadMessage: dead}
 }
 
-// MessageView is a message as JSON. Its body is in one of the fields that begin so.
+// MessageView is a message as JSON.
 type MessageView struct {
-	ID                 string          `json:"id"`
-	Reason             string          `json:"reason"`
-	Cause              string          `json:"cause,omitempty"`
-	Error              string          `json:"error,omitempty"`
-	Attempts           int             `json:"attempts,omitempty"`
-	Deaths             int64           `json:"deaths,omitempty"`
-	OriginalQueue      string          `json:"original_queue,omitempty"`
-	OriginalExchange   string          `json:"original_exchange,omitempty"`
-	OriginalRoutingKey string          `json:"original_routing_key,omitempty"`
-	Group              string          `json:"group,omitempty"`
-	SetAsideAt         *time.Time      `json:"set_aside_at,omitempty"`
-	FirstSeen          *time.Time      `json:"first_seen,omitempty"`
-	Timestamp          *time.Time      `json:"timestamp,omitempty"`
-	Type               string          `json:"type,omitempty"`
-	ContentType        string          `json:"content_type,omitempty"`
-	ContentEncoding    string          `json:"content_encoding,omitempty"`
-	CorrelationID      string          `json:"correlation_id,omitempty"`
-	AppID              string          `json:"app_id,omitempty"`
-	Headers            map[string]any  `json:"headers"`
-	Size               int             `json:"size"`
-	BodyJSON           json.RawMessage `json:"body_json,omitempty"`
-	BodyText           *string         `json:"body_text,omitempty"`
-	BodyBase64         string          `json:"body_base64,omitempty"`
-	BodyTruncated      bool            `json:"body_truncated,omitempty"`
+	ID                 string         `json:"id"`
+	Key                string         `json:"key"`
+	Reason             string         `json:"reason"`
+	Cause              string         `json:"cause,omitempty"`
+	Error              string         `json:"error,omitempty"`
+	Attempts           int            `json:"attempts,omitempty"`
+	Deaths             int64          `json:"deaths,omitempty"`
+	OriginalQueue      string         `json:"original_queue,omitempty"`
+	OriginalExchange   string         `json:"original_exchange,omitempty"`
+	OriginalRoutingKey string         `json:"original_routing_key,omitempty"`
+	Group              string         `json:"group,omitempty"`
+	SetAsideAt         *time.Time     `json:"set_aside_at,omitempty"`
+	FirstSeen          *time.Time     `json:"first_seen,omitempty"`
+	Timestamp          *time.Time     `json:"timestamp,omitempty"`
+	Type               string         `json:"type,omitempty"`
+	ContentType        string         `json:"content_type,omitempty"`
+	ContentEncoding    string         `json:"content_encoding,omitempty"`
+	CorrelationID      string         `json:"correlation_id,omitempty"`
+	AppID              string         `json:"app_id,omitempty"`
+	Headers            map[string]any `json:"headers"`
+	BodyView
+	// Decoded is the content of a compressed body. BodyView always describes the body as it is stored.
+	Decoded *DecodedView `json:"decoded,omitempty"`
+}
+
+// DecodedView is [Decoded] as JSON. If OverLimit is set, Size counts only the part that was decoded.
+type DecodedView struct {
+	Encoding  string `json:"encoding"`
+	OverLimit bool   `json:"over_limit,omitempty"`
+	BodyView
+}
+
+// BodyView is a body as JSON, in one of three forms.
+type BodyView struct {
+	Size          int             `json:"size"`
+	BodyJSON      json.RawMessage `json:"body_json,omitempty"`
+	BodyText      *string         `json:"body_text,omitempty"`
+	BodyBase64    string          `json:"body_base64,omitempty"`
+	BodyTruncated bool            `json:"body_truncated,omitempty"`
 }
 
 // representable says whether JSON has a form for a time: a publisher that counts in milliseconds is in the year 58,000.
@@ -72,23 +111,31 @@ func timeOrNil(t time.Time) *time.Time {
 // NewMessageView is a message as JSON, with the beginning of its body unless full.
 func NewMessageView(msg *Message, full bool) MessageView {
 	v := MessageView{
-		ID: msg.ID, Reason: msg.Reason, Cause: msg.Cause, Attempts: msg.Attempts, Deaths: msg.DeathCount, OriginalQueue: msg.OriginalQueue,
+		ID: msg.ID, Key: msg.Key(), Reason: msg.Reason, Cause: msg.Cause, Attempts: msg.Attempts, Deaths: msg.DeathCount, OriginalQueue: msg.OriginalQueue,
 		OriginalExchange: msg.OriginalExchange, OriginalRoutingKey: msg.OriginalRoutingKey, Group: msg.Group,
 		SetAsideAt: timeOrNil(msg.FailedAt), FirstSeen: timeOrNil(msg.FirstSeen), Timestamp: timeOrNil(msg.Timestamp),
 		Type: msg.Type, ContentType: msg.ContentType, ContentEncoding: msg.ContentEncoding, CorrelationID: msg.CorrelationID, AppID: msg.AppID,
-		Headers: texts(msg.Headers), Size: len(msg.Body),
+		Headers: texts(msg.Headers), BodyView: newBodyView(msg.Body, full),
 	}
 	if msg.LastError != msg.Reason {
 		v.Error = msg.LastError
 	}
+	if d := Decode(msg.Body); d != nil {
+		v.Decoded = &DecodedView{d.Encoding, d.Cut, newBodyView(d.Body, full)}
+		v.Decoded.BodyTruncated = v.Decoded.BodyTruncated || d.Cut
+	}
+	return v
+}
+
+func newBodyView(body []byte, full bool) BodyView {
+	v := BodyView{Size: len(body)}
 	switch {
-	case (full || len(msg.Body) <= BodyShown) && embeddable(msg.Body):
-		v.BodyJSON = msg.Body
-	case utf8.Valid(msg.Body):
-		text, cut := CutText(string(msg.Body), full)
+	case (full || len(body) <= BodyShown) && embeddable(body):
+		v.BodyJSON = body
+	case utf8.Valid(body):
+		text, cut := CutText(string(body), full)
 		v.BodyText, v.BodyTruncated = &text, cut
 	default:
-		body := msg.Body
 		if v.BodyTruncated = !full && len(body) > BodyShown; v.BodyTruncated {
 			body = body[:BodyShown]
 		}
@@ -130,7 +177,7 @@ func CutText(text string, full bool) (string, bool) {
 	for len(text) > 0 && !utf8.ValidString(text) {
 		text = text[:len(text)-1]
 	}
-	return text, true
+	return strings.Clone(text), true
 }
 
 // texts are headers as expressions and JSON take them, at any depth: bytes as text, and a time that JSON has no form for as

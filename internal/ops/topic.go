@@ -52,12 +52,18 @@ type PeekOptions struct {
 	Filter Filter
 	// AcceptLoss peeks even if that may lose a message. OtherTopics also reads messages of other topics that share the queue.
 	AcceptLoss, OtherTopics bool
+	// Each, if set, receives the messages instead of [Peeked.Messages]. An error ends the scan, and Peek returns it.
+	Each func(*Message) error
+	// Progress, if set, is called a few times a second. The report counts matching messages as Moved.
+	Progress func(transfer.Report)
 }
 
 // Peeked is what Peek read.
 type Peeked struct {
 	// Found is how many messages the queue had, and Scanned how many were read.
 	Found, Scanned int
+	// Matched is how many messages were returned or passed to Each. Missed is how many the scan should have read and did not.
+	Matched, Missed int
 	// Unacked is how many messages were delivered to others before, who have not settled them; nil if that is not known.
 	Unacked  *int64
 	Messages []Message
@@ -125,6 +131,11 @@ type PurgeOptions struct {
 	OtherTopics bool
 	// Confirm is asked with what would be discarded, and keeps it by an error, which Purge returns. Nil discards at once.
 	Confirm func(Purged) error
+	// Filter, if set, selects the messages. The others are requeued as in a peek, and AcceptLoss skips the peek's guards.
+	Filter     Filter
+	AcceptLoss bool
+	// Progress, if set, is called a few times a second. With Filter and Confirm there are two scans.
+	Progress func(transfer.Report)
 }
 
 // Purged is what was discarded.
@@ -137,6 +148,9 @@ type Purged struct {
 	Kept    int64
 	// Others are how many stay because they are another topic's.
 	Others int
+	// Missed and Notes are those of the scan, if there was a filter.
+	Missed int
+	Notes  []string
 }
 
 // OthersNote tells of messages that a run left because they are another topic's; nil if there are none.

@@ -79,11 +79,14 @@ type failureView struct {
 
 // PurgeView is what was purged as JSON.
 type PurgeView struct {
-	VHost   string `json:"vhost"`
-	Topic   string `json:"topic"`
-	Queue   string `json:"queue"`
-	Purged  int    `json:"purged"`
-	Unacked *int64 `json:"handed_out,omitempty"`
+	VHost   string   `json:"vhost"`
+	Topic   string   `json:"topic"`
+	Queue   string   `json:"queue"`
+	Purged  int      `json:"purged"`
+	Unacked *int64   `json:"handed_out,omitempty"`
+	Missed  int      `json:"missed,omitempty"`
+	Notes   []string `json:"notes,omitempty"`
+	MisfitView
 }
 
 // QueueRow is a queue with its topic, as JSON.

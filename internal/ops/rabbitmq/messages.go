@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,11 +16,14 @@ import (
 	rabbitmqverify "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer/jsonl"
 )
 
 // messageOf is a delivery, with what is known of how it came where it is.
 func messageOf(m topology.Manifest, d *amqp091.Delivery) ops.Message {
-	return ops.NewMessage(m, consumer.ParseDead(transport.MessageOf(d), m.Headers))
+	msg := ops.NewMessage(m, consumer.ParseDead(transport.MessageOf(d), m.Headers))
+	msg.Record = func() jsonl.Record { return recordOf(d) }
+	return msg
 }
 
 // filterOf is a filter of deliveries; nil wants all.
@@ -43,6 +47,11 @@ func (t *topic) own(others bool) func(*amqp091.Delivery) bool {
 
 // Peek takes messages and requeues them, whatever ends it.
 func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions) (ops.Peeked, error) {
+	return t.scan(ctx, role, o, false)
+}
+
+// scan is Peek, but deletes the matching messages if discard is set.
+func (t *topic) scan(ctx context.Context, role topology.Role, o ops.PeekOptions, discard bool) (ops.Peeked, error) {
 	var out ops.Peeked
 	queue, dial, unacked, err := t.begin(ctx, role)
 	if err != nil {
@@ -55,17 +64,27 @@ func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions)
 	if err := peek.refuse(o.AcceptLoss); err != nil {
 		return out, err
 	}
-	report, err := rabbitmqtransfer.Move(ctx, rabbitmqtransfer.Options{
-		Dial: dial, Source: queue.Name, Limit: peek.wanted(o.Limit), DryRun: true, Own: t.own(o.OtherTopics), Filter: filterOf(t.m, o.Filter),
-		Each: func(d *amqp091.Delivery) {
-			if o.Limit == 0 || len(out.Messages) < o.Limit {
-				out.Messages = append(out.Messages, messageOf(t.m, d))
-			}
-		},
-	})
-	out.Found, out.Scanned, out.Unacked = report.Found, report.Moved+report.Skipped, unacked
-	out.Notes = append(ops.OthersNote(report.Others), peek.notes(out.Scanned, out.Scanned >= out.Found)...)
-	if err != nil {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	collect := out.Collect(o, stop)
+	options := rabbitmqtransfer.Options{
+		Dial: dial, Source: queue.Name, Limit: o.Limit, Discard: discard, Own: t.own(o.OtherTopics), Filter: filterOf(t.m, o.Filter), Progress: o.Progress,
+	}
+	if !discard {
+		options.DryRun, options.Limit = true, peek.wanted(o.Limit)
+		options.Each = func(d *amqp091.Delivery) { collect(messageOf(t.m, d)) }
+	}
+	report, err := rabbitmqtransfer.Move(ctx, options)
+	out.Found, out.Scanned, out.Unacked = report.Found, report.Moved+report.Skipped+report.Doubtful, unacked
+	requeued := out.Scanned
+	if discard {
+		out.Matched, requeued = report.Moved, report.Skipped
+	}
+	out.Notes = append(ops.OthersNote(report.Others), peek.notes(requeued, out.Scanned >= out.Found)...)
+	if out.Cover(o, out.Found+int(held(unacked))) && out.Scanned < out.Found {
+		out.Notes = append(out.Notes, out.Coverage()+".")
+	}
+	if err = cmp.Or(context.Cause(ctx), err); err != nil { // the last message may have ended ctx
 		return out, fmt.Errorf("scanning queue %q: %w", queue.Name, advised(t.m, queue, err))
 	}
 	if n := held(unacked); n > 0 {
@@ -215,6 +234,9 @@ func (t *topic) unacked(ctx context.Context, dial rabbitmqtransfer.Dial, queue t
 
 // Purge discards what is ready. Unacked messages stay, and those of other topics unless they are asked for.
 func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
+	if o.Filter != nil {
+		return o.PurgeMatching(func(o ops.PeekOptions, discard bool) (ops.Peeked, error) { return t.scan(ctx, role, o, discard) })
+	}
 	queue, dial, unacked, err := t.begin(ctx, role)
 	if err != nil {
 		return ops.Purged{}, err
@@ -228,9 +250,11 @@ func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOption
 			n, err := rabbitmqtransfer.Purge(ctx, dial, queue.Name)
 			return n, 0, advised(t.m, queue, err)
 		}
-		r, err := rabbitmqtransfer.Move(ctx, rabbitmqtransfer.Guarded(t.m, queue, rabbitmqtransfer.Options{
-			Dial: dial, Source: queue.Name, Discard: true, Own: rabbitmqtransfer.Own(t.m),
-		}, t.known(ctx)))
+		options := rabbitmqtransfer.Options{Dial: dial, Source: queue.Name, Discard: true, Own: rabbitmqtransfer.Own(t.m), Progress: o.Progress}
+		if !o.AcceptLoss {
+			options = rabbitmqtransfer.Guarded(t.m, queue, options, t.known(ctx))
+		}
+		r, err := rabbitmqtransfer.Move(ctx, options)
 		if errors.Is(err, rmqtopology.ErrMayLose) { // what is another topic's is requeued
 			return 0, 0, fmt.Errorf("%w; or pass --other-topics to delete all messages, including those from other topics", err)
 		}

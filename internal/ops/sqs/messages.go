@@ -20,16 +20,21 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer/jsonl"
 )
 
 // messageOf is a message, with what is known of how it came where it is. Its group is its routing key for filters.
 func messageOf(m topology.Manifest, from *types.Message) ops.Message {
-	return ops.NewMessage(m, consumer.ParseDead(transport.MessageOf(from), m.Headers))
+	msg := ops.NewMessage(m, consumer.ParseDead(transport.MessageOf(from), m.Headers))
+	msg.Group, msg.Record = msg.RoutingKey, func() jsonl.Record { return recordOf(from) }
+	return msg
 }
 
 // shown is a message as people see it: with its group, and without times that only tell when it was sent.
 func shown(msg ops.Message) ops.Message {
-	msg.Group, msg.OriginalRoutingKey = msg.RoutingKey, ""
+	if msg.Group != "" {
+		msg.OriginalRoutingKey = ""
+	}
 	if msg.FailedAt.Equal(msg.Timestamp) { // SQS does not tell when it moved a message
 		msg.FailedAt, msg.FirstSeen = time.Time{}, time.Time{}
 	}
@@ -51,6 +56,11 @@ func (t *topic) own(others bool) func(*types.Message) bool {
 
 // Peek receives messages and makes them visible again, whatever ends it. Meanwhile nobody else receives them.
 func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions) (ops.Peeked, error) {
+	return t.scan(ctx, role, o, false)
+}
+
+// scan is Peek, but deletes the matching messages if discard is set.
+func (t *topic) scan(ctx context.Context, role topology.Role, o ops.PeekOptions, discard bool) (ops.Peeked, error) {
 	queue, err := ops.FailedQueue(t.m, role)
 	if err != nil {
 		return ops.Peeked{}, err
@@ -64,22 +74,41 @@ func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions)
 	}
 	inFlight := int64(live.Depth().InFlight)
 	out := ops.Peeked{Unacked: &inFlight}
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	collect := out.Collect(o, stop)
 	report, err := sqstransfer.Move(ctx, sqstransfer.Options{
-		Client: t.Client, Source: transferred(queue), Limit: o.Limit, DryRun: true, System: transport.SystemAttributes(), Own: t.own(o.OtherTopics),
+		Client: t.Client, Source: transferred(queue), Limit: o.Limit, DryRun: !discard, Discard: discard, Own: t.own(o.OtherTopics), Progress: progress(o.Progress),
+		System: append(transport.SystemAttributes(), types.MessageSystemAttributeNameMessageDeduplicationId,
+			types.MessageSystemAttributeNameSequenceNumber, types.MessageSystemAttributeNameSenderId),
 		Filter: func(from *types.Message) bool {
 			msg := messageOf(t.m, from)
 			if o.Filter != nil && !o.Filter(&msg) {
 				return false
 			}
-			out.Messages = append(out.Messages, shown(msg))
+			collect(shown(msg))
 			return true
 		},
 	})
-	if err != nil {
-		return ops.Peeked{}, fmt.Errorf("scanning queue %q: %w", queue.Name, caused(ctx, err))
+	out.Scanned = report.Moved + report.Skipped + report.Doubtful
+	out.Found = max(report.Found, out.Scanned)
+	requeued := out.Scanned
+	if discard {
+		out.Matched, requeued = report.Moved, report.Skipped
 	}
-	out.Found, out.Scanned = max(0, report.Found, report.Moved+report.Skipped), report.Moved+report.Skipped
-	out.Notes = append(ops.OthersNote(report.Others), peekNotes(queue, live.Depth(), out.Scanned)...)
+	out.Notes = append(ops.OthersNote(report.Others), peekNotes(queue, live.Depth(), requeued)...)
+	if out.Cover(o, max(out.Found, live.Depth().Total())) {
+		out.Notes = append(out.Notes, out.Coverage()+"; that total is approximate, and SQS allows 120,000 messages in flight.")
+	}
+	if sqsapi.OverLimit(err) && out.Missed > 0 {
+		err = nil
+	}
+	if err == nil && report.Doubtful > 0 {
+		err = fmt.Errorf("SQS did not delete %s: run the command again", ops.MessageCount(report.Doubtful))
+	}
+	if err = cmp.Or(caused(ctx, err), context.Cause(ctx)); err != nil { // the last message may have ended ctx
+		return out, fmt.Errorf("scanning queue %q: %w", queue.Name, err)
+	}
 	return out, nil
 }
 
@@ -128,7 +157,7 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 	}
 	options := sqstransfer.Options{
 		Client: t.Client, Source: transferred(queue), Target: target, FIFO: strings.HasSuffix(target.Name, ".fifo"), Limit: o.Limit, Rate: o.Rate,
-		DryRun: o.DryRun, System: transport.SystemAttributes(), Own: t.own(o.OtherTopics),
+		DryRun: o.DryRun, System: transport.SystemAttributes(), Own: t.own(o.OtherTopics), Progress: progress(o.Progress),
 	}
 	if o.Replay { // what counts the retries begins again
 		options.Without = append(t.m.Headers.Counts(), t.m.Headers.FirstSeen)
@@ -138,9 +167,6 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 			msg := messageOf(t.m, from)
 			return o.Filter(&msg)
 		}
-	}
-	if o.Progress != nil {
-		options.Progress = func(r transfer.Report) { o.Progress(counted(r)) }
 	}
 	move := sqstransfer.Move
 	if role == topology.RoleDeadLetter && t.m.Final == topology.FinalBroker && options.Native() && o.Rate == 0 && o.Queue == "" {
@@ -197,6 +223,14 @@ func counted(r transfer.Report) transfer.Report {
 	return r
 }
 
+// progress passes counted reports to tell, which may be nil.
+func progress(tell func(transfer.Report)) func(transfer.Report) {
+	if tell == nil {
+		return nil
+	}
+	return func(r transfer.Report) { tell(counted(r)) }
+}
+
 // caused is an error with the reason why ctx has ended in the place of that it has.
 func caused(ctx context.Context, err error) error {
 	if ctx.Err() == nil || !errors.Is(err, ctx.Err()) {
@@ -216,6 +250,9 @@ func caused(ctx context.Context, err error) error {
 
 // Purge discards the topic's messages one by one; with those of other topics all at once, those in flight and delayed too.
 func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
+	if o.Filter != nil {
+		return o.PurgeMatching(func(o ops.PeekOptions, discard bool) (ops.Peeked, error) { return t.scan(ctx, role, o, discard) })
+	}
 	queue, err := ops.FailedQueue(t.m, role)
 	if err != nil {
 		return ops.Purged{}, err
@@ -233,6 +270,7 @@ func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOption
 		if !o.OtherTopics {
 			r, err := sqstransfer.Move(ctx, sqstransfer.Options{
 				Client: t.Client, Source: transferred(queue), Discard: true, System: transport.SystemAttributes(), Own: t.own(false),
+				Progress: progress(o.Progress),
 			})
 			return r.Moved, r.Others, caused(ctx, err)
 		}

@@ -10,9 +10,9 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 )
 
-// maxDepth is how many tables and arrays are decoded inside each other in one header. A deeper one becomes a []byte of its
+// MaxDepth is how many tables and arrays are decoded inside each other in one header. A deeper one becomes a []byte of its
 // encoded entries: a broker sets no bound, and everything that walks headers does it on the stack.
-const maxDepth = 100
+const MaxDepth = 100
 
 // The flags by which a header frame says which properties follow, in this order (AMQP 0-9-1, class basic).
 const (
@@ -106,7 +106,7 @@ func (d *decoder) array(depth int) (made []any) {
 //nolint:gosec // signed numbers are sent in two's complement
 func (d *decoder) field(depth int) any {
 	kind := d.octet()
-	if depth == maxDepth && (kind == 'F' || kind == 'A') {
+	if depth == MaxDepth && (kind == 'F' || kind == 'A') {
 		kind = 'x'
 	}
 	switch kind {

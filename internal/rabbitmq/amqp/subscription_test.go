@@ -77,8 +77,8 @@ func TestOddHeaders(t *testing.T) {
 	for name, tt := range map[string]struct{ sent, want any }{
 		"a long array": {long, long},
 		"a wide table": {wide, wide},
-		"deep":         {nested(maxDepth, true), nested(maxDepth, true)},
-		"too deep":     {nested(maxDepth+1, true), nested(maxDepth, []byte("t\x01"))},
+		"deep":         {nested(MaxDepth, true), nested(MaxDepth, true)},
+		"too deep":     {nested(MaxDepth+1, true), nested(MaxDepth, []byte("t\x01"))},
 		"type L":       {int64(-7), int64(-7)},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -114,6 +114,12 @@ var frameworkOrigins = []string{"NServiceBus.FailedQ", "rbs2-source-queue"}
 
 const massTransitOrigin = "MT-Fault-InputAddress"
 
+// Spring's RepublishMessageRecoverer records the route, but not the queue.
+const (
+	springExchange   = "x-original-exchange"
+	springRoutingKey = "x-original-routingKey"
+)
+
 // OriginOf reads where a message failed: in its dead-letter history, and in the
 // convention's own headers where a consumer published it.
 func OriginOf(headers map[string]any, h topology.Headers) Origin {
@@ -135,6 +141,9 @@ func OriginOf(headers map[string]any, h topology.Headers) Origin {
 	}
 	if queue, ok := headers[h.OriginalQueue]; ok && h.OriginalQueue != "" {
 		o.Queue = topology.HeaderText(queue)
+	}
+	if key, ok := headers[springRoutingKey]; ok && !o.KeyKnown {
+		o.Exchange, o.RoutingKey, o.KeyKnown = topology.HeaderText(headers[springExchange]), topology.HeaderText(key), true
 	}
 	if route, ok := h.RecordedRoute(headers); ok {
 		o.Route, o.KeyKnown = route, true

@@ -1,0 +1,54 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// maxGroups bounds the memory of a summary.
+const maxGroups = 10_000
+
+// Summary is the messages of a queue in groups, largest first.
+type Summary struct {
+	// Found, Scanned, Matched and Missed are as in [Peeked].
+	Found   int     `json:"found"`
+	Scanned int     `json:"scanned"`
+	Matched int     `json:"matched"`
+	Missed  int     `json:"missed"`
+	Groups  []Group `json:"groups"`
+	// Ungrouped is how many matching messages are in no listed group, because there were too many groups.
+	Ungrouped int      `json:"ungrouped,omitempty"`
+	Notes     []string `json:"notes"`
+}
+
+// Summarize scans a queue and groups its messages. After an error, the summary covers the messages scanned until then.
+func Summarize(ctx context.Context, t Topic, role topology.Role, o PeekOptions) (Summary, error) {
+	s := Summary{Groups: []Group{}}
+	index := map[string]int{}
+	o.Each = func(msg *Message) error {
+		s.Matched++
+		g := groupOf(msg)
+		i, known := index[g.ID]
+		if !known {
+			if i = len(s.Groups); i == maxGroups {
+				s.Ungrouped++
+				return nil
+			}
+			index[g.ID], s.Groups = i, append(s.Groups, g)
+		}
+		s.Groups[i].add(msg)
+		return nil
+	}
+	got, err := t.Peek(ctx, role, o)
+	s.Found, s.Scanned, s.Missed, s.Notes = got.Found, got.Scanned, got.Missed, append([]string{}, got.Notes...)
+	if s.Ungrouped > 0 {
+		s.Notes = append(s.Notes, fmt.Sprintf("only the first %s groups are counted, which leaves out %s; narrow the summary with a filter.",
+			Count(maxGroups), MessageCount(s.Ungrouped)))
+	}
+	slices.SortFunc(s.Groups, func(a, b Group) int { return cmp.Or(b.Count-a.Count, cmp.Compare(a.ID, b.ID)) })
+	return s, err
+}

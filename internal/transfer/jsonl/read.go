@@ -1,0 +1,148 @@
+package jsonl
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Read calls each with every record and its line number, from 1. It skips blank lines. It stops at the first error, and
+// adds the line number if the line is malformed.
+func Read(from io.Reader, each func(number int, r *Record) error) error {
+	in := bufio.NewReader(from)
+	start, err := in.Peek(2)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	lines := bufio.NewScanner(in)
+	lines.Buffer(nil, MaxLine)
+	lines.Split(splitAt(newline(start)))
+	number := 1
+	for ; lines.Scan() && lines.Err() == nil; number++ {
+		r, err := parse(lines.Bytes())
+		if err != nil {
+			return fmt.Errorf("line %d: %w", number, err)
+		}
+		if r != nil {
+			if err := each(number, r); err != nil {
+				return err
+			}
+		}
+	}
+	if errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return fmt.Errorf("line %d is larger than %d MiB: put each message on its own line", number, MaxLine>>20)
+	}
+	return lines.Err()
+}
+
+// newline is the line feed in the encoding that [topology.DecodeText] detects from the first two bytes.
+func newline(start []byte) []byte {
+	switch {
+	case len(start) < 2:
+	case start[0] == 0xff && start[1] == 0xfe, start[1] == 0:
+		return []byte{'\n', 0}
+	case start[0] == 0xfe && start[1] == 0xff, start[0] == 0:
+		return []byte{0, '\n'}
+	}
+	return []byte{'\n'}
+}
+
+// splitAt splits at a code unit. It searches each byte once, however slowly a long line arrives.
+func splitAt(unit []byte) bufio.SplitFunc {
+	searched := 0
+	return func(data []byte, atEOF bool) (int, []byte, error) {
+		for {
+			i := bytes.Index(data[searched:], unit)
+			if i < 0 {
+				break
+			}
+			if i += searched; i%len(unit) == 0 {
+				searched = 0
+				return i + len(unit), data[:i], nil
+			}
+			searched = i + 1
+		}
+		if atEOF && len(data) > 0 {
+			searched = 0
+			return len(data), data, nil
+		}
+		searched = max(0, len(data)-1)
+		return 0, nil, nil
+	}
+}
+
+// parse returns nil for a blank line.
+func parse(raw []byte) (*Record, error) {
+	text, err := topology.DecodeText(raw)
+	if text = bytes.TrimSpace(text); err != nil || len(text) == 0 {
+		return nil, err
+	}
+	var l line
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.DisallowUnknownFields()
+	if err := d.Decode(&l); err != nil {
+		return nil, explain(err)
+	}
+	switch {
+	case d.InputOffset() < int64(len(text)):
+		return nil, errors.New("text follows the JSON object: put each message on its own line, without commas")
+	case l.Incomplete != nil:
+		return nil, fmt.Errorf("the export is incomplete (%.200q): export again, or delete this line to import the other messages", *l.Incomplete)
+	case (l.Text == nil) == (l.Base64 == nil):
+		return nil, errors.New(`a message needs either "body" or "body_base64": set exactly one`)
+	case hasLoneSurrogate(text):
+		return nil, errors.New(`a \u escape is half of a surrogate pair: complete the pair, or use base64`)
+	case l.Text != nil:
+		l.Body = []byte(*l.Text)
+	default:
+		if l.Body, err = DecodeBase64(*l.Base64); err != nil {
+			return nil, fmt.Errorf(`"body_base64": %w`, err)
+		}
+	}
+	return &l.Record, nil
+}
+
+// explain rewords an error of package json.
+func explain(err error) error {
+	var syntax *json.SyntaxError
+	var mismatch *json.UnmarshalTypeError
+	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return errors.New("the JSON object does not end on this line: export again if the file was cut off, or use jq -c to put each message on one line")
+	case errors.As(err, &syntax):
+		return fmt.Errorf("invalid JSON at byte %d: %w; each line must be one message, as export writes it", syntax.Offset, err)
+	case errors.As(err, &mismatch) && mismatch.Field == "":
+		return fmt.Errorf("the line is a JSON %s: each line must be one object (jq -c '.[]' splits an array)", mismatch.Value)
+	case errors.As(err, &mismatch):
+		return fmt.Errorf("%q has a JSON %s: the body and each property must be a string (see jq's tojson), and headers an object",
+			strings.TrimPrefix(mismatch.Field, "Record."), mismatch.Value)
+	}
+	if field, unknown := strings.CutPrefix(err.Error(), "json: unknown field "); unknown {
+		return fmt.Errorf("unknown key %.60s: use broker, properties, headers, and body or body_base64", field)
+	}
+	return err
+}
+
+// escapes matches a surrogate pair, a lone surrogate, or the start of any other escape.
+var escapes = regexp.MustCompile(`(?i)\\(?:ud[89ab]..\\ud[c-f]..|ud[89a-f]..|.)`)
+
+// hasLoneSurrogate finds the escapes that package json silently replaces.
+func hasLoneSurrogate(text []byte) bool {
+	if !bytes.Contains(text, []byte(`\ud`)) && !bytes.Contains(text, []byte(`\uD`)) {
+		return false
+	}
+	for at := escapes.FindIndex(text); at != nil; at = escapes.FindIndex(text) {
+		if at[1]-at[0] == len(`\ud800`) {
+			return true
+		}
+		text = text[at[1]:]
+	}
+	return false
+}
