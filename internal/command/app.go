@@ -46,6 +46,7 @@ type app struct {
 	topic    string
 	coloured bool
 	conn     connection
+	scope    scope
 	brokers  *brokers.Brokers // nil until the command line is understood
 }
 

@@ -17,6 +17,6 @@ func (a *app) reachable() *brokers.Brokers {
 			cfg, amqpURL, err := a.config(ctx)
 			return rabbitmq.Access{Config: cfg, AMQP: func(vhost string) (*amqp.Broker, error) { return amqpBroker(cfg, amqpURL, vhost) }}, err
 		}),
-		SQS: sqs.New(sqs.Access{Region: a.conn.region, Profile: a.conn.profile, Endpoint: a.conn.endpoint, Version: a.version}),
+		SQS: sqs.New(sqs.Access{Region: a.conn.region, Profile: a.conn.profile, Endpoint: a.conn.endpoint, Prefix: a.scope.prefix, Version: a.version}),
 	}
 }

@@ -21,10 +21,16 @@ var (
 	parked      = failedQueue{"parked", "parked queue", "List, inspect, replay, move and purge parked queues", topology.RoleParked}
 )
 
+const failedQueueHelp = `The name of a dead-letter or parked queue selects all of its messages, even if topics share it, and
+replay returns each message to the queue that it failed in. The name of a topic, a work queue or a
+hold queue selects that topic's messages. If only its name links a queue to a topic, you must name
+the queue itself to change it.`
+
 func (a *app) failedQueueCommand(s failedQueue) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: s.use, Short: s.short,
-		Example: fmt.Sprintf("  redeliver %[1]s list manifests/*.json\n  redeliver %[1]s inspect orders.json\n  redeliver %[1]s replay orders.json --dry-run", s.use),
+		Long:    s.short + ".\n\n" + namesHelp + "\n\n" + failedQueueHelp,
+		Example: fmt.Sprintf("  redeliver %[1]s list --vhost shop\n  redeliver %[1]s inspect orders-%[1]s --vhost shop\n  redeliver %[1]s replay orders.json --dry-run", s.use),
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return usagef("unknown command %q for %s", args[0], s.use)
@@ -34,12 +40,15 @@ func (a *app) failedQueueCommand(s failedQueue) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.listCommand(s), a.inspectCommand(s), a.replayCommand(s), a.moveCommand(s), a.purgeCommand(s))
+	for _, child := range cmd.Commands() {
+		a.discovers(child)
+	}
 	return cmd
 }
 
-// open is the topic of a manifest, and its queue that a command is about.
+// open is the topic of a manifest or a name, and its queue that a command is about.
 func (a *app) open(ctx context.Context, s failedQueue, name string) (topology.Manifest, topology.ManifestQueue, ops.Topic, error) {
-	m, err := a.manifest(ctx, name)
+	m, err := a.failedQueueOf(ctx, s, name)
 	if err != nil {
 		return m, topology.ManifestQueue{}, nil, err
 	}

@@ -23,20 +23,22 @@ var graphFormats = []string{formatMermaid, formatDOT, formatSVG}
 func (a *app) graphCommand() *cobra.Command {
 	var format string
 	cmd := &cobra.Command{
-		Use: "graph MANIFEST...", Short: "Draw a topology diagram as Mermaid, DOT or SVG",
+		Use: "graph {NAME | MANIFEST}...", Short: "Draw a topology diagram as Mermaid, DOT or SVG",
 		Long: `Graph draws the exchanges, queues, arguments, delays and message routes in a manifest, and the
-permissions that publishers and consumers need. Several manifests produce one diagram. It does not
-connect to a broker.
+permissions that publishers and consumers need. Several manifests produce one diagram. It connects to
+a broker only to look up a name, and then omits the retry policy and the permissions.
+
+` + namesHelp + `
 
 Use Mermaid for Markdown pages and DOT for Graphviz. SVG output needs no other program.`,
-		Example: `  redeliver graph orders.json
+		Example: `  redeliver graph orders --vhost shop
   redeliver graph --format svg orders.json >orders.svg`,
 		Args: manifestArgs(1, 0),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains(graphFormats, format) {
 				return usagef("--format %q is not valid: use one of %s", format, strings.Join(graphFormats, ", "))
 			}
-			manifests, err := a.manifests(cmd.Context(), args)
+			manifests, err := a.topics(cmd.Context(), args)
 			if err != nil {
 				return err
 			}
@@ -53,7 +55,7 @@ Use Mermaid for Markdown pages and DOT for Graphviz. SVG output needs no other p
 	}
 	cmd.Flags().StringVarP(&format, "format", "f", formatMermaid, "diagram format: "+strings.Join(graphFormats, ", "))
 	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions(graphFormats, cobra.ShellCompDirectiveNoFileComp))
-	return cmd
+	return a.discovers(cmd)
 }
 
 // Draw writes a picture in one of the formats mermaid, dot and svg.

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -10,21 +12,21 @@ import (
 
 func (a *app) listCommand(s failedQueue) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list MANIFEST...", Short: "List the " + s.noun + "s and their message counts",
+		Use: "list [NAME | MANIFEST]...", Short: "List the " + s.noun + "s and their message counts",
 		Long: "List shows the " + s.noun + " of each topic with its message, unacked and consumer counts,\n" +
 			"and the age of its oldest message if the broker reports it. RabbitMQ's counts can be up to 10\n" +
 			"seconds old. Amazon SQS counts are approximate.\n\n" +
+			"Without arguments, it covers the vhost or region, with missing and full queues first.\n\n" + namesHelp + "\n\n" +
 			"An unknown value is shown as ?, with the reason on stderr, or in \"unseen\" in JSON.\n\n" +
 			"The exit code is 1 if a queue is missing. Messages do not affect it; use redeliver status to get\n" +
 			"exit code 1 for them.",
-		Example: "  redeliver " + s.use + " list manifests/*.json",
-		Args:    manifestArgs(1, 0),
+		Example: "  redeliver " + s.use + " list --vhost shop\n  redeliver " + s.use + " list manifests/*.json",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			manifests, err := a.manifests(cmd.Context(), args)
+			read, err := a.statusesOf(cmd.Context(), args)
 			if err != nil {
 				return err
 			}
-			statuses, err := a.statuses(cmd.Context(), manifests)
+			statuses, err := read(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -43,6 +45,10 @@ func (a *app) listCommand(s failedQueue) *cobra.Command {
 					}
 				}
 			}
+			if a.scope.whole {
+				slices.SortStableFunc(rows, func(a, b ops.QueueRow) int { return ops.CompareDepth(a.Queue, b.Queue) })
+				a.sayUndiscovered()
+			}
 			if err := a.printList(rows, notes); err != nil {
 				return err
 			}
@@ -58,6 +64,12 @@ func (a *app) listCommand(s failedQueue) *cobra.Command {
 func (a *app) printList(rows []ops.QueueRow, notes []string) error {
 	if a.json() {
 		return a.printJSON(rows)
+	}
+	if a.scope.whole {
+		rows = mergeShared(rows)
+	}
+	if len(rows) == 0 && a.scope.whole {
+		a.say("No such queues were found in %s.", shown(a.scope.found.Where))
 	}
 	t := table{dense: true, head: []string{"VHOST", "TOPIC", "QUEUE", "MESSAGES", "UNACKED", "CONSUMERS", "OLDEST"}, right: map[int]bool{3: true, 4: true, 5: true}}
 	for _, r := range rows {
@@ -82,6 +94,21 @@ func (a *app) printList(rows []ops.QueueRow, notes []string) error {
 		}
 	}
 	return nil
+}
+
+// mergeShared joins adjacent rows of a queue that several topics share.
+func mergeShared(rows []ops.QueueRow) []ops.QueueRow {
+	topics := map[string]int{}
+	for _, r := range rows {
+		topics[r.Name]++
+	}
+	rows = slices.CompactFunc(rows, func(a, b ops.QueueRow) bool { return a.Name == b.Name })
+	for i, r := range rows {
+		if n := topics[r.Name]; n > 1 {
+			rows[i].Topic = fmt.Sprintf("%s and %s more", r.Topic, ops.Count(n-1))
+		}
+	}
+	return rows
 }
 
 // number writes a count, or that it is not known.

@@ -93,7 +93,8 @@ func Root() *cobra.Command { return newApp("", Streams{}).root() }
 const helpWidth = 100
 
 const rootLong = `redeliver inspects and repairs a topic's retry topology: its work queue, hold queues, dead-letter
-queue and parked queue. It reads the topic's manifest from Terraform and queries the broker.
+queue and parked queue. Name a queue or a topic, and it discovers the topology from the broker. Or
+pass the topic's manifest from Terraform, which also has the retry policy.
 
 Configure RabbitMQ connections with flags or with the provider's environment variables, such as
 REDELIVER_RABBITMQ_ENDPOINTS. HTTP headers, the proxy, timeouts, retries, tokens and the SASL
@@ -116,7 +117,9 @@ usage error adds "help": COMMAND.`
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use: "redeliver", Short: "Inspect and repair retry topology and dead-letter queues", Long: rootLong,
-		Example: `  terraform output -raw orders_manifest >orders.json
+		Example: `  redeliver status --vhost shop
+  redeliver dlq inspect orders-dlq --vhost shop
+  terraform output -raw orders_manifest >orders.json
   redeliver verify orders.json
   redeliver status --watch orders.json
   redeliver dlq replay orders.json --dry-run`,
@@ -149,8 +152,10 @@ func (a *app) root() *cobra.Command {
 
 // manifestArgs wants manifests as arguments.
 func manifestArgs(least, most int) cobra.PositionalArgs {
-	return func(_ *cobra.Command, args []string) error {
+	return func(cmd *cobra.Command, args []string) error {
 		switch {
+		case len(args) < least && cmd.Flags().Lookup("sqs") != nil:
+			return usagef("no manifest was given: pass a queue or topic name, a manifest file, or - for standard input")
 		case len(args) < least:
 			return usagef("no manifest was given: pass a manifest file, or - for standard input")
 		case most > 0 && len(args) > most:

@@ -2,12 +2,12 @@ package command
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // defaultInterval is how often a watched status is read again. The broker's statistics are no younger than 5 s.
@@ -17,10 +17,14 @@ func (a *app) statusCommand() *cobra.Command {
 	var watch bool
 	interval := defaultInterval
 	cmd := &cobra.Command{
-		Use: "status MANIFEST...", Short: "Show the queue depths, rates, consumers and problems of topics",
+		Use: "status [NAME | MANIFEST]...", Short: "Show the queue depths, rates, consumers and problems of topics",
 		Long: `Status shows each topic's work queue, hold queues, dead-letter queue and parked queue, with their
 message counts, rates and consumers, and lists problems that need attention. For classic queues it
 also shows the age of the oldest message, if that message has a timestamp.
+
+Without arguments, it shows one line for each topic of the vhost or region, worst first.
+
+` + namesHelp + `
 
 With --watch, it refreshes until you press Ctrl-C. It redraws in place on a terminal, and otherwise
 prints one update after another.
@@ -31,26 +35,29 @@ of available, in-flight and delayed messages.
 The exit code is 1 if something needs attention or could not be checked, and otherwise 0. Stopping
 --watch exits with 0. An unfinished migration needs attention, and so do messages in a dead-letter
 or parked queue. To count those messages with exit code 0, use redeliver dlq list.`,
-		Example: `  redeliver status orders.json
+		Example: `  redeliver status --vhost shop
+  redeliver status orders-dlq --sqs --region eu-west-1
   redeliver status --watch manifests/*.json`,
-		Args: manifestArgs(1, 0),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if interval < 100*time.Millisecond {
 				return usagef("--interval %s is too short: give 100ms or more", interval)
 			}
-			manifests, err := a.manifests(cmd.Context(), args)
+			read, err := a.statusesOf(cmd.Context(), args)
 			if err != nil {
 				return err
 			}
 			if watch {
-				return a.watch(cmd.Context(), manifests, interval)
+				return a.watch(cmd.Context(), read, interval)
 			}
-			views, err := a.statuses(cmd.Context(), manifests)
+			views, err := read(cmd.Context())
 			if err != nil {
 				return err
 			}
 			if err := a.printStatuses(views); err != nil {
 				return err
+			}
+			if len(a.scope.found.Notes) > 0 {
+				return errFindings
 			}
 			for _, v := range views {
 				if len(v.Needs) > 0 || len(v.Unseen) > 0 {
@@ -62,26 +69,40 @@ or parked queue. To count those messages with exit code 0, use redeliver dlq lis
 	}
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh until interrupted")
 	cmd.Flags().Var((*durationFlag)(&interval), "interval", "refresh interval for --watch")
-	return a.connects(cmd)
+	return a.discovers(cmd)
 }
 
-// statuses are those of all topics.
-func (a *app) statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error) {
-	out := make([]ops.Status, len(manifests))
-	for i, m := range manifests {
-		topic, err := a.brokers.Open(ctx, m)
+// statusSource reads the statuses that a command line asks for.
+type statusSource func(context.Context) ([]ops.Status, error)
+
+// statusesOf reads the topics that the arguments name. Without arguments, each read discovers all topics and sorts them
+// worst first.
+func (a *app) statusesOf(ctx context.Context, args []string) (statusSource, error) {
+	if len(args) > 0 {
+		manifests, err := a.topics(ctx, args)
+		return func(ctx context.Context) ([]ops.Status, error) { return a.brokers.Statuses(ctx, manifests) }, err
+	}
+	place, err := a.place()
+	a.scope.whole = true
+	return func(ctx context.Context) ([]ops.Status, error) {
+		found, err := a.brokers.Discover(ctx, place)
 		if err != nil {
 			return nil, err
 		}
-		if out[i], err = topic.Status(ctx); err != nil {
+		a.scope.found = found
+		manifests, err := a.selected(found.Manifests)
+		if err != nil {
 			return nil, err
 		}
-	}
-	return out, nil
+		views, err := a.brokers.Statuses(ctx, manifests)
+		slices.SortStableFunc(views, ops.CompareUrgency)
+		return views, err
+	}, err
 }
 
 func (a *app) printStatuses(views []ops.Status) error {
 	if a.json() {
+		a.sayUndiscovered()
 		return a.printJSON(views)
 	}
 	a.printf("%s", a.drawStatuses(views))

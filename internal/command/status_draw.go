@@ -21,6 +21,9 @@ import (
 const barWidth = 20
 
 func (a *app) drawStatuses(views []ops.Status) string {
+	if a.scope.whole {
+		return a.drawOverview(views) + a.drawNotes(views)
+	}
 	var b strings.Builder
 	for i, v := range views {
 		if i > 0 {
@@ -132,7 +135,7 @@ const (
 )
 
 // watch draws the state again and again until it is interrupted. A broker that does not answer for a while ends nothing.
-func (a *app) watch(ctx context.Context, manifests []topology.Manifest, interval time.Duration) error {
+func (a *app) watch(ctx context.Context, read statusSource, interval time.Duration) error {
 	inPlace := isTerminal(a.std.Out) && !a.json()
 	if inPlace {
 		a.printf("%s", cursorHide+screenClear)
@@ -141,7 +144,7 @@ func (a *app) watch(ctx context.Context, manifests []topology.Manifest, interval
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for first := true; ; first = false {
-		views, err := a.statuses(ctx, manifests)
+		views, err := read(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return ended(ctx)

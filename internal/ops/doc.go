@@ -3,6 +3,9 @@
 //
 //	topic.go    the interface that each broker implements, with its options and results
 //	status.go   the state of a topic's queues, and what in it needs a human
+//	urgency.go  the order of topics, worst first
+//	discover.go the topics of a vhost or region, and what a name selects among them
+//	origin.go   operations on a discovered queue: a replay returns each message to its origin
 //	message.go  a message that failed, and its JSON
 //	filter.go   which messages are wanted
 //	audit.go    the result of an audit, which needs no topic

@@ -82,7 +82,7 @@ func QueuesOf(m topology.Manifest) []Queue {
 // NewStatus is the state of a topic whose queues are so.
 func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 	s := Status{
-		VHost: m.VHost, Topic: m.Topic, Queues: queues, Needs: needs(queues), Unseen: []string{}, Notes: append([]string{}, notes...),
+		VHost: m.VHost, Topic: m.Topic, Queues: queues, Needs: needs(queues, m.Discovery != nil), Unseen: []string{}, Notes: append([]string{}, notes...),
 		Location: brokers.All.Location(m), Policy: PolicyText(m),
 	}
 	for i := range queues {
@@ -103,7 +103,7 @@ func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 }
 
 // needs says what needs a human.
-func needs(queues []Queue) []string {
+func needs(queues []Queue, discovered bool) []string {
 	out := []string{}
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	for _, q := range queues {
@@ -112,6 +112,9 @@ func needs(queues []Queue) []string {
 			say("%s", q.Migration)
 		}
 		switch {
+		case q.Missing && discovered:
+			say("%s %q is missing: run redeliver audit to see what depends on it", RoleName(q.Role), q.Name)
+			continue
 		case q.Missing:
 			say("%s %q is missing: run redeliver verify to list all missing objects, and terraform apply to create them", RoleName(q.Role), q.Name)
 			continue

@@ -48,6 +48,9 @@ func RoleName(r topology.Role) string {
 
 // PolicyText is a retry policy in words.
 func PolicyText(m topology.Manifest) string {
+	if m.Discovery != nil {
+		return "discovered from the broker, retry policy unknown"
+	}
 	if m.Retry.MaxRetries == 0 {
 		return "no retries"
 	}

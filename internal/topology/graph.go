@@ -25,7 +25,9 @@ func (b Brokers) Draw(manifests ...Manifest) *Graph {
 		if len(manifests) > 1 {
 			of = []string{"of " + m.Topic}
 		}
-		if broker, err := b.Find(m.Broker); err == nil {
+		if len(m.WorkQueues()) == 0 {
+			g.drawAlone(m)
+		} else if broker, err := b.Find(m.Broker); err == nil {
 			broker.Draw(g, m, of)
 		}
 	}

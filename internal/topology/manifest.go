@@ -60,6 +60,9 @@ type Manifest struct {
 	// Fingerprint is a digest of every name, type and argument above; two manifests with the same one describe the same
 	// topology.
 	Fingerprint string `json:"fingerprint"`
+
+	// Discovery is set if the manifest was read from a broker and not computed from configuration.
+	Discovery *Discovery `json:"-"`
 }
 
 // FinalMode says how a permanently failed message leaves the work queue.
@@ -173,8 +176,11 @@ type ManifestBinding struct {
 }
 
 // WorkQueues are the queues that are consumed, all of them and each on its own:
-// the shards of a sequenced topic, else the work queue alone.
+// the shards of a sequenced topic, else the work queue alone. A discovered manifest may have none.
 func (m Manifest) WorkQueues() []ManifestQueue {
+	if m.Discovery != nil && m.WorkQueue.Name == "" {
+		return nil
+	}
 	if m.Sequence != nil && len(m.Sequence.Shards) > 0 {
 		return m.Sequence.Shards
 	}
@@ -186,6 +192,8 @@ func (m Manifest) WorkQueues() []ManifestQueue {
 func (m Manifest) Owns(queue string) bool {
 	known := func(q ManifestQueue) bool { return q.Name == queue }
 	switch {
+	case m.Discovery != nil && m.Discovery.WholeQueue:
+		return true
 	case queue == "":
 		return m.Convention != Custom || m.namedAfterTopic(m.DeadLetter) && m.namedAfterTopic(m.Parked)
 	case slices.ContainsFunc(m.WorkQueues(), known), slices.ContainsFunc(m.HoldQueues, func(q ManifestHoldQueue) bool { return known(q.ManifestQueue) }):

@@ -18,7 +18,7 @@ import (
 func (w *configWriter) exchanges(queues []string) {
 	var next []string
 	for _, name := range queues {
-		for _, b := range w.v.inbound[destination{name: name}] {
+		for _, b := range w.v.Inbound(name) {
 			next = append(next, b.Source)
 		}
 		if route, routed := w.custom.Route(name); routed {

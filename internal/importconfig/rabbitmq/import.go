@@ -1,5 +1,5 @@
 // Package rabbitmq writes Terraform configuration for the queues of a vhost. A topic that follows a convention keeps it
-// (find.go, fit.go, write.go). Every other queue is described under the custom convention (custom.go).
+// (write.go). Every other queue is described under the custom convention (custom.go).
 package rabbitmq
 
 import (
@@ -14,6 +14,7 @@ import (
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/adopt"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/definitions"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/discover"
 )
 
 // Write reads a live vhost and writes its configuration.
@@ -46,7 +47,7 @@ func WriteSnapshots(vhosts []definitions.Snapshot, o importconfig.Options) (*imp
 	for _, s := range vhosts {
 		s.VHost = cmp.Or(s.VHost, rmqtopology.DefaultVHost)
 		skipped := len(file.Skipped)
-		w := &configWriter{File: file, v: index(s), custom: adopt.New(s), addresses: map[destination]address{}, owned: map[destination]bool{}}
+		w := &configWriter{File: file, v: discover.NewIndex(s), custom: adopt.New(s), addresses: map[destination]address{}, owned: map[destination]bool{}}
 		w.vhost(chosen, o.Group)
 		for i := skipped; i < len(file.Skipped) && len(vhosts) > 1; i++ {
 			file.Skipped[i].VHost = s.VHost
@@ -63,11 +64,30 @@ func WriteSnapshots(vhosts []definitions.Snapshot, o importconfig.Options) (*imp
 // configWriter writes the configuration of one vhost.
 type configWriter struct {
 	*importconfig.File
-	v      *vhostState
+	v      *discover.Index
 	custom *adopt.VHost
 	// owned are the queues and exchanges of the configuration. addresses has those that others can refer to by name.
 	owned     map[destination]bool
 	addresses map[destination]address
+}
+
+// destination is a queue or an exchange.
+type destination struct {
+	name     string
+	exchange bool
+}
+
+func destinationOf(b rmqtopology.Binding) destination {
+	return destination{b.Destination, b.DestinationType == rmqtopology.BindingToExchange}
+}
+
+// fits reports whether a topic keeps its convention, and adds a note if drift prevents that.
+func (w *configWriter) fits(t discover.Topic) bool {
+	fits, drift := w.v.Fit(t, w.custom)
+	if drift != "" {
+		w.Note(t.Topic, "it is imported as custom, because it differs from the %s convention: %s. With --convention %s the plan repairs it", t.Convention, drift, t.Convention)
+	}
+	return fits
 }
 
 // address is a resource's type and name.
@@ -76,7 +96,7 @@ type address struct{ kind, label string }
 func (w *configWriter) vhost(chosen []topology.Convention, group string) {
 	withCustom := slices.Contains(chosen, topology.Custom)
 	naming := slices.DeleteFunc(slices.Clone(chosen), func(c topology.Convention) bool { return c == topology.Custom })
-	for _, r := range w.v.topics(naming, group, func(r importedTopic) bool { return !withCustom || w.fits(r) }) {
+	for _, r := range w.v.Topics(naming, group, func(r discover.Topic) bool { return !withCustom || w.fits(r) }) {
 		w.topic(r)
 		w.Topics = append(w.Topics, r.Topic)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/discover"
 )
 
 // Types of the provider's resources.
@@ -20,12 +21,12 @@ const (
 )
 
 // topic writes everything that belongs to a topic, and what imports it.
-func (w *configWriter) topic(t importedTopic) {
+func (w *configWriter) topic(t discover.Topic) {
 	label := w.Label(t.Topic)
-	for _, note := range t.notes {
+	for _, note := range t.Notes {
 		w.Note(t.Topic, "%s", note)
 	}
-	all, err := w.v.objects(t)
+	all, err := w.v.Objects(t)
 	if err != nil {
 		w.Note(t.Topic, "%v", err)
 	}
@@ -52,7 +53,7 @@ func (w *configWriter) topic(t importedTopic) {
 }
 
 // resource begins a resource with the attributes of the identity, behind what imports it.
-func (w *configWriter) resource(t importedTopic, kind, label, topicAttribute, name string) *hclwrite.Body {
+func (w *configWriter) resource(t discover.Topic, kind, label, topicAttribute, name string) *hclwrite.Body {
 	made := w.Import(kind, label, importIDOf(t.Identity, name))
 	made.SetAttributeValue(topicAttribute, importconfig.Text(t.Topic))
 	made.SetAttributeValue("vhost", importconfig.Text(t.VHost))
@@ -60,7 +61,7 @@ func (w *configWriter) resource(t importedTopic, kind, label, topicAttribute, na
 	return made
 }
 
-func (w *configWriter) failureQueue(t importedTopic, kind, label string, role topology.Role) {
+func (w *configWriter) failureQueue(t discover.Topic, kind, label string, role topology.Role) {
 	name, own := t.DeadLetterQueue, ""
 	derived := t.DeadLetterQueueName()
 	if role == topology.RoleParked {
@@ -74,7 +75,7 @@ func (w *configWriter) failureQueue(t importedTopic, kind, label string, role to
 		body.SetAttributeValue("name", importconfig.Text(own))
 	}
 	w.addresses[destination{name: name}] = address{kind, label}
-	s := w.v.failureSpec(t, name)
+	s := w.v.FailureSpec(t, name)
 	if s.QueueType != "" {
 		body.SetAttributeValue("work_queue_type", importconfig.Text(string(s.QueueType)))
 	}
@@ -87,8 +88,8 @@ func (w *configWriter) failureQueue(t importedTopic, kind, label string, role to
 	}
 }
 
-func (w *configWriter) ladder(t importedTopic, label string) {
-	s := t.ladder()
+func (w *configWriter) ladder(t discover.Topic, label string) {
+	s := t.LadderSpec()
 	body := w.resource(t, typeLadder, label, "topic", "")
 	body.SetAttributeValue("delays", importconfig.Durations(s.HoldDelays))
 	if s.JitterShards > 1 {
@@ -103,8 +104,8 @@ func (w *configWriter) ladder(t importedTopic, label string) {
 	}
 }
 
-func (w *configWriter) work(t importedTopic, label string) {
-	s := t.spec
+func (w *configWriter) work(t discover.Topic, label string) {
+	s := t.Spec
 	body := w.resource(t, typeTopic, label, "name", "")
 	if s.QueueType != "" {
 		body.SetAttributeValue("queue_type", importconfig.Text(string(s.QueueType)))
@@ -140,7 +141,7 @@ func (w *configWriter) work(t importedTopic, label string) {
 		body.SetAttributeValue("retry", cty.ObjectVal(map[string]cty.Value{
 			"strategy": importconfig.Text(string(r.Strategy)), "delay_min": importconfig.Text(topology.FormatDuration(r.DelayMin)), "delay_max": importconfig.Text(topology.FormatDuration(r.DelayMax)),
 		}))
-	case !t.defaultRetry:
+	case !t.DefaultRetry:
 		retry := map[string]cty.Value{"max_retries": cty.NumberIntVal(int64(r.MaxRetries))}
 		if r.Strategy != "" {
 			retry["strategy"] = importconfig.Text(string(r.Strategy))
@@ -154,12 +155,12 @@ func (w *configWriter) work(t importedTopic, label string) {
 }
 
 // beyond writes what the queues have beyond the contract.
-func (w *configWriter) beyond(body *hclwrite.Body, t importedTopic, queues []rmqtopology.Queue) {
-	extra, left := w.v.extra(queues)
+func (w *configWriter) beyond(body *hclwrite.Body, t discover.Topic, queues []rmqtopology.Queue) {
+	extra, left := w.v.Extra(queues)
 	if len(extra) > 0 {
 		body.SetAttributeValue("extra_arguments", importconfig.Value(map[string]any(extra)))
 	}
-	if w.v.merged(queues) {
+	if w.v.Merged(queues) {
 		body.SetAttributeValue("merge_policy", cty.True)
 	}
 	for _, text := range left {

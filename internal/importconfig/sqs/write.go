@@ -1,5 +1,4 @@
-// Package sqs writes Terraform configuration for the queues of an account in a region. read.go reads the queues, find.go
-// recognises conventions by their names, resources.go chooses a resource for each queue, and write.go writes them.
+// Package sqs writes Terraform configuration for the queues of an account in a region.
 package sqs
 
 import (
@@ -18,6 +17,7 @@ import (
 	ops "github.com/redeliver/terraform-provider-redeliver/internal/ops/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs/discover"
 )
 
 // resourceTypes are the provider's resources on Amazon SQS, by the role of their queue.
@@ -35,15 +35,15 @@ func Write(ctx context.Context, broker *ops.Broker, o importconfig.Options) (*im
 	if err != nil {
 		return nil, err
 	}
-	v, err := read(ctx, region, o.Prefix)
+	v, err := region.Read(ctx, o.Prefix, true)
 	if err != nil {
 		return nil, err
 	}
 	w := &configWriter{File: importconfig.NewFile(), v: v, written: map[string]address{}}
-	w.write(v.resources(chosen, o.Group))
-	w.Where, w.Place = "region "+v.Name, map[string]any{"region": v.Name, "account": v.where.Account}
-	if v.where.Account != "" {
-		w.Where += " of account " + v.where.Account
+	w.write(v.Resources(chosen, o.Group))
+	w.Where, w.Place = "region "+region.Name, map[string]any{"region": region.Name, "account": v.Where.Account}
+	if v.Where.Account != "" {
+		w.Where += " of account " + v.Where.Account
 	}
 	return w.File, nil
 }
@@ -51,7 +51,7 @@ func Write(ctx context.Context, broker *ops.Broker, o importconfig.Options) (*im
 // configWriter writes resources of Amazon SQS.
 type configWriter struct {
 	*importconfig.File
-	v *regionState
+	v *discover.Region
 	// written are the resources so far, by the name of their queue.
 	written map[string]address
 }
@@ -63,28 +63,28 @@ type address struct {
 }
 
 // write writes each group of resources under one label, and lists the queues that are left out.
-func (w *configWriter) write(groups [][]resource) {
-	skipped := maps.Clone(w.v.unread)
-	for name := range w.v.queues {
+func (w *configWriter) write(groups [][]discover.Resource) {
+	skipped := maps.Clone(w.v.Unread)
+	for name := range w.v.Queues {
 		skipped[name] = "it matches none of the chosen conventions; add --convention custom to adopt it"
 	}
 	for _, group := range groups {
 		first := group[0]
-		if first.mismatch != nil {
-			skipped[first.queue] = first.mismatch.Error()
+		if first.Mismatch != nil {
+			skipped[first.Queue] = first.Mismatch.Error()
 			continue
 		}
-		label := w.Label(cmp.Or(first.id.Topic, strings.TrimSuffix(first.queue, ".fifo")))
+		label := w.Label(cmp.Or(first.ID.Topic, strings.TrimSuffix(first.Queue, ".fifo")))
 		for i, r := range group {
-			if i > 0 && group[i-1].role == r.role {
-				w.resource(r, w.Label(r.queue))
+			if i > 0 && group[i-1].Role == r.Role {
+				w.resource(r, w.Label(r.Queue))
 			} else {
 				w.resource(r, label)
 			}
-			delete(skipped, r.queue)
+			delete(skipped, r.Queue)
 		}
-		if first.id.Topic != "" {
-			w.Topics = append(w.Topics, first.id.Topic)
+		if first.ID.Topic != "" {
+			w.Topics = append(w.Topics, first.ID.Topic)
 		}
 	}
 	w.Adopted = slices.Sorted(maps.Keys(w.written))
@@ -94,28 +94,28 @@ func (w *configWriter) write(groups [][]resource) {
 }
 
 // resource writes a resource and the block that imports it.
-func (w *configWriter) resource(r resource, label string) {
+func (w *configWriter) resource(r discover.Resource, label string) {
 	topic := "" // which the import id needs if the queue's name does not tell it
-	if r.failure.Name != "" {
-		topic = r.id.Topic
+	if r.Failure.Name != "" {
+		topic = r.ID.Topic
 	}
-	body := w.Import(resourceTypes[r.role], label, importconfig.ImportID(r.id.ARN(r.queue), r.id.Convention, r.id.ConsumerGroup, "topic", topic))
-	if r.role == topology.RoleWork {
-		setText(body, "name", r.id.Topic)
+	body := w.Import(resourceTypes[r.Role], label, importconfig.ImportID(r.ID.ARN(r.Queue), r.ID.Convention, r.ID.ConsumerGroup, "topic", topic))
+	if r.Role == topology.RoleWork {
+		setText(body, "name", r.ID.Topic)
 	} else {
-		setText(body, "topic", r.id.Topic)
-		setText(body, "name", r.failure.Name)
+		setText(body, "topic", r.ID.Topic)
+		setText(body, "name", r.Failure.Name)
 	}
-	w.Scheme(body, r.id.Convention, r.id.ConsumerGroup)
-	if r.id.FIFO {
+	w.Scheme(body, r.ID.Convention, r.ID.ConsumerGroup)
+	if r.ID.FIFO {
 		body.SetAttributeValue("fifo", cty.True)
 	}
-	if r.role == topology.RoleWork {
-		w.topic(body, r.spec)
+	if r.Role == topology.RoleWork {
+		w.topic(body, r.Spec)
 	} else {
-		failureQueue(body, r.failure)
+		failureQueue(body, r.Failure)
 	}
-	w.written[r.queue] = address{r.role, label}
+	w.written[r.Queue] = address{r.Role, label}
 }
 
 func failureQueue(body *hclwrite.Body, e sqstopology.FailureQueue) {
@@ -138,7 +138,7 @@ func (w *configWriter) topic(body *hclwrite.Body, s sqstopology.Spec) {
 	w.refer(body, "dead_letter_queue", s.DeadLetterQueue)
 	w.refer(body, "parked_queue", s.ParkedQueue)
 	setText(body, "dead_letter_kms_key", s.DeadLetterKMSKey)
-	switch target := w.v.queues[s.DeadLetterQueue]; {
+	switch target := w.v.Queues[s.DeadLetterQueue]; {
 	case s.DeadLetterQueue == "":
 		body.SetAttributeValue("allow_message_loss", cty.True)
 	case target == nil:
@@ -163,7 +163,7 @@ func (w *configWriter) refer(body *hclwrite.Body, attribute, queue string) {
 		return
 	}
 	name := hclwrite.TokensForTraversal(importconfig.Traversal(resourceTypes[to.role], to.label, "name"))
-	if to.role == topology.RoleWork && w.v.queues[queue].FIFO() { // a topic's name lacks the suffix
+	if to.role == topology.RoleWork && w.v.Queues[queue].FIFO() { // a topic's name lacks the suffix
 		name = hclwrite.TokensForFunctionCall("format", hclwrite.TokensForValue(importconfig.Text("%s.fifo")), name)
 	}
 	body.SetAttributeRaw(attribute, name)

@@ -21,6 +21,9 @@ type Brokers struct {
 
 type broker interface {
 	Open(ctx context.Context, m topology.Manifest) (ops.Topic, error)
+	Discover(ctx context.Context, scope string) (ops.Discovered, error)
+	Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error)
+	AuditScope(ctx context.Context, scope string) (ops.Audit, error)
 	Close()
 }
 
@@ -37,6 +40,9 @@ func (b Brokers) Open(ctx context.Context, m topology.Manifest) (ops.Topic, erro
 	if !known {
 		return nil, fmt.Errorf("the manifest of topic %q is for broker %q, which this version of redeliver does not "+
 			"support: upgrade redeliver to the version that wrote the manifest", m.Topic, m.Broker)
+	}
+	if m.Discovery != nil {
+		return ops.OpenDiscovered(ctx, m, of.Open)
 	}
 	return of.Open(ctx, m)
 }

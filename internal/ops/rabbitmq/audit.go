@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/audit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/definitions"
 )
@@ -31,6 +33,7 @@ func (b *Broker) Audit(ctx context.Context, vhost string) (ops.Audit, error) {
 	var snapshots []definitions.Snapshot
 	var unchecked []string
 	for _, name := range names {
+		client.Forget(name)
 		switch s, err := client.Snapshot(ctx, name); {
 		case err == nil:
 			snapshots = append(snapshots, s)
@@ -41,6 +44,11 @@ func (b *Broker) Audit(ctx context.Context, vhost string) (ops.Audit, error) {
 		}
 	}
 	return auditAll(snapshots, unchecked), nil
+}
+
+// AuditScope audits the vhost that discovery covers.
+func (b *Broker) AuditScope(ctx context.Context, vhost string) (ops.Audit, error) {
+	return b.Audit(ctx, cmp.Or(vhost, rmqtopology.DefaultVHost))
 }
 
 // AuditSnapshots audits vhosts that were read from a definitions file.

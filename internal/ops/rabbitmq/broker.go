@@ -6,6 +6,7 @@
 //	messages.go  Peek, Move and Purge
 //	peek.go      what the broker makes of messages that are read and requeued
 //	advice.go    what to do about an error
+//	discover.go  the topics of a vhost
 //	audit.go     Audit, of a live broker or a definitions file
 package rabbitmq
 

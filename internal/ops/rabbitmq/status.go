@@ -25,15 +25,56 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 	if err != nil {
 		return ops.Status{}, err
 	}
-	queues := ops.QueuesOf(t.m)
+	return status(ctx, client, t.m)
+}
+
+// statsReader is a client, or the statistics of a vhost that were read in bulk.
+type statsReader interface {
+	rabbitmqadmin.ExchangeReader
+	Stats(ctx context.Context, vhost, name string) (rabbitmqadmin.Stats, error)
+	DepthsNow(ctx context.Context, vhost string, queues []string) ([]rabbitmqadmin.Depth, error)
+}
+
+// Statuses returns the status of each topic. It reads a vhost in bulk, unless only one of the topics is there.
+func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error) {
+	client, err := b.Admin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	topics := map[string]int{}
+	for _, m := range manifests {
+		topics[m.VHost]++
+	}
+	readers := map[string]statsReader{}
+	for vhost, n := range topics {
+		client.Forget(vhost)
+		readers[vhost] = client
+		if n == 1 {
+			continue
+		}
+		if list, err := client.ListStats(ctx, vhost); err == nil { // otherwise each queue reports its own error
+			readers[vhost] = list
+		}
+	}
+	out := make([]ops.Status, len(manifests))
+	for i, m := range manifests {
+		if out[i], err = status(ctx, readers[m.VHost], m); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+func status(ctx context.Context, client statsReader, m topology.Manifest) (ops.Status, error) {
+	queues := ops.QueuesOf(m)
 	for i := range queues {
 		q := &queues[i]
-		q.DelaysRetries = q.Role == topology.RoleWork && t.m.Retry.Strategy == topology.BrokerDelayed
+		q.DelaysRetries = q.Role == topology.RoleWork && m.Retry.Strategy == topology.BrokerDelayed
 		var err error
-		if q.Migration, err = rabbitmqverify.Migration(ctx, client, t.m.VHost, q.Name); err != nil {
+		if q.Migration, err = rabbitmqverify.Migration(ctx, client, m.VHost, q.Name); err != nil {
 			return ops.Status{}, err
 		}
-		stats, err := client.Stats(ctx, t.m.VHost, q.Name)
+		stats, err := client.Stats(ctx, m.VHost, q.Name)
 		switch {
 		case errors.Is(err, rabbitmqadmin.ErrNotFound):
 			q.Missing = true
@@ -50,7 +91,7 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 			q.State = stats.State
 		}
 		if q.Messages == nil {
-			if err := t.count(ctx, client, q); err != nil {
+			if err := count(ctx, client, m.VHost, q); err != nil {
 				return ops.Status{}, err
 			}
 		}
@@ -58,12 +99,12 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 			q.Unseen = fmt.Sprintf("the message count of queue %q: the broker has no statistics yet, which is normal for a few seconds on a new queue", q.Name)
 		}
 	}
-	return ops.NewStatus(t.m, queues), nil
+	return ops.NewStatus(m, queues), nil
 }
 
 // count counts the messages of a queue that has no statistics yet.
-func (t *topic) count(ctx context.Context, client *rabbitmqadmin.Client, q *ops.Queue) error {
-	depths, err := client.DepthsNow(ctx, t.m.VHost, []string{q.Name})
+func count(ctx context.Context, client statsReader, vhost string, q *ops.Queue) error {
+	depths, err := client.DepthsNow(ctx, vhost, []string{q.Name})
 	if err == nil && len(depths) == 1 && depths[0].Known {
 		d := depths[0]
 		q.Messages, q.Ready, q.Unacked = &d.Total, &d.Ready, &d.Unacknowledged

@@ -24,7 +24,16 @@ const auditReadsAtOnce = 32
 // Audit audits the queues of the configured region whose names start with prefix. It reads each queue once, and lists
 // those that the credentials may not read as unchecked.
 func (b *Broker) Audit(ctx context.Context, prefix string) (ops.Audit, error) {
-	region, err := b.Region(ctx, "")
+	return b.audit(ctx, "", prefix)
+}
+
+// AuditScope audits the queues that discovery covers in a region.
+func (b *Broker) AuditScope(ctx context.Context, region string) (ops.Audit, error) {
+	return b.audit(ctx, region, b.access.Prefix)
+}
+
+func (b *Broker) audit(ctx context.Context, name, prefix string) (ops.Audit, error) {
+	region, err := b.Region(ctx, name)
 	if err != nil {
 		return ops.Audit{}, err
 	}

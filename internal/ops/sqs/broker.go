@@ -4,6 +4,8 @@
 //	broker.go    the clients, one for each region
 //	status.go    Verify and Status
 //	messages.go  Peek, Move and Purge
+//	read.go      the queues of a region
+//	discover.go  the topics of a region
 //	audit.go     Audit
 package sqs
 
@@ -32,6 +34,8 @@ const maxRetries = 3
 type Access struct {
 	// Region is the region of all topics; "" is each manifest's own.
 	Region, Profile, Endpoint string
+	// Prefix limits discovery to the queues whose names start with it, and their dead-letter queues.
+	Prefix string
 	// Version is the product's.
 	Version string
 }
@@ -56,15 +60,7 @@ func New(access Access) *Broker { return &Broker{access: access, regions: map[st
 
 // Open binds a manifest to its region.
 func (b *Broker) Open(ctx context.Context, m topology.Manifest) (ops.Topic, error) {
-	region := b.access.Region
-	if region == "" {
-		where, _, err := sqstopology.ParseARN(m.WorkQueue.ARN)
-		if err != nil {
-			return nil, err
-		}
-		region = where.Region
-	}
-	r, err := b.Region(ctx, region)
+	r, err := b.Region(ctx, cmp.Or(b.access.Region, ops.PlaceOf(m).Scope))
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"net/url"
 	"time"
 )
 
@@ -27,26 +28,31 @@ type rate struct {
 	Rate *float64 `json:"rate"`
 }
 
+type wireStats struct {
+	Name           string `json:"name"`
+	VHost          string `json:"vhost"`
+	State          string `json:"state"`
+	Consumers      *int   `json:"consumers"`
+	Messages       *int64 `json:"messages"`
+	Ready          *int64 `json:"messages_ready"`
+	Unacknowledged *int64 `json:"messages_unacknowledged"`
+	Head           any    `json:"head_message_timestamp"`
+	Rates          struct {
+		Publish rate `json:"publish_details"`
+		Deliver rate `json:"deliver_get_details"`
+		Ack     rate `json:"ack_details"`
+	} `json:"message_stats"`
+}
+
+// statsQuery asks for a range of samples. Without one, a broker that collects statistics often reports most rates as 0.
+func statsQuery() url.Values {
+	return query("columns", columnsStats, "msg_rates_age", "30", "msg_rates_incr", "5")
+}
+
 // Stats reads the statistics of one queue. A queue that is not there is [ErrNotFound].
 func (c *Client) Stats(ctx context.Context, vhost, name string) (Stats, error) {
-	type wireStats struct {
-		Name           string `json:"name"`
-		VHost          string `json:"vhost"`
-		State          string `json:"state"`
-		Consumers      *int   `json:"consumers"`
-		Messages       *int64 `json:"messages"`
-		Ready          *int64 `json:"messages_ready"`
-		Unacknowledged *int64 `json:"messages_unacknowledged"`
-		Head           any    `json:"head_message_timestamp"`
-		Rates          struct {
-			Publish rate `json:"publish_details"`
-			Deliver rate `json:"deliver_get_details"`
-			Ack     rate `json:"ack_details"`
-		} `json:"message_stats"`
-	}
 	x := c.newCall(ctx, opRead, queueObject(name), vhost)
-	// Without a range of samples, a broker that collects statistics often reports most rates as 0.
-	got, err := get[wireStats](x, query("columns", columnsStats, "msg_rates_age", "30", "msg_rates_incr", "5"), "queues", vhost, name)
+	got, err := get[wireStats](x, statsQuery(), "queues", vhost, name)
 	if err != nil {
 		return Stats{}, err
 	}
@@ -54,6 +60,10 @@ func (c *Client) Stats(ctx context.Context, vhost, name string) (Stats, error) {
 		return Stats{}, x.somethingElse(got.Name, got.VHost)
 	}
 	c.sawVHost(x.answer.endpoint, vhost)
+	return got.stats(), nil
+}
+
+func (got wireStats) stats() Stats {
 	s := Stats{
 		State: got.State, Messages: got.Messages, Ready: got.Ready, Unacknowledged: got.Unacknowledged, Consumers: got.Consumers,
 		In: got.Rates.Publish.Rate, Out: got.Rates.Deliver.Rate, Acked: got.Rates.Ack.Rate,
@@ -61,5 +71,5 @@ func (c *Client) Stats(ctx context.Context, vhost, name string) (Stats, error) {
 	if seconds, ok := got.Head.(float64); ok && seconds > 0 { // "" or null where there is none
 		s.Oldest = time.Unix(int64(seconds), 0)
 	}
-	return s, nil
+	return s
 }

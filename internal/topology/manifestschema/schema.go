@@ -104,6 +104,9 @@ func describe(schema *jsonschema.Schema, t reflect.Type, comments map[string]str
 			continue
 		}
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		if name == "-" {
+			continue
+		}
 		property := schema.Properties[name]
 		if property == nil {
 			return fmt.Errorf("type %s: field %s has no property %q in the schema", t.Name(), field.Name, name)

@@ -62,8 +62,11 @@ func drawRetries(g *topology.Graph, m topology.Manifest, work []string, consumer
 		}
 	}
 	budget := fmt.Sprintf("at most %d retries", m.Retry.MaxRetries)
+	if m.Discovery != nil {
+		budget = "limit unknown"
+	}
 	switch {
-	case m.Retry.MaxRetries == 0:
+	case m.Retry.MaxRetries == 0, m.Discovery != nil && m.Retry.Strategy != topology.BrokerDelayed:
 	case m.Retry.Strategy == topology.InPlace:
 		back("retry, " + waits + ", " + again + ", " + budget)
 	case m.Retry.Strategy == topology.BrokerDelayed:
@@ -71,7 +74,8 @@ func drawRetries(g *topology.Graph, m topology.Manifest, work []string, consumer
 	case m.Retry.Strategy == topology.Hybrid:
 		back(fmt.Sprintf("retry below %s, waits here, %s, %s", m.Retry.HoldFrom, again, budget))
 	}
-	publishes := m.Retry.Strategy == topology.Republish || m.Retry.Strategy == topology.Hybrid
+	publishes := m.Retry.Strategy == topology.Republish || m.Retry.Strategy == topology.Hybrid ||
+		m.Discovery != nil && m.Retry.Strategy != topology.DeadLetterLoop
 	source := consumer
 	if m.RetryExchange != "" && len(m.HoldQueues) > 0 {
 		exchange := g.Exchange(m.RetryExchange)
@@ -107,7 +111,9 @@ func drawRetries(g *topology.Graph, m topology.Manifest, work []string, consumer
 
 // drawSetAside draws where a message goes that is not retried.
 func drawSetAside(g *topology.Graph, m topology.Manifest, work []string, consumer string) {
-	if m.DeadLetter == nil {
+	switch {
+	case m.DeadLetter == nil && m.Discovery != nil: // its dead letters may go to another work queue
+	case m.DeadLetter == nil:
 		gone := g.Node("discarded", "", topology.ShapeRound, "gone")
 		if m.Retry.Strategy == topology.DeadLetterLoop {
 			work = []string{consumer}
@@ -115,7 +121,7 @@ func drawSetAside(g *topology.Graph, m topology.Manifest, work []string, consume
 		for _, from := range work {
 			g.Edge(from, gone, "rejected or retries spent")
 		}
-	} else {
+	default:
 		dlq := g.Node(m.DeadLetter.Name, "dead-letter queue", topology.ShapeQueue, "dead", argumentDetails(m.DeadLetter.ManifestQueue)...)
 		if m.Final == topology.FinalPublish {
 			drawRoute(g, consumer, dlq, m.DeadLetter, "rejected or retries spent, published")
@@ -174,7 +180,7 @@ func argumentDetails(q topology.ManifestQueue, drawn ...string) []string {
 // permissionDetails are the patterns of what a role may do, but for those that allow nothing.
 func permissionDetails(m topology.Manifest, role topology.AccessRole) []string {
 	set, err := Permissions(m, role)
-	if err != nil {
+	if err != nil || m.Discovery != nil { // they depend on the retry strategy
 		return nil
 	}
 	var details []string

@@ -157,16 +157,18 @@ func draw(g *topology.Graph, m topology.Manifest, _ []string) {
 	consumer := g.Node("consumer", "", topology.ShapeRound, "client")
 	g.Edge(publishers, work, "")
 	g.Edge(work, consumer, "")
-	if m.Retry.MaxRetries > 0 {
+	if m.Retry.MaxRetries > 0 && m.Discovery == nil {
 		again := "then received again"
 		if m.Sequence != nil {
 			again = "then handled again, its group waits"
 		}
 		g.Edge(consumer, work, fmt.Sprintf("retry, invisible for %s, %s, at most %d retries", topology.JoinDurations(m.Retry.Delays), again, m.Retry.MaxRetries))
 	}
-	if m.DeadLetter == nil {
+	switch {
+	case m.DeadLetter == nil && m.Discovery != nil: // it may redrive to another work queue
+	case m.DeadLetter == nil:
 		g.Edge(consumer, g.Node("discarded", "", topology.ShapeRound, "gone"), "rejected or retries spent, deleted")
-	} else {
+	default:
 		dlq := g.Node(m.DeadLetter.Name, "dead-letter queue", topology.ShapeQueue, "dead", attributeDetails(m.DeadLetter.ManifestQueue)...)
 		redrive := fmt.Sprintf("moved after %d receives", MaxReceiveCount(m))
 		if m.Final == topology.FinalPublish {

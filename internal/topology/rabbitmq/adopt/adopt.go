@@ -19,6 +19,7 @@ type VHost struct {
 	// Names are those of the queues that Terraform can own, sorted.
 	Names []string
 
+	all      bool
 	name     string
 	routes   *routes.Map
 	queues   map[string]definitions.Queue
@@ -37,8 +38,14 @@ type VHost struct {
 }
 
 // New follows the routes of a vhost.
-func New(s definitions.Snapshot) *VHost {
+func New(s definitions.Snapshot) *VHost { return follow(s, false) }
+
+// All is [New] for reading a broker: it also gives roles to the queues that Terraform cannot own.
+func All(s definitions.Snapshot) *VHost { return follow(s, true) }
+
+func follow(s definitions.Snapshot, all bool) *VHost {
 	v := &VHost{
+		all:  all,
 		name: s.VHost, routes: s.Routes(), own: rabbitmq.OwnPolicies(s.Policies), hints: map[string]definitions.Hints{},
 		queues: map[string]definitions.Queue{}, settings: map[string]topology.Arguments{}, bindings: map[string][]rabbitmq.Binding{},
 		loops: map[string]string{}, holds: map[string][]rabbitmq.HoldRef{}, failures: map[string]failureQueues{}, roles: map[string]topology.Role{},
@@ -61,6 +68,7 @@ func New(s definitions.Snapshot) *VHost {
 // Unmanageable says why Terraform should not own a queue; "" if it can.
 func (v *VHost) Unmanageable(name string) string {
 	switch q := v.queues[name]; {
+	case v.all:
 	case q.Exclusive:
 		return "it is exclusive: the broker deletes it when its connection closes"
 	case q.AutoDelete:

@@ -1,4 +1,4 @@
-package rabbitmq
+package discover
 
 import (
 	"fmt"
@@ -14,7 +14,7 @@ import (
 
 // leftOfLadder is what no ladder has of the queues that have names of the topic's hold queues: a sentence for each that is not
 // as the convention has it, and the names of those that are and that a gap in the ladder leaves out.
-func (v *vhostState) leftOfLadder(r rmqtopology.Recognised, refs []rmqtopology.HoldRef) (drifted, missed []string) {
+func (v *Index) leftOfLadder(r rmqtopology.Recognised, refs []rmqtopology.HoldRef) (drifted, missed []string) {
 	if _, err := (rmqtopology.Spec{Identity: r.Identity, HoldDelays: []time.Duration{time.Second}}).BuildLadder(); err != nil {
 		return nil, nil // the convention's applications make and remove their hold queues themselves
 	}

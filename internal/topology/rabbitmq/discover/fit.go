@@ -1,4 +1,4 @@
-package rabbitmq
+package discover
 
 import (
 	"fmt"
@@ -6,36 +6,38 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/adopt"
 )
 
-// fits reports whether a topic evidently follows its convention, so that its plan changes nothing and its manifest verifies.
-func (w *configWriter) fits(t importedTopic) bool {
-	_, ours := w.v.exchanges[t.RetryExchangeName()]
+// Fit reports whether a topic evidently follows its convention, so that its plan changes nothing and its manifest
+// verifies. drift names the first difference of a topic that the convention created and that has changed since.
+func (v *Index) Fit(t Topic, custom *adopt.VHost) (fits bool, drift string) {
+	_, ours := v.exchanges[t.RetryExchangeName()]
 	named := t.DeadLetterQueue == t.DeadLetterQueueName() || t.Ladder || t.Convention == topology.AceMQ
-	if !ours && (!t.WorkQueue || !named) || w.custom.Cycles(t.Topic) {
-		return false
+	if !ours && (!t.WorkQueue || !named) || custom.Cycles(t.Topic) {
+		return false, ""
 	}
-	why := w.v.misfit(t)
-	if why != "" && ours && t.WorkQueue && w.v.queues[t.Topic].Arguments[rmqtopology.ArgDeadLetterStrategy] != nil {
-		w.Note(t.Topic, "it is imported as custom, because it differs from the %s convention: %s. With --convention %s the plan repairs it", t.Convention, why, t.Convention)
+	why := v.misfit(t)
+	if ours && t.WorkQueue && v.queues[t.Topic].Arguments[rmqtopology.ArgDeadLetterStrategy] != nil {
+		drift = why
 	}
-	return why == ""
+	return why == "", drift
 }
 
-// objects are what the convention computes for each resource of a topic.
-func (v *vhostState) objects(t importedTopic) ([]rmqtopology.Objects, error) {
+// Objects are what the convention computes for each resource of a topic.
+func (v *Index) Objects(t Topic) ([]rmqtopology.Objects, error) {
 	var builds []func() (rmqtopology.Objects, error)
 	if t.DeadLetterQueue != "" {
-		builds = append(builds, v.failureSpec(t, t.DeadLetterQueue).BuildDeadLetterQueue)
+		builds = append(builds, v.FailureSpec(t, t.DeadLetterQueue).BuildDeadLetterQueue)
 	}
 	if t.ParkedQueue != "" {
-		builds = append(builds, v.failureSpec(t, t.ParkedQueue).BuildParkedQueue)
+		builds = append(builds, v.FailureSpec(t, t.ParkedQueue).BuildParkedQueue)
 	}
 	if t.Ladder {
-		builds = append(builds, t.ladder().BuildLadder)
+		builds = append(builds, t.LadderSpec().BuildLadder)
 	}
 	if t.WorkQueue {
-		builds = append(builds, t.spec.BuildWorkQueue)
+		builds = append(builds, t.Spec.BuildWorkQueue)
 	}
 	var all []rmqtopology.Objects
 	for _, build := range builds {
@@ -48,8 +50,8 @@ func (v *vhostState) objects(t importedTopic) ([]rmqtopology.Objects, error) {
 	return all, nil
 }
 
-// failureSpec computes a topic's dead-letter or parked queue. If the convention leaves its type open, it is the live one.
-func (v *vhostState) failureSpec(t importedTopic, name string) rmqtopology.Spec {
+// FailureSpec computes a topic's dead-letter or parked queue. If the convention leaves its type open, it is the live one.
+func (v *Index) FailureSpec(t Topic, name string) rmqtopology.Spec {
 	s := rmqtopology.Spec{Identity: t.Identity, DeadLetterQueue: t.DeadLetterQueue, ParkedQueue: t.ParkedQueue}
 	if kind := v.queues[name].Type; rmqtopology.NeedsWorkQueueType(t.Convention, kind) {
 		s.QueueType = kind
@@ -58,16 +60,16 @@ func (v *vhostState) failureSpec(t importedTopic, name string) rmqtopology.Spec 
 }
 
 // misfit names the first difference between a topic and its convention; "" if there is none.
-func (v *vhostState) misfit(t importedTopic) string {
-	all, err := v.objects(t)
+func (v *Index) misfit(t Topic) string {
+	all, err := v.Objects(t)
 	if err != nil {
 		return err.Error()
 	}
-	if _, exists := v.queues[t.spec.DeadLetterQueue]; t.spec.DeadLetterQueue != "" && !exists {
-		return fmt.Sprintf("queue %q is missing", t.spec.DeadLetterQueue)
+	if _, exists := v.queues[t.Spec.DeadLetterQueue]; t.Spec.DeadLetterQueue != "" && !exists {
+		return fmt.Sprintf("queue %q is missing", t.Spec.DeadLetterQueue)
 	}
 	for _, objects := range all {
-		extra, left := v.extra(objects.Queues)
+		extra, left := v.Extra(objects.Queues)
 		if len(left) > 0 {
 			return left[0]
 		}

@@ -1,4 +1,4 @@
-package rabbitmq
+package discover
 
 import (
 	"fmt"
@@ -11,8 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/definitions"
 )
 
-// vhostState is a vhost, indexed for recognising topics.
-type vhostState struct {
+// Index is a vhost, indexed for recognising topics.
+type Index struct {
 	definitions.Snapshot
 	queues    map[string]definitions.Queue
 	exchanges map[string]definitions.Exchange
@@ -32,8 +32,9 @@ func destinationOf(b rmqtopology.Binding) destination {
 	return destination{b.Destination, b.DestinationType == rmqtopology.BindingToExchange}
 }
 
-func index(s definitions.Snapshot) *vhostState {
-	v := &vhostState{Snapshot: s, queues: map[string]definitions.Queue{}, exchanges: map[string]definitions.Exchange{}, inbound: map[destination][]rmqtopology.Binding{}}
+// NewIndex indexes a vhost.
+func NewIndex(s definitions.Snapshot) *Index {
+	v := &Index{Snapshot: s, queues: map[string]definitions.Queue{}, exchanges: map[string]definitions.Exchange{}, inbound: map[destination][]rmqtopology.Binding{}}
 	own := rmqtopology.OwnPolicies(s.Policies)
 	for _, q := range s.Queues {
 		v.queues[q.Name] = q
@@ -52,8 +53,13 @@ func index(s definitions.Snapshot) *vhostState {
 	return v
 }
 
+// Inbound returns the bindings that route to a queue.
+func (v *Index) Inbound(queue string) []rmqtopology.Binding {
+	return v.inbound[destination{name: queue}]
+}
+
 // live is a queue to compare with what the contract computes, with what its own policy sets among its arguments.
-func (v *vhostState) live(name string) (q rmqtopology.LiveQueue, viaPolicy bool) {
+func (v *Index) live(name string) (q rmqtopology.LiveQueue, viaPolicy bool) {
 	have := v.queues[name]
 	q = rmqtopology.LiveQueue{Name: name, Type: have.Type, Durable: have.Durable, AutoDelete: have.AutoDelete, Exclusive: have.Exclusive, Arguments: have.Arguments}
 	if own := v.ownPolicy(name); own != nil {
@@ -63,7 +69,7 @@ func (v *vhostState) live(name string) (q rmqtopology.LiveQueue, viaPolicy bool)
 }
 
 // ownPolicy is a queue's own, where it applies.
-func (v *vhostState) ownPolicy(name string) *rmqtopology.Policy {
+func (v *Index) ownPolicy(name string) *rmqtopology.Policy {
 	own := rmqtopology.OwnPolicy(name, v.Policies)
 	if own == nil || len((rmqtopology.Queue{Name: name, Type: v.queues[name].Type}).Policies([]rmqtopology.Policy{*own}, "")) == 0 {
 		return nil
@@ -72,7 +78,7 @@ func (v *vhostState) ownPolicy(name string) *rmqtopology.Policy {
 }
 
 // copied is what a queue's own policy has from another one, which it was merged with; nil where it was not.
-func (v *vhostState) copied(name string) topology.Arguments {
+func (v *Index) copied(name string) topology.Arguments {
 	q := rmqtopology.Queue{Name: name, Type: v.queues[name].Type}
 	if v.ownPolicy(name) == nil {
 		return nil
@@ -83,9 +89,9 @@ func (v *vhostState) copied(name string) topology.Arguments {
 	return nil
 }
 
-// topics are the topics of these conventions. Where several recognise one, it is that whose contract its queues come
+// Topics are the topics of these conventions. Where several recognise one, it is that whose contract its queues come
 // closest to; a queue belongs to one topic. keep chooses among them.
-func (v *vhostState) topics(conventions []topology.Convention, group string, keep func(importedTopic) bool) []importedTopic {
+func (v *Index) Topics(conventions []topology.Convention, group string, keep func(Topic) bool) []Topic {
 	found := map[string][]rmqtopology.Recognised{}
 	var names []string
 	for _, c := range conventions {
@@ -121,7 +127,7 @@ func (v *vhostState) topics(conventions []topology.Convention, group string, kee
 			}
 		}
 	}
-	var out []importedTopic
+	var out []Topic
 	for _, r := range v.apart(slices.DeleteFunc(all, func(r rmqtopology.Recognised) bool { return holds[r.Topic] || !keep(v.imported(r)) })) {
 		out = append(out, v.imported(r))
 	}
@@ -130,7 +136,7 @@ func (v *vhostState) topics(conventions []topology.Convention, group string, kee
 
 // grouped is a topic with the consumer group that its dead-letter queue's name tells, where the convention has groups and
 // nobody named one.
-func (v *vhostState) grouped(r rmqtopology.Recognised) rmqtopology.Recognised {
+func (v *Index) grouped(r rmqtopology.Recognised) rmqtopology.Recognised {
 	if r.ConsumerGroup != "" || !r.Convention.HasConsumerGroups() || r.DeadLetterQueue == "" || r.DeadLetterQueue == r.DeadLetterQueueName() {
 		return r
 	}
@@ -151,7 +157,7 @@ func (v *vhostState) grouped(r rmqtopology.Recognised) rmqtopology.Recognised {
 
 // closest is the one that has most of its parts there, by the names that it gives them, and then the one whose contract
 // the topic's queues come closest to.
-func (v *vhostState) closest(candidates []rmqtopology.Recognised) rmqtopology.Recognised {
+func (v *Index) closest(candidates []rmqtopology.Recognised) rmqtopology.Recognised {
 	most := 0
 	for _, c := range candidates {
 		most = max(most, parts(c))
@@ -189,7 +195,7 @@ func parts(r rmqtopology.Recognised) int {
 }
 
 // apart leaves out what another topic before has already.
-func (v *vhostState) apart(all []rmqtopology.Recognised) []rmqtopology.Recognised {
+func (v *Index) apart(all []rmqtopology.Recognised) []rmqtopology.Recognised {
 	taken := map[string]bool{}
 	take := func(name *string) {
 		if taken[*name] {
@@ -215,8 +221,8 @@ func (v *vhostState) apart(all []rmqtopology.Recognised) []rmqtopology.Recognise
 	return out
 }
 
-// extra is what queues have beyond what the contract computes for them, all the same, and left what else differs.
-func (v *vhostState) extra(queues []rmqtopology.Queue) (extra topology.Arguments, left []string) {
+// Extra is what queues have beyond what the contract computes for them, all the same, and left what else differs.
+func (v *Index) Extra(queues []rmqtopology.Queue) (extra topology.Arguments, left []string) {
 	same := true
 	for i, q := range queues {
 		live, _ := v.live(q.Name)
@@ -245,39 +251,39 @@ func (v *vhostState) extra(queues []rmqtopology.Queue) (extra topology.Arguments
 	return extra, left
 }
 
-// merged reports whether any of the queues' own policies was merged with another one.
-func (v *vhostState) merged(queues []rmqtopology.Queue) bool {
+// Merged reports whether any of the queues' own policies was merged with another one.
+func (v *Index) Merged(queues []rmqtopology.Queue) bool {
 	return slices.ContainsFunc(queues, func(q rmqtopology.Queue) bool { return v.copied(q.Name) != nil })
 }
 
-// importedTopic is a topic with the configuration that has everything which the broker has.
-type importedTopic struct {
+// Topic is a topic with the configuration that has everything which the broker has.
+type Topic struct {
 	rmqtopology.Recognised
 	refs           []rmqtopology.HoldRef // of the ladder
 	sequenceShards int
-	spec           rmqtopology.Spec
-	// defaultRetry: the default retry policy is one that the topic can have.
-	defaultRetry bool
+	Spec           rmqtopology.Spec
+	// DefaultRetry: the default retry policy is one that the topic can have.
+	DefaultRetry bool
 	lossy        bool
-	// notes say what the configuration does not have, a sentence each.
-	notes []string
+	// Notes say what the configuration does not have, a sentence each.
+	Notes []string
 }
 
 // imported works out what a topic is configured as: what import makes of it.
-func (v *vhostState) imported(r rmqtopology.Recognised) importedTopic {
-	t := importedTopic{Recognised: r}
+func (v *Index) imported(r rmqtopology.Recognised) Topic {
+	t := Topic{Recognised: r}
 	refs, shards := r.RecogniseLadder(v.shown)
 	drifted, missed := v.leftOfLadder(r, refs)
-	t.notes = drifted
+	t.Notes = drifted
 	if r.Ladder {
 		t.refs, t.sequenceShards = refs, shards
-		if _, err := t.ladder().BuildLadder(); err != nil {
-			t.notes = append(t.notes, "the hold queues are skipped: "+err.Error())
+		if _, err := t.LadderSpec().BuildLadder(); err != nil {
+			t.Notes = append(t.Notes, "the hold queues are skipped: "+err.Error())
 			t.Ladder, t.refs, t.sequenceShards = false, nil, 0
 		}
 	}
 	if len(missed) > 0 {
-		t.notes = append(t.notes, fmt.Sprintf("these hold queues are skipped because the ladder has a gap: %s; list all delays in the ladder's import ID (&delays=5s,30s)", strings.Join(missed, ", ")))
+		t.Notes = append(t.Notes, fmt.Sprintf("these hold queues are skipped because the ladder has a gap: %s; list all delays in the ladder's import ID (&delays=5s,30s)", strings.Join(missed, ", ")))
 	}
 	if r.WorkQueue {
 		v.recogniseWork(&t)
@@ -285,8 +291,8 @@ func (v *vhostState) imported(r rmqtopology.Recognised) importedTopic {
 	return t
 }
 
-// ladder is the spec of the topic's ladder.
-func (t *importedTopic) ladder() rmqtopology.Spec {
+// LadderSpec is the spec of the topic's ladder.
+func (t *Topic) LadderSpec() rmqtopology.Spec {
 	s := rmqtopology.Spec{Identity: t.Identity, SequenceShards: t.sequenceShards}
 	shards := 0
 	for _, ref := range t.refs {
@@ -302,7 +308,7 @@ func (t *importedTopic) ladder() rmqtopology.Spec {
 }
 
 // recogniseWork works out the topic's own part, its retry policy last.
-func (v *vhostState) recogniseWork(t *importedTopic) {
+func (v *Index) recogniseWork(t *Topic) {
 	name := t.WorkQueueName()
 	s := rmqtopology.Spec{Identity: t.Identity, AllowMessageLoss: true}
 	if t.Shards > 0 {
@@ -337,7 +343,7 @@ func (v *vhostState) recogniseWork(t *importedTopic) {
 	}
 	objects, err := s.BuildWorkQueue()
 	if err != nil {
-		t.notes = append(t.notes, "the work queue is skipped: "+err.Error())
+		t.Notes = append(t.Notes, "the work queue is skipped: "+err.Error())
 		t.WorkQueue = false
 		return
 	}
@@ -356,25 +362,25 @@ func (v *vhostState) recogniseWork(t *importedTopic) {
 	_, own := rmqtopology.DiffBindings(objects.Bindings, v.inbound[entry])
 	s.Bindings = slices.DeleteFunc(own, func(b rmqtopology.Binding) bool { return len(b.Arguments) > 0 }) // those are resources of their own
 	s.ParkedQueue = t.ParkedQueue
-	t.spec = s
+	t.Spec = s
 	t.recogniseRetry()
 }
 
 // recogniseRetry chooses the first retry policy that fits what is there: the broker does not know how often consumers
 // retry.
-func (t *importedTopic) recogniseRetry() {
-	withHolds, err := t.spec.WithHoldQueues(t.refs)
+func (t *Topic) recogniseRetry() {
+	withHolds, err := t.Spec.WithHoldQueues(t.refs)
 	if err != nil {
-		t.notes = append(t.notes, "the topic does not use the ladder: "+err.Error())
-		withHolds = t.spec
+		t.Notes = append(t.Notes, "the topic does not use the ladder: "+err.Error())
+		withHolds = t.Spec
 	}
-	t.spec = withHolds
-	t.spec.AllowMessageLoss = t.lossy
-	if t.spec.Retry.Strategy == topology.BrokerDelayed {
-		t.spec.Retry.MaxRetries = topology.DefaultMaxRetries
+	t.Spec = withHolds
+	t.Spec.AllowMessageLoss = t.lossy
+	if t.Spec.Retry.Strategy == topology.BrokerDelayed {
+		t.Spec.Retry.MaxRetries = topology.DefaultMaxRetries
 		return
 	}
-	tiers := len(t.spec.HoldDelays)
+	tiers := len(t.Spec.HoldDelays)
 	for i, policy := range []topology.RetryPolicy{
 		{MaxRetries: topology.DefaultMaxRetries},
 		{Strategy: topology.Republish, MaxRetries: topology.DefaultMaxRetries},
@@ -382,11 +388,11 @@ func (t *importedTopic) recogniseRetry() {
 		{Strategy: topology.Republish, MaxRetries: tiers},
 		{},
 	} {
-		tried := t.spec
+		tried := t.Spec
 		policy.Jitter = topology.DefaultJitter
 		tried.Retry = policy
 		if tried.Validate() == nil {
-			t.spec.Retry, t.defaultRetry = policy, i == 0
+			t.Spec.Retry, t.DefaultRetry = policy, i == 0
 			return
 		}
 	}

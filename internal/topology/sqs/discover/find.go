@@ -1,4 +1,4 @@
-package sqs
+package discover
 
 import (
 	"cmp"
@@ -31,7 +31,7 @@ func (t foundTopic) parts() int {
 
 // topics are the topics of these conventions, in the order of their names. Where several recognise one, it is that which most
 // of its queues have their names by, or else the first. A queue belongs to one topic.
-func (v *regionState) topics(conventions []topology.Convention, group string) []foundTopic {
+func (v *Region) topics(conventions []topology.Convention, group string) []foundTopic {
 	best := map[string]foundTopic{} // by the work queue's name
 	for _, c := range conventions {
 		for name, t := range v.named(c, group) {
@@ -45,23 +45,23 @@ func (v *regionState) topics(conventions []topology.Convention, group string) []
 	v.others(all)
 	return slices.DeleteFunc(all, func(t foundTopic) bool {
 		alone := t.deadLetter == "" && t.parked == "" && t.other == ""
-		_, _, redrives := v.queues[t.work].RedriveTarget()
+		_, _, redrives := v.Queues[t.work].RedriveTarget()
 		return alone && !redrives // a queue, and no topic that can be told
 	})
 }
 
 // named are the topics that queues are named after under a convention, by the names of their work queues.
-func (v *regionState) named(c topology.Convention, group string) map[string]foundTopic {
+func (v *Region) named(c topology.Convention, group string) map[string]foundTopic {
 	if !c.HasConsumerGroups() {
 		group = ""
 	}
 	topics := map[string]foundTopic{}
-	for queue := range v.queues {
+	for queue := range v.Queues {
 		topic, role, fifo, ok := sqstopology.TopicOf(c, group, queue)
 		if !ok {
 			continue
 		}
-		id := v.where
+		id := v.Where
 		id.Topic, id.Convention, id.ConsumerGroup, id.FIFO = topic, c, group, fifo
 		t := topics[id.WorkQueueName()]
 		t.Identity = id
@@ -84,18 +84,18 @@ func (v *regionState) named(c topology.Convention, group string) map[string]foun
 }
 
 // grouped is a topic with the consumer group that the name of the queue it redrives to tells, where no topic has that name.
-func (v *regionState) grouped(t foundTopic) foundTopic {
-	target := v.target(t.work)
+func (v *Region) grouped(t foundTopic) foundTopic {
+	target := v.Target(t.work)
 	ending := strings.TrimPrefix(t.DeadLetterQueueName(), t.Topic)
 	group, ok := strings.CutSuffix(strings.TrimPrefix(target, t.Topic+"-"), ending)
-	if !ok || group == "" || t.work == "" || v.queues[target] == nil {
+	if !ok || group == "" || t.work == "" || v.Queues[target] == nil {
 		return t
 	}
 	id := t.Identity
 	id.ConsumerGroup = group
 	other := t.Identity
 	other.Topic += "-" + group
-	if id.DeadLetterQueueName() != target || id.Validate(topology.RoleWork) != nil || v.queues[other.WorkQueueName()] != nil {
+	if id.DeadLetterQueueName() != target || id.Validate(topology.RoleWork) != nil || v.Queues[other.WorkQueueName()] != nil {
 		return t
 	}
 	return foundTopic{Identity: id, work: t.work, deadLetter: target}
@@ -126,7 +126,7 @@ func apart(all []foundTopic) []foundTopic {
 
 // others gives dead-letter queues that have names of their own to the topics that redrive to them: to that which the queue
 // takes messages of, or else the first. One that is named after a topic without a work queue is the former's.
-func (v *regionState) others(all []foundTopic) {
+func (v *Region) others(all []foundTopic) {
 	owner := map[string]*foundTopic{}
 	for i := range all {
 		if t := &all[i]; t.work != "" && t.deadLetter != "" {
@@ -136,11 +136,11 @@ func (v *regionState) others(all []foundTopic) {
 	for _, fits := range []bool{true, false} {
 		for i := range all {
 			t := &all[i]
-			target := v.target(t.work)
-			if t.work == "" || v.queues[target] == nil || owner[target] != nil {
+			target := v.Target(t.work)
+			if t.work == "" || v.Queues[target] == nil || owner[target] != nil {
 				continue
 			}
-			if fits && v.failureQueue(t.Identity, topology.RoleDeadLetter, target).mismatch != nil {
+			if fits && v.failureQueue(t.Identity, topology.RoleDeadLetter, target).Mismatch != nil {
 				continue
 			}
 			t.other, owner[target] = target, t

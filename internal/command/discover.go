@@ -1,0 +1,163 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/rabbitmq/amqp091-go"
+	"github.com/spf13/cobra"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+)
+
+const namesHelp = `NAME is a queue or a topic, and its topology is discovered from the broker. It is looked up in the
+RabbitMQ vhost that --vhost names, or with --sqs in an Amazon SQS region. The URL or ARN of an SQS
+queue needs no flag. If a file of that name exists, it is read as a manifest instead.`
+
+// scope says where names are looked up, and holds what was discovered there.
+type scope struct {
+	vhost, prefix string
+	sqs           bool
+
+	// places caches discovery for the names of one command line.
+	places map[ops.Place]ops.Discovered
+	// whole: the command covers a whole place, and found is its latest discovery.
+	whole bool
+	found ops.Discovered
+}
+
+// discovers adds the flags of a command that discovers topics. They include the connection flags.
+func (a *app) discovers(cmd *cobra.Command) *cobra.Command {
+	f := cmd.Flags()
+	if f.Lookup("region") == nil {
+		a.connects(cmd)
+	}
+	if f.Lookup("vhost") == nil {
+		f.StringVar(&a.scope.vhost, "vhost", "", "the RabbitMQ vhost to discover (default: the vhost of "+envAMQPURL+", or /)")
+		f.BoolVar(&a.scope.sqs, "sqs", false, "discover the queues of an Amazon SQS region; --region implies it")
+		f.StringVar(&a.scope.prefix, "name-prefix", "", "with --sqs, discover only queues with this name prefix, and their DLQs")
+		f.Lookup("region").Usage = "AWS region (default: from the manifest, the queue's URL or ARN, or the AWS configuration)"
+	}
+	return cmd
+}
+
+// place is the vhost or region that the flags select.
+func (a *app) place() (ops.Place, error) {
+	switch s := a.scope; {
+	case s.sqs && s.vhost != "":
+		return ops.Place{}, usagef("--vhost and --sqs cannot be combined: pass only one")
+	case s.sqs || s.vhost == "" && a.conn.region != "":
+		return ops.Place{Broker: sqstopology.Name, Scope: a.conn.region}, nil
+	case s.prefix != "":
+		return ops.Place{}, usagef("--name-prefix works only with --sqs")
+	}
+	application, _ := amqp091.ParseURI(os.Getenv(envAMQPURL)) // connecting reports an invalid URL
+	return ops.Place{Broker: rmqtopology.Name, Scope: cmp.Or(a.scope.vhost, application.Vhost, rmqtopology.DefaultVHost)}, nil
+}
+
+// isFile reports whether an argument is a manifest file. A missing .json file is one too, unless a flag names a place.
+func (a *app) isFile(arg string) bool {
+	info, err := os.Stat(arg)
+	if err == nil && !info.IsDir() || arg == "-" || errors.Is(err, fs.ErrPermission) {
+		return true
+	}
+	return strings.HasSuffix(arg, ".json") && a.scope.vhost == "" && !a.scope.sqs
+}
+
+// lookup finds the topics that a name belongs to, and all others of their place.
+func (a *app) lookup(ctx context.Context, arg string) (name ops.Name, topics []topology.Manifest, err error) {
+	name, located := brokers.Locate(arg)
+	if !located || a.scope.vhost != "" {
+		name = ops.Name{Text: arg}
+		if name.Place, err = a.place(); err != nil {
+			return name, nil, err
+		}
+	}
+	found, cached := a.scope.places[name.Place]
+	if !cached {
+		if found, err = a.brokers.Discover(ctx, name.Place); err != nil {
+			return name, nil, fmt.Errorf("%q is not a file, and the broker cannot be searched for it: %w", arg, err)
+		}
+		if a.scope.places == nil {
+			a.scope.places = map[ops.Place]ops.Discovered{}
+		}
+		a.scope.places[name.Place] = found
+	}
+	if topics, err = found.Topics(name); err == nil {
+		topics, err = a.selected(topics)
+	}
+	return name, topics, err
+}
+
+// selected applies --topic to discovered topics.
+func (a *app) selected(topics []topology.Manifest) ([]topology.Manifest, error) {
+	if a.topic == "" {
+		return topics, nil
+	}
+	topics = slices.DeleteFunc(slices.Clone(topics), func(m topology.Manifest) bool { return m.Topic != a.topic })
+	if len(topics) == 0 {
+		return nil, usagef("--topic %q matches no discovered topic: run redeliver status without it to list them", a.topic)
+	}
+	return topics, nil
+}
+
+// topics returns the manifests in the files among the arguments, followed by the topics of the names.
+func (a *app) topics(ctx context.Context, args []string) (out []topology.Manifest, err error) {
+	files := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return !a.isFile(arg) })
+	if len(files) > 0 {
+		if out, err = a.manifests(ctx, files); err != nil {
+			return nil, err
+		}
+	}
+	for _, arg := range args {
+		if slices.Contains(files, arg) {
+			continue
+		}
+		_, topics, err := a.lookup(ctx, arg)
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range topics {
+			if !slices.ContainsFunc(out, func(have topology.Manifest) bool { return have.Discovery == m.Discovery }) {
+				out = append(out, m)
+			}
+		}
+	}
+	return out, nil
+}
+
+// failedQueueOf returns the manifest through which a command operates on a dead-letter or parked queue.
+func (a *app) failedQueueOf(ctx context.Context, s failedQueue, arg string) (topology.Manifest, error) {
+	if a.isFile(arg) {
+		return a.manifest(ctx, arg)
+	}
+	name, topics, err := a.lookup(ctx, arg)
+	if err != nil {
+		return topology.Manifest{}, err
+	}
+	m, err := a.scope.places[name.Place].FailedQueue(name.Text, topics, s.role)
+	if err != nil || a.topic == "" || !m.Discovery.WholeQueue || len(topics[0].WorkQueues()) == 0 {
+		return m, err
+	}
+	if q, err := ops.FailedQueue(topics[0], s.role); err != nil || q.Name != name.Text {
+		return m, usagef("queue %q is not the %s of topic %q: remove --topic", name.Text, s.noun, a.topic)
+	}
+	return topics[0], nil // only this topic's messages
+}
+
+// sayUndiscovered names the queues that discovery could not read.
+func (a *app) sayUndiscovered() {
+	for _, note := range a.scope.found.Notes {
+		a.say("not checked: %s", shown(note))
+	}
+}

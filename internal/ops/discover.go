@@ -1,0 +1,137 @@
+package ops
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Place is a vhost or a region of a broker. An empty Scope is the default vhost, or the configured region.
+type Place struct{ Broker, Scope string }
+
+// PlaceOf returns the place of a topic.
+func PlaceOf(m topology.Manifest) Place {
+	const region = 3 // in arn:partition:service:region:account:name
+	if arn := strings.Split(m.WorkQueue.ARN, ":"); len(arn) > region {
+		return Place{m.Broker, arn[region]}
+	}
+	return Place{m.Broker, m.VHost}
+}
+
+// Name is a queue or topic name in a place. Account is set if the name came from a queue's URL or ARN.
+type Name struct {
+	Place         Place
+	Account, Text string
+}
+
+// Discovered holds the topics of a place.
+type Discovered struct {
+	// Manifests cover every queue. See [topology.Discovery] for how they differ from those of Terraform.
+	Manifests []topology.Manifest
+	// Notes name the queues that could not be read, with the reasons.
+	Notes []string
+	// Where is the place in words.
+	Where string
+}
+
+// Topics returns the topics that have a queue of this name, or else the topic of this name.
+func (d Discovered) Topics(name Name) ([]topology.Manifest, error) {
+	var byQueue, byTopic []topology.Manifest
+	for _, m := range d.Manifests {
+		switch {
+		case name.Account != "" && !strings.Contains(m.WorkQueue.ARN, ":"+name.Account+":"):
+			return nil, fmt.Errorf("queue %q is in account %s, but the credentials are for %s: use a profile for that account", name.Text, name.Account, d.Where)
+		case slices.Contains(m.QueueNames(), name.Text):
+			byQueue = append(byQueue, m)
+		case m.Topic == name.Text && name.Account == "":
+			byTopic = append(byTopic, m)
+		}
+	}
+	switch {
+	case len(byQueue) > 0:
+		return byQueue, nil
+	case len(byTopic) > 0:
+		return byTopic, nil
+	}
+	if at := slices.IndexFunc(d.Notes, func(note string) bool { return strings.HasPrefix(note, fmt.Sprintf("queue %q:", name.Text)) }); at >= 0 {
+		return nil, errors.New(d.Notes[at])
+	}
+	fix := "check the name and --vhost or --region, or run redeliver status to list the topics"
+	if near := d.near(name.Text); len(near) > 0 {
+		fix = "did you mean " + strings.Join(near, " or ") + "?"
+	}
+	return nil, fmt.Errorf("%q is not a file, and not a queue or topic in %s: %s", name.Text, d.Where, fix)
+}
+
+// FailedQueue returns the manifest through which to operate on the dead-letter or parked queue that a name selects.
+// topics are the result of [Discovered.Topics].
+//
+// The name of a dead-letter or parked queue selects that queue with all of its messages, whichever role is asked for. So
+// does the name of an idle queue that stands alone. Any other name selects its topic's messages in its topic's queue.
+func (d Discovered) FailedQueue(name string, topics []topology.Manifest, role topology.Role) (topology.Manifest, error) {
+	m := topics[0]
+	for _, q := range QueuesOf(m) {
+		failed := q.Role == topology.RoleDeadLetter || q.Role == topology.RoleParked
+		alone := q.Role == topology.RoleWork && len(m.QueueNames()) == 1 && !m.Discovery.InUse
+		if q.Name != name || !failed && !alone {
+			continue
+		}
+		whole := m.Alone(role, q.Manifest)
+		whole.Discovery.Topics = d.Manifests
+		switch {
+		case alone:
+			whole.Discovery.ByName = []string{name}
+		case len(topics) == 1:
+			whole.Topic = m.Topic
+		}
+		return whole, nil
+	}
+	if len(topics) > 1 {
+		return m, Invalidf("%q matches %d topics, such as %q and %q: name the %s itself, or a work queue", name, len(topics), m.WorkQueue.Name, topics[1].WorkQueue.Name, RoleName(role))
+	}
+	if _, err := FailedQueue(m, role); err != nil {
+		return m, fmt.Errorf("%q is not a %s, and none was found for topic %q in %s: name that queue itself, or pass a manifest", name, RoleName(role), m.Topic, d.Where)
+	}
+	return m, nil
+}
+
+// near returns up to three quoted names that resemble a name, the closest first.
+func (d Discovered) near(name string) []string {
+	name = strings.ToLower(name)
+	distances := map[string]int{}
+	for _, m := range d.Manifests {
+		for _, other := range append(m.QueueNames(), m.Topic) {
+			lower := strings.ToLower(other)
+			if n := distance(name, lower); n <= min(3, len(name)/3) || len(name) > 2 && strings.Contains(lower, name) {
+				distances[strconv.Quote(other)] = n
+			}
+		}
+	}
+	names := slices.SortedFunc(maps.Keys(distances), func(a, b string) int { return cmp.Or(distances[a]-distances[b], strings.Compare(a, b)) })
+	return names[:min(3, len(names))]
+}
+
+// distance is the Levenshtein distance in bytes.
+func distance(a, b string) int {
+	row := make([]int, len(b)+1)
+	for j := range row {
+		row[j] = j
+	}
+	for i := range len(a) {
+		diagonal := row[0]
+		row[0]++
+		for j := range len(b) {
+			if a[i] != b[j] {
+				diagonal++
+			}
+			diagonal, row[j+1] = row[j+1], min(diagonal, row[j]+1, row[j+1]+1)
+		}
+	}
+	return row[len(b)]
+}

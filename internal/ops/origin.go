@@ -1,0 +1,221 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
+)
+
+// Opener binds a manifest to its broker.
+type Opener func(context.Context, topology.Manifest) (Topic, error)
+
+// OpenDiscovered opens a discovered topic. The result refuses to change a queue whose role is a guess, and replays the
+// messages of a whole queue to their origins.
+func OpenDiscovered(ctx context.Context, m topology.Manifest, open Opener) (Topic, error) {
+	topic, err := open(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	return discovered{Topic: topic, m: m, open: open}, nil
+}
+
+type discovered struct {
+	Topic
+	m    topology.Manifest
+	open Opener
+}
+
+// Verify has nothing to compare if the manifest describes no topic.
+func (t discovered) Verify(ctx context.Context) (verify.Report, error) {
+	if len(t.m.WorkQueues()) == 0 {
+		return verify.Report{VHost: t.m.VHost, Topic: t.m.Topic}, nil
+	}
+	return t.Topic.Verify(ctx)
+}
+
+// mayChange refuses to change a queue whose role is a guess.
+func (t discovered) mayChange(role topology.Role) error {
+	switch q, err := FailedQueue(t.m, role); {
+	case err != nil || !slices.Contains(t.m.Discovery.ByName, q.Name):
+		return err
+	case t.m.Discovery.WholeQueue:
+		return Invalidf("queue %q may be a work queue, because no route and no word in its name marks it as a %s: "+
+			"replay it to the origins of its messages, or pass a manifest that names it", q.Name, RoleName(role))
+	default:
+		return Invalidf("only its name suggests that queue %q is the %s of topic %q: to change that queue, pass its own name", q.Name, RoleName(role), t.m.Topic)
+	}
+}
+
+func (t discovered) Purge(ctx context.Context, role topology.Role, o PurgeOptions) (Purged, error) {
+	if err := t.mayChange(role); err != nil {
+		return Purged{}, err
+	}
+	o.OtherTopics = o.OtherTopics || t.m.Discovery.WholeQueue
+	return t.Topic.Purge(ctx, role, o)
+}
+
+func (t discovered) Move(ctx context.Context, role topology.Role, o MoveOptions) (Moved, error) {
+	if t.m.Discovery.WholeQueue && o.Replay && o.Queue == "" && o.Exchange == "" {
+		return t.replay(ctx, role, o)
+	}
+	if err := t.mayChange(role); err != nil {
+		return NotMoved(), err
+	}
+	return t.Topic.Move(ctx, role, o)
+}
+
+// replay returns each message to the topic that it failed in. It scans the queue once for each such topic, so that the
+// guards of that topic's replay apply. The first scan also finds the topics.
+func (t discovered) replay(ctx context.Context, role topology.Role, o MoveOptions) (Moved, error) {
+	queue, err := FailedQueue(t.m, role)
+	if err != nil {
+		return NotMoved(), err
+	}
+	r := &originReplay{o: o, queue: queue, open: t.open, origins: newOrigins(t.m.Discovery.Topics, queue.Name), total: NotMoved()}
+	if sole := r.origins.sole; sole != nil {
+		err = r.pass(ctx, sole, true)
+	} else {
+		var seen Peeked
+		seen, err = t.Peek(ctx, role, PeekOptions{AcceptLoss: o.AcceptLoss, Filter: r.filter(nil, true)})
+		if err != nil {
+			return NotMoved(), err
+		}
+		r.total.Found, r.total.Left, r.total.Unacked, r.total.Notes = seen.Found, seen.Found, seen.Unacked, seen.Notes
+		if n := seen.Found - seen.Scanned; n > 0 {
+			r.total.Unseen = MessageCount(n) + " could not be scanned for an origin; run the command again"
+		}
+	}
+	if err == nil && o.AcceptLoss && len(r.pending) > 1 {
+		err = fmt.Errorf("its messages failed in %d topics, and the scan for each can use up a delivery: replay one topic at a time, such as %q", len(r.pending), r.pending[0].Topic)
+	}
+	for _, m := range r.pending {
+		if err != nil || o.Limit > 0 && r.total.Moved >= o.Limit {
+			break
+		}
+		err = r.pass(ctx, m, false)
+	}
+	return r.total, err
+}
+
+// originReplay is one replay of a whole queue.
+type originReplay struct {
+	o       MoveOptions
+	queue   topology.ManifestQueue
+	open    Opener
+	origins origins
+	// pending are the topics that the first scan found.
+	pending []*topology.Manifest
+	total   Moved
+}
+
+// filter selects the messages of one topic. The caller's filter sees each message in only one scan.
+func (r *originReplay) filter(topic *topology.Manifest, first bool) Filter {
+	return func(msg *Message) bool {
+		origin := r.origins.of(msg.OriginalQueue)
+		switch {
+		case origin != topic && !first:
+		case origin != topic && origin != nil:
+			if !slices.Contains(r.pending, origin) {
+				r.pending = append(r.pending, origin)
+			}
+		case r.o.Filter != nil && !r.o.Filter(msg):
+			r.total.Skipped++
+		case origin == nil:
+			r.total.Fail(msg.ID, noOrigin(msg.OriginalQueue), false, func(a, b error) bool { return errors.Is(a, errNoOrigin) == errors.Is(b, errNoOrigin) })
+		default:
+			return true
+		}
+		return false
+	}
+}
+
+var errNoOrigin = errors.New("the message does not record the queue that it failed in: choose a target with --to")
+
+func noOrigin(queue string) error {
+	if queue == "" {
+		return errNoOrigin
+	}
+	return fmt.Errorf("the message failed in queue %q, which does not exist or is not part of exactly one topic: choose a target with --to", queue)
+}
+
+// pass replays the messages of one topic.
+func (r *originReplay) pass(ctx context.Context, of *topology.Manifest, first bool) error {
+	// The source stands in for the parked queue, because the guards follow the route to the topic's dead-letter queue.
+	m := *of
+	m.Parked = &topology.ManifestTarget{ManifestQueue: r.queue, RoutingKey: r.queue.Name}
+	topic, err := r.open(ctx, m)
+	if err != nil {
+		return err
+	}
+	o, total := r.o, &r.total
+	o.Filter, o.OtherTopics = r.filter(of, first), true
+	if o.Limit > 0 {
+		o.Limit -= total.Moved
+	}
+	if o.Progress != nil {
+		found, before := total.Found, total.Moved
+		o.Progress = func(now transfer.Report) {
+			r.o.Progress(transfer.Report{Found: max(found, now.Found), Moved: before + now.Moved, Left: now.Left})
+		}
+	}
+	moved, err := topic.Move(ctx, topology.RoleParked, o)
+	if first {
+		total.Found, total.Unacked = moved.Found, moved.Unacked
+	}
+	total.Moved, total.Failed, total.Doubtful = total.Moved+moved.Moved, total.Failed+moved.Failed, total.Doubtful+moved.Doubtful
+	total.Left, total.Unseen = moved.Left, cmp.Or(total.Unseen, moved.Unseen)
+	total.Failures = append(total.Failures, moved.Failures...)
+	if moved.Moved > 0 {
+		total.Notes = append(total.Notes, fmt.Sprintf("topic %q: %s.", m.Topic, MessageCount(moved.Moved)))
+	}
+	total.Notes = append(total.Notes, moved.Notes...)
+	return err
+}
+
+// origins maps the queue that a message failed in to its topic.
+type origins struct {
+	// byQueue has the work and hold queues. A hold queue that topics share maps to nil.
+	byQueue map[string]*topology.Manifest
+	// sole is the topic of the source queue, if it has exactly one.
+	sole *topology.Manifest
+}
+
+func newOrigins(topics []topology.Manifest, source string) origins {
+	o := origins{byQueue: map[string]*topology.Manifest{}}
+	var sharing []*topology.Manifest
+	for i := range topics {
+		m := &topics[i]
+		if len(m.WorkQueues()) == 0 || m.WorkQueue.Name == source {
+			continue
+		}
+		for _, q := range QueuesOf(*m) {
+			switch _, shared := o.byQueue[q.Name]; {
+			case q.Name == source:
+				sharing = append(sharing, m)
+			case q.Role == topology.RoleHold && shared:
+				o.byQueue[q.Name] = nil
+			case q.Role == topology.RoleWork, q.Role == topology.RoleHold:
+				o.byQueue[q.Name] = m
+			}
+		}
+	}
+	if len(sharing) == 1 {
+		o.sole = sharing[0]
+	}
+	return o
+}
+
+// of returns the topic of a queue, or nil. A message that names no queue belongs to the only topic of the source, if that
+// topic's own replay would take it.
+func (o origins) of(queue string) *topology.Manifest {
+	if m, known := o.byQueue[queue]; known || queue != "" || o.sole == nil || !o.sole.Owns("") {
+		return m
+	}
+	return o.sole
+}
