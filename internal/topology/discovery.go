@@ -9,7 +9,8 @@ import "slices"
 type Discovery struct {
 	// ByName lists the dead-letter and parked queues that only their names link to the topic.
 	ByName []string
-	// InUse: the work queue has consumers, is exclusive or is a stream, so it must not be scanned.
+	// InUse: the work queue evidently is one, so it is never scanned: it has consumers, dead-letters, is exclusive or is
+	// a stream.
 	InUse bool
 	// WholeQueue: the manifest stands for its dead-letter or parked queue, and owns all messages there.
 	WholeQueue bool

@@ -18,7 +18,7 @@ func (v *Index) leftOfLadder(r rmqtopology.Recognised, refs []rmqtopology.HoldRe
 	if _, err := (rmqtopology.Spec{Identity: r.Identity, HoldDelays: []time.Duration{time.Second}}).BuildLadder(); err != nil {
 		return nil, nil // the convention's applications make and remove their hold queues themselves
 	}
-	for _, q := range v.shown {
+	for _, q := range v.withPrefix(r.Topic) {
 		if slices.ContainsFunc(refs, func(ref rmqtopology.HoldRef) bool { return ref.Name == q.Name }) {
 			continue
 		}

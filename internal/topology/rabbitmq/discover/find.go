@@ -18,8 +18,10 @@ type Index struct {
 	exchanges map[string]definitions.Exchange
 	// inbound has the bindings by their destination.
 	inbound map[destination][]rmqtopology.Binding
-	// shown are the queues, with what their own policies set among their arguments.
+	// shown are the queues, with what their own policies set among their arguments, sorted by name.
 	shown []rmqtopology.Queue
+	// byDeadLetterKey has those that have a message TTL.
+	byDeadLetterKey map[string][]rmqtopology.Queue
 }
 
 // destination is a queue or an exchange.
@@ -35,6 +37,7 @@ func destinationOf(b rmqtopology.Binding) destination {
 // NewIndex indexes a vhost.
 func NewIndex(s definitions.Snapshot) *Index {
 	v := &Index{Snapshot: s, queues: map[string]definitions.Queue{}, exchanges: map[string]definitions.Exchange{}, inbound: map[destination][]rmqtopology.Binding{}}
+	v.byDeadLetterKey = map[string][]rmqtopology.Queue{}
 	own := rmqtopology.OwnPolicies(s.Policies)
 	for _, q := range s.Queues {
 		v.queues[q.Name] = q
@@ -43,7 +46,11 @@ func NewIndex(s definitions.Snapshot) *Index {
 			shown.Arguments = p.Over(q.Arguments)
 		}
 		v.shown = append(v.shown, shown)
+		if key, ok := shown.Arguments[rmqtopology.ArgDeadLetterKey].(string); ok && shown.Arguments[rmqtopology.ArgMessageTTL] != nil {
+			v.byDeadLetterKey[key] = append(v.byDeadLetterKey[key], shown)
+		}
 	}
+	slices.SortFunc(v.shown, func(a, b rmqtopology.Queue) int { return strings.Compare(a.Name, b.Name) })
 	for _, e := range s.Exchanges {
 		v.exchanges[e.Name] = e
 	}
@@ -56,6 +63,25 @@ func NewIndex(s definitions.Snapshot) *Index {
 // Inbound returns the bindings that route to a queue.
 func (v *Index) Inbound(queue string) []rmqtopology.Binding {
 	return v.inbound[destination{name: queue}]
+}
+
+// withPrefix returns the queues whose names start with a prefix.
+func (v *Index) withPrefix(prefix string) []rmqtopology.Queue {
+	from, _ := slices.BinarySearchFunc(v.shown, prefix, func(q rmqtopology.Queue, name string) int { return strings.Compare(q.Name, name) })
+	to := from
+	for to < len(v.shown) && strings.HasPrefix(v.shown[to].Name, prefix) {
+		to++
+	}
+	return v.shown[from:to]
+}
+
+// holdsOf returns the queues whose messages expire to a topic's work queue or shards.
+func (v *Index) holdsOf(r rmqtopology.Recognised) []rmqtopology.Queue {
+	holds := slices.Clone(v.byDeadLetterKey[r.WorkQueueName()])
+	for shard := 0; r.ShardQueueName(shard) != "" && len(v.byDeadLetterKey[r.ShardQueueName(shard)]) > 0; shard++ {
+		holds = append(holds, v.byDeadLetterKey[r.ShardQueueName(shard)]...)
+	}
+	return holds
 }
 
 // live is a queue to compare with what the contract computes, with what its own policy sets among its arguments.
@@ -121,7 +147,7 @@ func (v *Index) Topics(conventions []topology.Convention, group string, keep fun
 	})
 	holds := map[string]bool{} // one that drifted may look like the work queue of another convention's topic
 	for _, r := range all {
-		for _, q := range v.shown {
+		for _, q := range v.withPrefix(r.Topic) {
 			if _, _, ok := holdQueue(r, q.Name, time.Second); ok {
 				holds[q.Name] = true
 			}
@@ -147,7 +173,7 @@ func (v *Index) grouped(r rmqtopology.Recognised) rmqtopology.Recognised {
 	}
 	like := r.Identity
 	like.ConsumerGroup = group
-	for _, other := range rmqtopology.RecogniseTopics(like, v.shown) {
+	for _, other := range rmqtopology.RecogniseTopics(like, slices.Concat(v.withPrefix(r.Topic), v.holdsOf(r))) {
 		if other.Topic == r.Topic && other.DeadLetterQueue == other.DeadLetterQueueName() {
 			return other
 		}
@@ -208,7 +234,7 @@ func (v *Index) apart(all []rmqtopology.Recognised) []rmqtopology.Recognised {
 		take(&r.DeadLetterQueue)
 		take(&r.ParkedQueue)
 		if r.Ladder {
-			refs, _ := r.RecogniseLadder(v.shown)
+			refs, _ := r.RecogniseLadder(v.holdsOf(r))
 			for _, ref := range refs {
 				r.Ladder = r.Ladder && !taken[ref.Name]
 				taken[ref.Name] = true
@@ -272,7 +298,7 @@ type Topic struct {
 // imported works out what a topic is configured as: what import makes of it.
 func (v *Index) imported(r rmqtopology.Recognised) Topic {
 	t := Topic{Recognised: r}
-	refs, shards := r.RecogniseLadder(v.shown)
+	refs, shards := r.RecogniseLadder(v.holdsOf(r))
 	drifted, missed := v.leftOfLadder(r, refs)
 	t.Notes = drifted
 	if r.Ladder {

@@ -113,7 +113,8 @@ func (f *finder) customTopic(name string) topology.Manifest {
 
 // finish removes dead-letter and parked queues that have another role.
 func (f *finder) finish(m *topology.Manifest) {
-	m.Discovery.InUse = f.inUse(m.WorkQueue.Name)
+	_, routed := f.custom.Route(m.WorkQueue.Name)
+	m.Discovery.InUse = routed || f.inUse(m.WorkQueue.Name)
 	for _, target := range []**topology.ManifestTarget{&m.DeadLetter, &m.Parked} {
 		if *target == nil {
 			continue

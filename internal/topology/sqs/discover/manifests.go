@@ -58,7 +58,7 @@ func (v *Region) manifest(name string, id sqstopology.Identity, roles map[string
 		return &topology.ManifestTarget{ManifestQueue: v.queue(queue), RoutingKey: queue}
 	}
 	m.DeadLetter, m.Parked = failed(v.Target(name)), failed(s.ParkedQueue)
-	m.Discovery, m.Fingerprint = &topology.Discovery{ByName: []string{s.ParkedQueue}}, m.Digest()
+	m.Discovery, m.Fingerprint = &topology.Discovery{ByName: []string{s.ParkedQueue}, InUse: s.DeadLetterQueue != ""}, m.Digest()
 	return m
 }
 
