@@ -11,6 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
@@ -153,9 +154,12 @@ func TestDiscoverSQS(t *testing.T) {
 	run("status").exits(1).says("2 topics", other, "3 messages")
 	run("parked", "list").exits(0).says(b.m.Parked.Name)
 	run("graph", dlq.ARN).exits(0).says(work.Name, other).lacks("at most")
-	run("dlq", "inspect", dlq.URL).exits(0).says("letter", "stray")
 	run("status", strings.Replace(dlq.ARN, b.service.Account(), "999999999999", 1)).exits(2).says("in account 999999999999")
 	run("status", dlq.ARN, "--region", "eu-south-2").exits(2).says("remove --region")
+	if !testtier.IsFull() {
+		return // each scan ends with empty polls
+	}
+	run("dlq", "inspect", dlq.URL).exits(0).says("letter", "stray")
 	run("dlq", "replay", dlq.Name).exits(1).says("2 replayed, 1 failed")
 	sameIDs(t, work.Name, b.taken(work.URL), "order")
 	sameIDs(t, other, b.taken(b.service.QueueURL(other)), "letter")

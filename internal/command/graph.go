@@ -25,8 +25,8 @@ func (a *app) graphCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "graph {NAME | MANIFEST}...", Short: "Draw a topology diagram as Mermaid, DOT or SVG",
 		Long: `Graph draws the exchanges, queues, arguments, delays and message routes in a manifest, and the
-permissions that publishers and consumers need. Several manifests produce one diagram. It connects to
-a broker only to look up a name, and then omits the retry policy and the permissions.
+permissions that publishers and consumers need. Several manifests produce one diagram. It connects
+to a broker only to look up a name, and then omits the retry policy and the permissions.
 
 ` + namesHelp + `
 
