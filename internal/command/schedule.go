@@ -10,7 +10,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
@@ -67,7 +66,7 @@ hold queues. Use --handler to add the time that the handler takes.`,
 			if err != nil {
 				return err
 			}
-			return a.printSchedule(m, scheduleOf(m, handling), handling)
+			return a.printSchedule(m, ops.Schedule(m, handling), handling)
 		},
 	}
 	f := cmd.Flags()
@@ -166,77 +165,7 @@ func exponential(attempts int, text string) ([]time.Duration, error) {
 	return topology.Tiers(schedule), nil
 }
 
-// retry is one retry of a message that always fails.
-type retry struct {
-	// Number counts retries from 1. Where is where its delay is waited.
-	Number int    `json:"retry"`
-	Where  string `json:"waits_in"`
-	// The delay before it, and when it happens after the message's first delivery: at the earliest, without jitter, at the latest.
-	Delay     topology.Duration `json:"delay"`
-	DelayMin  topology.Duration `json:"delay_min"`
-	DelayMax  topology.Duration `json:"delay_max"`
-	Earliest  topology.Duration `json:"earliest"`
-	At        topology.Duration `json:"at"`
-	Latest    topology.Duration `json:"latest"`
-	GivenUp   bool              `json:"given_up,omitempty"`
-	MayGiveUp bool              `json:"may_be_given_up,omitempty"`
-}
-
-// scheduleOf are all retries that a policy honours.
-func scheduleOf(m topology.Manifest, handling time.Duration) []retry {
-	out := make([]retry, 0, m.Retry.MaxRetries)
-	var earliest, at, latest time.Duration
-	for n := range m.Retry.MaxRetries {
-		where, delay, least, most := wait(m, n)
-		// The message is as old as its handling, when the consumer decides whether to give up.
-		earliest, at, latest = earliest+handling, at+handling, latest+handling
-		limit := time.Duration(m.Retry.GiveUpAfter)
-		r := retry{
-			Number: n + 1, Where: where, Delay: topology.Duration(delay), DelayMin: topology.Duration(least), DelayMax: topology.Duration(most),
-			GivenUp: topology.GivesUp(earliest, true, limit), MayGiveUp: topology.GivesUp(latest, true, limit),
-		}
-		earliest, at, latest = earliest+least, at+delay, latest+most
-		r.Earliest, r.At, r.Latest = topology.Duration(earliest), topology.Duration(at), topology.Duration(latest)
-		out = append(out, r)
-		if r.GivenUp {
-			break
-		}
-	}
-	return out
-}
-
-// wait is where and how long the n-th retry, from 0, waits.
-func wait(m topology.Manifest, n int) (where string, delay, least, most time.Duration) {
-	if m.Retry.Strategy == topology.BrokerDelayed {
-		delay = min(time.Duration(m.Retry.DelayMin)*time.Duration(n+1), time.Duration(m.Retry.DelayMax))
-		return "the broker", delay, delay, delay
-	}
-	tier := topology.TierFor(n, len(m.Retry.Delays))
-	delay = time.Duration(m.Retry.Delays[tier])
-	if m.Retry.Strategy == topology.InPlace || m.Retry.Strategy == topology.Hybrid && delay < time.Duration(m.Retry.HoldFrom) {
-		where = "the consumer"
-		least, most = topology.Jitter(delay, m.Retry.Jitter, 0), topology.Jitter(delay, m.Retry.Jitter, 1)
-		if step := brokers.All.Capabilities(m, topology.RoleWork).DelayStep; step > 0 && m.Sequence == nil { // the broker waits in whole steps, and never shorter
-			where, least, most = "the queue", topology.RoundUp(least, step), topology.RoundUp(most, step)
-		}
-		return where, delay, least, most
-	}
-	least, most = delay, delay
-	for _, q := range m.HoldQueues {
-		if q.Tier == tier {
-			where = q.Name
-			least, most = min(least, time.Duration(q.Delay)), max(most, time.Duration(q.Delay))
-		}
-	}
-	for _, q := range m.HoldQueues {
-		if q.Tier == tier && q.Shard == 0 {
-			where = q.Name
-		}
-	}
-	return where, delay, least, most
-}
-
-func (a *app) printSchedule(m topology.Manifest, retries []retry, handling time.Duration) error {
+func (a *app) printSchedule(m topology.Manifest, retries []ops.Retry, handling time.Duration) error {
 	if a.json() {
 		return a.printJSON(map[string]any{"strategy": m.Retry.Strategy, "max_retries": m.Retry.MaxRetries, "jitter": m.Retry.Jitter, "retries": retries})
 	}
@@ -261,7 +190,7 @@ func (a *app) printSchedule(m topology.Manifest, retries []retry, handling time.
 	if retries[len(retries)-1].GivenUp {
 		happen = retries[:len(retries)-1]
 	}
-	var last retry
+	var last ops.Retry
 	if len(happen) > 0 {
 		last = happen[len(happen)-1]
 	}
