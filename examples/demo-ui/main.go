@@ -1,0 +1,67 @@
+// Command demo-ui shows "redeliver ui" with live traffic until Ctrl-C. It starts a private RabbitMQ on loopback with the
+// topics of a small shop, some of which are in trouble. Arguments are passed on to the command.
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/redeliver/terraform-provider-redeliver/examples/internal/demo"
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/command"
+)
+
+func main() { demo.Main(run) }
+
+func run(ctx context.Context) (err error) {
+	fmt.Println("starting a private RabbitMQ on loopback ...")
+	broker, err := brokertest.Start(ctx, brokertest.Options{Install: true, Progress: os.Stdout})
+	if err != nil {
+		return err
+	}
+	defer demo.CleanUp(&err, broker.Stop)
+	dir, err := os.MkdirTemp("", "redeliver-demo-")
+	if err != nil {
+		return err
+	}
+	defer demo.CleanUp(&err, func() error { return os.RemoveAll(dir) })
+	conn, err := amqp.Dial(broker.AMQPURL("/"))
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+
+	password := filepath.Join(dir, "password")
+	if err := os.WriteFile(password, []byte(broker.Password()), 0o600); err != nil {
+		return err
+	}
+	args := append([]string{
+		"ui", "--allow-writes", "--interval", "2s", "--management-url", broker.ManagementURL(), "--amqp-url", "amqp://" + broker.Address(),
+		"--username", broker.Username(), "--password-file", password,
+	}, os.Args[1:]...)
+	group, running := errgroup.WithContext(ctx)
+	for _, t := range shop {
+		file := filepath.Join(dir, t.name+".json")
+		if err := t.provision(conn, file); err != nil {
+			return err
+		}
+		args = append(args, file)
+		group.Go(func() error { return t.publish(running, conn) })
+		group.Go(func() error { return t.consume(running, broker.AMQPURL("/"), file) })
+	}
+	group.Go(func() error {
+		if code := command.Run(running, "demo", args, command.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}); code != command.ExitFine {
+			return fmt.Errorf("redeliver ui exited with code %d", code)
+		}
+		return nil
+	})
+	if err := group.Wait(); ctx.Err() == nil {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,131 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
+)
+
+// topic is a topic of the shop, with its traffic.
+type topic struct {
+	name string
+	// every is the pause between messages.
+	every time.Duration
+	// handle is nil if the topic has no consumer.
+	handle func(e event, msg *redeliver.Message) redeliver.Outcome
+	// drifted gives the last hold queue another TTL than its manifest has.
+	drifted bool
+}
+
+type event struct {
+	Order int `json:"order"`
+}
+
+var shop = []topic{
+	{name: "orders", every: 100 * time.Millisecond, handle: handleOrder, drifted: true},
+	{name: "invoices", every: time.Second},
+	{name: "payments", every: 200 * time.Millisecond, handle: failOnce},
+	{name: "shipping", every: 500 * time.Millisecond, handle: failOnce},
+	{name: "emails", every: 300 * time.Millisecond, handle: failOnce},
+}
+
+// handleOrder fails in several ways. A replayed order succeeds, as if the cause had been fixed.
+func handleOrder(e event, msg *redeliver.Message) redeliver.Outcome {
+	switch {
+	case msg.RetryCount == 0 && time.Since(msg.Timestamp) > 10*time.Second:
+	case e.Order%7 == 0:
+		return redeliver.Retry(fmt.Errorf("charging order %d: the payment service timed out after 5s", e.Order))
+	case e.Order%19 == 0:
+		return redeliver.Reject(fmt.Errorf("article %d does not exist", e.Order%977))
+	case e.Order%53 == 0:
+		return redeliver.Reject(errors.New("the shipping address has no country"))
+	case e.Order%101 == 0:
+		return redeliver.Park(errors.New("unknown schema version 3"))
+	}
+	return redeliver.Ack()
+}
+
+func failOnce(e event, msg *redeliver.Message) redeliver.Outcome {
+	if e.Order%5 == 0 && msg.RetryCount == 0 {
+		return redeliver.Retry(errors.New("connection reset"))
+	}
+	return redeliver.Ack()
+}
+
+// provision declares what Terraform would create, and writes the manifest to a file.
+func (t topic) provision(conn *amqp.Connection, file string) error {
+	m, err := rmqtopology.Spec{
+		Identity:        rmqtopology.Identity{Topic: t.name, VHost: "/"},
+		DeadLetterQueue: t.name + "-dlq", ParkedQueue: t.name + "-parked",
+		HoldDelays: []time.Duration{2 * time.Second, 5 * time.Second, 15 * time.Second},
+		Retry:      topology.RetryPolicy{Strategy: topology.Republish, MaxRetries: 4},
+	}.Manifest()
+	if err != nil {
+		return err
+	}
+	ch, err := conn.Channel()
+	if err != nil {
+		return err
+	}
+	defer ch.Close()
+	errs := []error{os.WriteFile(file, m.Encode(), 0o600)}
+	objects := rmqtopology.ObjectsOf(m)
+	for _, e := range objects.Exchanges {
+		errs = append(errs, ch.ExchangeDeclare(e.Name, e.Type, true, false, false, false, nil))
+	}
+	for _, q := range objects.Queues {
+		if t.drifted && q.Name == m.HoldQueues[2].Name {
+			q.Arguments["x-message-ttl"] = 12_000
+		}
+		_, err := ch.QueueDeclare(q.Name, true, false, false, false, amqp.Table(q.Arguments))
+		errs = append(errs, err)
+	}
+	for _, b := range objects.Bindings {
+		errs = append(errs, ch.QueueBind(b.Destination, b.RoutingKey, b.Source, false, amqp.Table(b.Arguments)))
+	}
+	return errors.Join(errs...)
+}
+
+func (t topic) publish(ctx context.Context, conn *amqp.Connection) error {
+	ch, err := conn.Channel()
+	for order := 41_000; err == nil; order++ {
+		select {
+		case <-ctx.Done():
+			return nil
+		case now := <-time.After(t.every):
+			err = ch.PublishWithContext(ctx, "", t.name, false, false, amqp.Publishing{
+				MessageId: fmt.Sprintf("%s-%d", t.name, order), ContentType: "application/json", Timestamp: now, DeliveryMode: amqp.Persistent,
+				Body: fmt.Appendf(nil, `{"order":%d,"customer":"c-%d","total":%d.90,"currency":"EUR"}`, order, order*31%900, order%180),
+			})
+		}
+	}
+	return err
+}
+
+func (t topic) consume(ctx context.Context, url, file string) error {
+	if t.handle == nil {
+		return nil
+	}
+	manifest, err := redeliver.LoadManifest(file)
+	if err != nil {
+		return err
+	}
+	consumer, err := rabbitmq.Open(ctx, rabbitmq.Config{
+		URL: url, Manifest: manifest, Consumer: redeliver.Config{Logger: slog.New(slog.DiscardHandler)},
+		Handler: redeliver.JSON(func(_ context.Context, e event, msg *redeliver.Message) redeliver.Outcome { return t.handle(e, msg) }),
+	})
+	if err != nil {
+		return err
+	}
+	return consumer.Run(ctx)
+}

@@ -1,0 +1,113 @@
+package command
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/web"
+)
+
+func (a *app) uiCommand() *cobra.Command {
+	cfg := web.Config{Interval: 5 * time.Second, Log: func(line string) { a.say("%s %s", time.Now().Format(time.TimeOnly), line) }}
+	var listen string
+	cmd := &cobra.Command{
+		Use: "ui [NAME | MANIFEST]...", Short: "Show topics and dead letters in a local web page",
+		Long: `Ui serves a web page until you press Ctrl-C, and prints its link. The page lists topics with their
+problems first, draws their queues with live depths, and groups dead letters by cause. Without
+arguments, it covers the vhost or region. Drift and the exact retry schedule need a manifest.
+
+` + namesHelp + `
+
+The page is read-only unless you pass --allow-writes. It reads messages only when you click, with
+the same guards as dlq inspect. It polls the broker only while a tab is open, once for all tabs.
+
+The link contains a token that changes with each start. Anyone who has the link and can reach the
+port can use the page. Broker credentials never reach the browser.`,
+		Example: `  redeliver ui --vhost shop
+  redeliver ui manifests/*.json --allow-writes
+  redeliver ui --sqs --region eu-west-1 --interval 30s`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if cfg.Interval < 100*time.Millisecond {
+				return usagef("--interval %s is too short: give 100ms or more", cfg.Interval)
+			}
+			listener, address, err := a.listen(listen, &cfg)
+			if err != nil {
+				return err
+			}
+			defer listener.Close()
+			cfg.Source = a.brokers
+			if cfg.Topics, err = a.uiTopics(cmd.Context(), args); err != nil {
+				return err
+			}
+			server := web.New(cmd.Context(), cfg)
+			defer server.Close()
+			if !a.json() {
+				a.say("Open this link in a browser. Press Ctrl-C to stop.")
+				a.printf("%s\n", server.URL(address))
+			} else if err := a.printJSON(map[string]string{"url": server.URL(address)}); err != nil {
+				return err
+			}
+			return server.Serve(listener)
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&listen, "listen", "127.0.0.1:0", "`address` to listen on; port 0 picks a free port")
+	f.BoolVar(&cfg.Remote, "allow-remote", false, "allow a --listen address that is not loopback; the page has no TLS")
+	f.BoolVar(&cfg.AllowWrites, "allow-writes", false, "enable replay and purge")
+	f.BoolVar(&cfg.AcceptLoss, "accept-loss", false, "scan and replay even if that may lose messages")
+	f.Var((*durationFlag)(&cfg.Interval), "interval", "pause between polls of the broker")
+	addOtherTopics(cmd, &cfg.OtherTopics)
+	return a.discovers(cmd)
+}
+
+// listen opens the port, sets the host name in cfg, and returns the address for the link.
+func (a *app) listen(address string, cfg *web.Config) (net.Listener, string, error) {
+	at, err := net.ResolveTCPAddr("tcp", address)
+	if err != nil {
+		return nil, "", usagef("--listen %q is not valid (%w): write HOST:PORT, such as 127.0.0.1:8080", address, err)
+	}
+	if !at.IP.IsLoopback() && !cfg.Remote {
+		return nil, "", usagef("--listen %q is not a loopback address, so the token and messages would cross the network "+
+			"unencrypted: use an SSH tunnel to 127.0.0.1, or pass --allow-remote", address)
+	}
+	listener, err := net.ListenTCP("tcp", at)
+	if err != nil {
+		return nil, "", fmt.Errorf("%w: pass another address to --listen", err)
+	}
+	cfg.Hostname, _, _ = net.SplitHostPort(address) // it was resolved above
+	bound := listener.Addr().(*net.TCPAddr).AddrPort()
+	if bound.Addr().IsUnspecified() {
+		return listener, fmt.Sprintf("127.0.0.1:%d", bound.Port()), nil
+	}
+	return listener, listener.Addr().String(), nil
+}
+
+// uiTopics returns the function that lists the page's topics. It connects once, so that a password prompt or an error
+// comes before the link.
+func (a *app) uiTopics(ctx context.Context, args []string) (func(context.Context) (ops.Discovered, error), error) {
+	if len(args) > 0 {
+		manifests, err := a.topics(ctx, args)
+		for i := 0; err == nil && i < len(manifests); i++ {
+			_, err = a.brokers.Open(ctx, manifests[i])
+		}
+		return func(context.Context) (ops.Discovered, error) { return ops.Discovered{Manifests: manifests}, nil }, err
+	}
+	place, err := a.place()
+	if err != nil {
+		return nil, err
+	}
+	discover := func(ctx context.Context) (ops.Discovered, error) {
+		found, err := a.brokers.Discover(ctx, place)
+		if err == nil {
+			found.Manifests, err = a.selected(found.Manifests)
+		}
+		return found, err
+	}
+	_, err = discover(ctx)
+	return discover, err
+}

@@ -1,0 +1,151 @@
+package web
+
+import (
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+)
+
+func ids(messages []ops.Message) (out string) {
+	for _, msg := range messages {
+		out += msg.ID
+	}
+	return out
+}
+
+func TestReadOnlyByDefault(t *testing.T) {
+	withPage(t, 1, Config{}, func(t *testing.T, p *page) {
+		p.add("rejected", "a")
+		p.refused(p.request(0, jobRequest{Action: actionReplay}), http.StatusForbidden)
+		p.refused(p.request(0, jobRequest{Action: actionPurge}), http.StatusForbidden)
+		p.refused(p.post(p.job(p.request(0, jobRequest{Action: actionSummary})), "confirm"), http.StatusConflict)
+		if ids(p.dead) != "a" {
+			t.Errorf("the queue has %q", ids(p.dead))
+		}
+	})
+}
+
+func TestInvalidRequestsScanNothing(t *testing.T) {
+	withPage(t, 1, Config{AllowWrites: true}, func(t *testing.T, p *page) {
+		p.overview()
+		topic := `{"topic":"` + topicID(p.manifests[0]) + `",`
+		for _, body := range []string{
+			"", "[]", strings.Repeat(" ", maxRequest) + topic + `"role":"dead_letter","action":"summary"}`,
+			topic + `"role":"work","action":"purge"}`, topic + `"role":"parked","action":"purge"}`, topic + `"role":"dead_letter","action":"move"}`,
+			topic + `"role":"dead_letter","action":"purge","group":["x"]}`, topic + `"role":"dead_letter","action":"purge","keys":[""]}`,
+		} {
+			p.refused(p.send(http.MethodPost, "/api/jobs", []byte(body)), http.StatusBadRequest)
+		}
+		if p.scans > 0 {
+			t.Errorf("%d scans", p.scans)
+		}
+	})
+}
+
+func TestActionTouchesOnlyWhatItsPreviewShowed(t *testing.T) {
+	for a, replayed := range map[action]string{actionReplay: "ac", actionPurge: ""} {
+		t.Run(string(a), func(t *testing.T) {
+			withPage(t, 1, Config{AllowWrites: true}, func(t *testing.T, p *page) {
+				p.add("rejected", "a", "b", "c")
+				p.add("expired", "x")
+				group := p.job(p.request(0, jobRequest{Action: actionSummary})).Groups[0]
+				preview := p.job(p.request(0, jobRequest{Action: a, Groups: []string{group.ID}}))
+				if preview.Count != 3 || ids(p.dead) != "abcx" {
+					t.Fatalf("the preview is %+v, and left %q", preview, ids(p.dead))
+				}
+				p.dead = append(p.dead[:1], p.dead[2:]...) // another client takes b
+				p.add("rejected", "d", "a")                // a new message and an exact duplicate arrive
+				job := p.job(p.post(preview, "confirm"))
+				if job.Count != 2 || job.Total != 3 || ids(p.dead) != "xda" || ids(p.replayed) != replayed || len(p.log) != 1 {
+					t.Errorf("%+v left %q, replayed %q and logged %q", job, ids(p.dead), ids(p.replayed), p.log)
+				}
+				p.refused(p.post(preview, "confirm"), http.StatusConflict)
+
+				expired := p.job(p.request(0, jobRequest{Action: a}))
+				time.Sleep(previewLife + time.Second)
+				p.refused(p.post(expired, "confirm"), http.StatusConflict)
+				p.refused(p.post(p.job(p.request(0, jobRequest{Action: a, Keys: []string{strings.Repeat("0", 32)}})), "confirm"), http.StatusConflict)
+			})
+		})
+	}
+}
+
+func TestOneJobPerQueueAndCancel(t *testing.T) {
+	withPage(t, 2, Config{AllowWrites: true}, func(t *testing.T, p *page) {
+		p.add("rejected", "a", "b", "c")
+		preview, other := p.job(p.request(0, jobRequest{Action: actionReplay})), p.job(p.request(0, jobRequest{Action: actionPurge}))
+		p.stallAfter = 2
+		job := p.job(p.post(preview, "confirm"))
+		p.refused(p.request(1, jobRequest{Action: actionSummary}), http.StatusConflict) // through the other topic of the queue
+		p.refused(p.post(other, "confirm"), http.StatusConflict)
+		if shown := p.topic(0).Topic.Jobs["dead_letter"]; shown.ID != job.ID || shown.State != stateRunning {
+			t.Errorf("a reloaded page sees %+v", shown)
+		}
+		if job = p.job(p.post(job, "cancel")); job.State != stateCancelled || job.Count != 2 || ids(p.dead) != "c" {
+			t.Errorf("%+v left %q", job, ids(p.dead))
+		}
+
+		p.add("rejected", "d", "e")
+		cancelled := p.job(p.post(p.job(p.request(0, jobRequest{Action: actionPurge})), "cancel"))
+		p.refused(p.post(cancelled, "confirm"), http.StatusConflict)
+	})
+}
+
+func TestOnlyACompleteExportIsDelivered(t *testing.T) {
+	withPage(t, 1, Config{}, func(t *testing.T, p *page) {
+		p.add("rejected", "a", "b", "c")
+		export := func(meanwhile func()) jobView {
+			p.stallAfter, p.broken = 0, nil
+			preview := p.job(p.request(0, jobRequest{Action: actionExport}))
+			meanwhile()
+			return p.job(p.post(p.job(p.post(preview, "confirm")), "cancel"))
+		}
+		file := func(job jobView) string { return "/api/jobs/" + job.ID + "/file" }
+		job := export(func() {})
+		if w := p.send(http.MethodGet, file(job), nil); strings.Count(w.Body.String(), "\n") != 3 || w.Header().Get("Content-Length") == "" {
+			t.Errorf("%v %s", w.Header(), w.Body)
+		}
+		for name, meanwhile := range map[string]func(){
+			"cancelled": func() { p.stallAfter = 1 },
+			"failed":    func() { p.stallAfter, p.broken = 1, errors.New("connection lost") },
+			"short":     func() { p.dead = p.dead[1:] },
+		} {
+			job := export(meanwhile)
+			if p.refused(p.send(http.MethodGet, file(job), nil), http.StatusConflict); job.State == stateDone {
+				t.Errorf("%s: %+v", name, job)
+			}
+		}
+		export(func() {})
+		path := p.server.jobs.all[len(p.server.jobs.all)-1].view.file
+		p.server.Close()
+		if _, err := os.Stat(path); path == "" || err == nil {
+			t.Errorf("file %q is still there", path)
+		}
+	})
+}
+
+func TestBodiesAreText(t *testing.T) {
+	t.Parallel()
+	var zipped bytes.Buffer
+	w := gzip.NewWriter(&zipped)
+	_, _ = w.Write([]byte("hello"))
+	_ = w.Close()
+	deep := strings.Repeat("[", 5000) + strings.Repeat("]", 5000)
+	for body, want := range map[string]string{
+		`{"n":9007199254740993}`: "{\n  \"n\": 9007199254740993\n}", zipped.String(): "hello", deep: deep,
+		"x" + strings.Repeat("é", maxBody): "x" + strings.Repeat("é", maxBody/2-1),
+	} {
+		var msg ops.Message
+		msg.Body = []byte(body)
+		if v := newMessageView(&msg); *v.BodyText != want || v.BodyTruncated != (len(body) > maxBody) {
+			t.Errorf("%.40q is shown as %.40q", body, *v.BodyText)
+		}
+	}
+}

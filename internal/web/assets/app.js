@@ -1,0 +1,113 @@
+// The frame of the page: routes, polling, keys, and the states in which there is nothing to show.
+
+import { get, takeToken } from './api.js';
+import { dialog } from './action.js';
+import { h, patch, plain } from './dom.js';
+import { overview } from './overview.js';
+import { clock, empty, loading, name, notice, number, roles, sentence } from './parts.js';
+import { queue } from './queue.js';
+import { topic } from './topic.js';
+
+let route = {};
+let data = null; // the last answer for this route
+let failure = null; // why the last request failed
+let timer;
+let polls = 0;
+
+async function poll() {
+  clearTimeout(timer);
+  const mine = ++polls;
+  takeToken(); // another tab may have stored a newer one
+  const [answer, error] = await get(route.id ? 'topics/' + route.id : 'overview').then((a) => [a, null], (e) => [null, e]);
+  if (mine !== polls) return;
+  failure = error;
+  data = answer ?? (error.status ? null : data);
+  const checks = data?.topic ? [data.topic.audit, ...(data.topic.discovered ? [] : [data.topic.drift])] : [];
+  const waiting = answer && [answer, ...checks].some((reading) => !reading.at && !reading.error);
+  timer = setTimeout(poll, waiting ? 300 : 2000);
+  draw();
+}
+
+function navigate() {
+  takeToken();
+  const [, id, role] = location.hash.match(/^#\/topics\/(\w+)(?:\/(dead_letter|parked))?$/) ?? [];
+  if (id !== route.id) data = failure = null;
+  route = { id, role };
+  draw();
+  document.querySelector('main').focus({ preventScroll: true });
+  scrollTo(0, 0);
+  poll();
+}
+
+const isStale = () => Boolean(failure || data?.error || data?.age_seconds > 3 * data?.interval_seconds + 10);
+
+function content() {
+  if (failure?.status === 401) {
+    return empty('Open the link from your terminal', h('p', 'Each start of ', h('code', 'redeliver ui'), ' prints a link with a new token.'));
+  }
+  if (failure?.status === 404) return empty('No such topic', h('p', sentence(failure.message), '.'), h('a', { href: '#/' }, 'All topics'));
+  const error = failure?.message ?? data?.error;
+  const banner = error && notice('bad', failure ? 'Disconnected' : 'Cannot read from the broker', h('p', failure ? error : sentence(error)),
+    h('p.muted', data?.at && `The numbers below are from ${clock(data.at)}. `, 'This page keeps trying.'));
+  if (!data?.at) return banner || loading('Reading from the broker…');
+  const view = route.id ? [heading(data.topic), route.role ? queue(data.topic, route.role, data.writable) : topic(data.topic)] : overview(data);
+  return [banner, h('div.view', { 'data-key': location.hash, class: isStale() && 'stale' }, view)];
+}
+
+function heading(t) {
+  const tab = (role, ...label) => h('a', { href: `#/topics/${t.id}${role ? '/' + role : ''}`, 'aria-current': route.role === role && 'page' }, label);
+  return [
+    h('div.title', h('h1', name(t.topic)), h('span.muted', t.location)),
+    h('nav.tabs', { 'aria-label': 'Topic' }, tab(undefined, 'Status'),
+      t.queues.filter((q) => q.role === 'dead_letter' || q.role === 'parked')
+        .map((q) => tab(q.role, roles[q.role], h('span.badge', { class: q.messages > 0 && 'bad' }, number(q.messages))))),
+  ];
+}
+
+function draw() {
+  const focused = document.activeElement;
+  patch(document.body, h('body',
+    h('header.bar',
+      h('a.brand', { href: '#/' }, h('img', { src: 'icon.svg', alt: '' }), 'redeliver'),
+      route.id && h('a', { href: '#/' }, 'All topics'),
+      h('span.grow'),
+      data?.accept_loss && h('span.badge.bad', 'Scans may lose messages'),
+      data && h('span.badge', { class: data.writable && 'warn' }, data.writable ? 'Writes allowed' : 'Read-only'),
+      data?.at && h('span.dot', { class: isStale() ? 'warn' : 'good' }, isStale() ? 'Last update ' : 'Updated ', clock(data.at))),
+    h('main', { tabindex: -1 }, content()),
+    h('footer', h('kbd', '/'), ' search ', h('kbd', 'j'), h('kbd', 'k'), ' next, previous ', h('kbd', 'Enter'), ' open ', h('kbd', 'Esc'), ' back'),
+    dialog()));
+  if (focused !== document.activeElement && focused.isConnected) focused.focus({ preventScroll: true });
+  const modal = document.querySelector('dialog');
+  if (modal && !modal.open) modal.showModal();
+  if (modal && !modal.contains(document.activeElement)) modal.querySelector('button').focus();
+  const problems = data?.topics?.filter((t) => t.problems.length > 0).length;
+  document.title = plain((problems ? `(${problems}) ` : '') + (data?.topic ? data.topic.topic + ' · ' : '') + 'redeliver');
+}
+
+function onKey(event) {
+  if (event.ctrlKey || event.metaKey || event.altKey || document.querySelector('dialog')) return;
+  const typing = event.target.type === 'search';
+  const rows = [...document.querySelectorAll('[data-row]')];
+  const at = rows.indexOf(event.target.closest('tr')?.querySelector('[data-row]'));
+  const arrows = at >= 0 || typing ? { ArrowDown: 1, ArrowUp: -1 } : {};
+  const step = { ...arrows, ...(typing ? {} : { j: 1, k: -1 }) }[event.key];
+  if (step) {
+    rows[Math.max(0, at + step)]?.focus();
+  } else if (event.key === 'Enter' && typing) {
+    rows[0]?.click();
+  } else if (event.key === '/' && !typing) {
+    document.querySelector('[type=search]')?.select();
+  } else if (event.key === 'Escape' && route.id) {
+    location.hash = route.role ? '#/topics/' + route.id : '#/';
+  } else {
+    return;
+  }
+  event.preventDefault();
+}
+
+addEventListener('hashchange', navigate);
+addEventListener('redraw', draw);
+addEventListener('keydown', onKey);
+document.addEventListener('visibilitychange', poll);
+navigate();

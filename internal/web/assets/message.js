@@ -1,0 +1,24 @@
+// One message: its body, properties and headers.
+
+import { h } from './dom.js';
+import { count } from './parts.js';
+
+const properties = {
+  id: 'Message ID', error: 'Error', reason: 'Reason', cause: 'Cause', set_aside_at: 'Failed at', first_seen: 'First seen', timestamp: 'Timestamp',
+  original_queue: 'Source queue', original_exchange: 'Exchange', original_routing_key: 'Routing key', group: 'Message group', type: 'Type',
+  content_type: 'Content type', content_encoding: 'Content encoding', correlation_id: 'Correlation ID', app_id: 'Application',
+};
+
+const pairs = (entries) => h('dl', entries.map(([key, value]) => [h('dt', h('bdi', key)), h('dd', h('pre', value))]));
+
+export function message(m) {
+  const headers = Object.entries(m.headers);
+  const about = [count(m.size, 'byte'), m.encoding && `decoded from ${m.encoding}`, m.body_base64 && 'shown as Base64', m.body_truncated && 'cut short: export the message to see all of it'];
+  return h('article.message', { tabindex: 0, 'aria-label': 'Message' },
+    h('h3', 'Body ', h('span.muted', about.filter(Boolean).join(', '))),
+    h('pre.body', m.body_text ?? m.body_base64),
+    h('h3', 'Properties'),
+    pairs(Object.entries(properties).filter(([key]) => m[key]).map(([key, title]) => [title, m[key]])),
+    h('h3', 'Headers'),
+    headers.length > 0 ? pairs(headers) : h('p.muted', 'None'));
+}

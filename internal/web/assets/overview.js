@@ -1,0 +1,68 @@
+// The list of all topics, problems first.
+
+import { h, redraw } from './dom.js';
+import { count, duration, empty, name, notes, number, signed, splitProblem, table } from './parts.js';
+
+const pageSize = 100;
+let search = '';
+let start = 0;
+
+export function overview({ topics, discovered, notes: remarks }) {
+  if (topics.length === 0) {
+    return [empty('No topics found', h('p', 'Check the vhost or region that you passed to ', h('code', 'redeliver ui'), ', or pass manifests.')), notes(remarks)];
+  }
+  const words = search.toLowerCase().split(/\s+/);
+  const matches = topics.filter((t) => {
+    const text = [t.name, t.location, ...t.queues].join(' ').toLowerCase();
+    return words.every((word) => text.includes(word));
+  });
+  const problems = topics.filter((t) => t.problems.length > 0).length;
+  const unknown = topics.filter((t) => t.unseen.length > 0).length;
+  const places = new Set(topics.map((t) => t.location));
+  const oninput = (event) => {
+    [search, start] = [event.target.value, 0];
+    redraw();
+  };
+  if (start >= matches.length) start = 0;
+  const shown = matches.slice(start, start + pageSize);
+  const turn = (text, to) => h('button', {
+    disabled: to < 0 || to >= matches.length,
+    onclick: () => {
+      start = to;
+      redraw();
+      document.querySelector('[data-row]').focus();
+    },
+  }, text);
+  return [
+    h('div.title',
+      h('h1', problems ? `${count(problems, 'topic')} ${problems === 1 ? 'needs' : 'need'} attention` : 'No problems found'),
+      h('span.muted', count(topics.length, 'topic'), places.size === 1 && [' ', ...places], unknown > 0 && `, ${number(unknown)} not fully checked`),
+      h('span.grow'),
+      h('input', { type: 'search', value: search, oninput, placeholder: 'Search topics and queues', 'aria-label': 'Search topics and queues', spellcheck: 'false' })),
+    h('section.panel',
+      matches.length === 0
+        ? empty('No matches', h('p', 'No topic or queue has “', search, '” in its name.'))
+        : table('topics', ['Topic', 'Status', '>Work', '>Consumers', '>Acks/s', '>On hold', '>Dead letters', '>Parked'],
+          shown.map((t) => row(t, places.size > 1))),
+      matches.length > pageSize && h('p.actions', turn('Previous', start - pageSize), turn('Next', start + pageSize),
+        h('span.muted', `${number(start + 1)} to ${number(start + shown.length)} of ${number(matches.length)}`))),
+    notes([...(discovered ? ['Topics were discovered on the broker. Drift and the exact retry schedule need a manifest.'] : []), ...remarks]),
+  ];
+}
+
+function row(t, showPlace) {
+  const [first, ...others] = [...t.problems, ...t.unseen];
+  const tone = t.problems.length > 0 ? 'bad' : first ? 'warn' : 'good';
+  const cell = (n) => h('td.num', { class: !n && 'muted' }, number(n));
+  const failed = (role) => {
+    const change = t.first[role] != null && t.last[role] - t.first[role];
+    return !t.last[role] ? cell(t.last[role]) : h('td.num',
+      change ? h('small.muted.change', `${signed(change)} in ${duration((new Date(t.last.at) - new Date(t.first.at)) / 1000)}`) : null,
+      h('a.bad', { href: `#/topics/${t.id}/${role}` }, number(t.last[role])));
+  };
+  return h('tr', { 'data-key': t.id },
+    h('td', h('a', { href: '#/topics/' + t.id, 'data-row': true }, name(t.name)), showPlace && h('small.muted.block', t.location)),
+    h('td', h(`span.dot.${tone}`, { class: !first && 'muted' }, !first ? 'OK' : t.problems.length > 0 ? splitProblem(first)[0] : 'Some numbers are not available',
+      t.problems.length > 1 && h('span.badge', { title: others.map((text) => splitProblem(text)[0]).join('. ') }, `+${t.problems.length - 1}`))),
+    cell(t.last.work), cell(t.consumers), cell(t.acked_per_second), cell(t.last.hold), failed('dead_letter'), failed('parked'));
+}

@@ -1,0 +1,42 @@
+// Formats and small elements that several views use.
+
+import { h } from './dom.js';
+
+export const roles = {
+  work: 'Work queue',
+  hold: 'Hold queues',
+  dead_letter: 'Dead letters',
+  parked: 'Parked',
+};
+
+const numbers = new Intl.NumberFormat('en-US', { maximumFractionDigits: 1 });
+export const number = (n) => (n == null ? '–' : numbers.format(n < 10 ? n : Math.round(n)));
+export const count = (n, noun = 'message') => `${number(n)} ${noun}${n === 1 ? '' : 's'}`;
+export const signed = (n) => (n > 0 ? '+' : '−') + number(Math.abs(n));
+export const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+export const clock = (time) => new Date(time).toLocaleTimeString('en-GB');
+
+export function duration(seconds) {
+  const [size, unit] = [[86400, 'd'], [3600, 'h'], [60, 'm']].find(([n]) => seconds >= n) ?? [1, 's'];
+  return Math.floor(Math.max(0, seconds) / size) + unit;
+}
+
+export const ago = (time) => (time ? h('time', { title: time }, duration((Date.now() - new Date(time)) / 1000), ' ago') : '–');
+
+// splitProblem splits "problem: fix" at the first colon outside quotes.
+export function splitProblem(text) {
+  const [, problem, fix] = text.match(/^((?:"(?:\\.|[^"\\])*"|[^"])*?): (.*)$/s) ?? [null, text, ''];
+  return [sentence(problem), sentence(fix)];
+}
+
+export const name = (text) => h('bdi.name', text);
+export const notes = (list) => list?.length > 0 && h('ul.notes', list.map((text) => h('li', sentence(text))));
+export const notice = (tone, title, ...rest) => h(`div.notice.${tone}`, { role: tone === 'bad' ? 'alert' : 'status' }, h('strong', title), rest);
+export const empty = (title, ...rest) => h('div.empty', h('h2', title), rest);
+export const loading = (text) => h('p.loading', { role: 'status' }, text);
+export const panel = (title, aside, ...content) => h('section.panel', h('header', h('h2', title), h('span.muted', aside)), content);
+
+// In a table's headings, a leading ">" aligns the column to the right.
+export const table = (kind, headings, rows) => h('div.scroll', h(`table.${kind}`,
+  h('thead', h('tr', headings.map((text) => h(text[0] === '>' ? 'th.num' : 'th', { scope: 'col' }, text.replace(/^>/, ''))))),
+  h('tbody', rows)));

@@ -1,0 +1,67 @@
+// One topic: its problems, ladder, history, retry schedule, drift and audit findings.
+
+import { h } from './dom.js';
+import { history } from './history.js';
+import { ladder } from './ladder.js';
+import { clock, count, loading, name, notes, notice, panel, sentence, splitProblem, table } from './parts.js';
+
+export function topic(t) {
+  return [
+    t.needs_a_human.length > 0 && h('ul.problems', t.needs_a_human.map((text) => problem(t, text))),
+    panel('Queues', sentence(t.policy ?? ''), ladder(t), notes([...t.unseen.map((text) => 'Not available: ' + text), ...t.notes])),
+    history(t.history),
+    h('div.columns', schedule(t), h('div', drift(t), audit(t))),
+  ];
+}
+
+function problem(t, text) {
+  const [what, fix] = splitProblem(text);
+  const role = { dlq: 'dead_letter', parked: 'parked' }[fix.match(/^Run redeliver (dlq|parked) /)?.[1]];
+  return h('li', h('strong.dot.bad', what), ' ', role ? h('a', { href: `#/topics/${t.id}/${role}` }, 'Open the queue') : h('span.muted', fix));
+}
+
+const needsManifest = (what) => h('p.muted', what, ' needs a manifest: run ', h('code', 'redeliver ui MANIFEST'), '.');
+
+function schedule(t) {
+  if (t.discovered) return panel('Retry schedule', '', needsManifest('The exact schedule'));
+  if (!t.schedule) return panel('Retry schedule', '', h('p.muted', 'No retries: the first failure is final.'));
+  // Jitter leaves fractions that are of no use to a reader.
+  const short = (d) => d.replace(/(\d[smhd])[\d.]+(ms|us|µs|ns).*/, '$1');
+  return panel('Retry schedule', 'For a message that always fails', table('schedule', ['>Retry', 'Waits in', '>Delay', '>Runs after', '>At the latest'],
+    t.schedule.map((r) => h('tr',
+      h('td.num', r.retry),
+      h('td', t.queues.some((q) => q.name === r.waits_in) ? name(r.waits_in) : r.waits_in,
+        r.may_be_given_up && h('span.badge.warn', r.given_up ? 'never: too old by then' : 'may be too old by then')),
+      h('td.num', r.delay), h('td.num', r.at), h('td.num.muted', short(r.latest))))));
+}
+
+// check draws a reading that the server loads in the background.
+function check(title, { value, at, error }, draw) {
+  return panel(title, at && 'Checked at ' + clock(at),
+    error && notice('warn', 'The check failed', h('p', sentence(error))),
+    value ? draw(value) : !error && loading('Checking…'));
+}
+
+function drift(t) {
+  if (t.discovered) return panel('Drift', '', needsManifest('Checking for drift'));
+  return check('Drift', t.drift, (report) => [
+    report.in_order && h('p', h('span.dot.good', `The broker matches the manifest: ${count(report.objects.length, 'object')} checked`)),
+    h('ul.findings', report.objects.filter((o) => o.status !== 'present').map((o) => h('li',
+      h('div', h('span.badge', { class: o.status === 'unknown' ? 'warn' : 'bad' }, o.status), ` ${o.kind} `, name(o.name)),
+      o.differences.map((d) => [
+        h('p', h('code', d.key), ' is ', h('code', d.live || 'not set'), ', expected ', h('code', d.want || 'not set')),
+        h('p.muted', sentence(d.explanation))]),
+      o.overridden_by.map((effect) => h('p.muted', sentence(effect.explanation)))))),
+    notes([...(report.warnings ?? []), ...report.unseen, ...report.notes]),
+  ]);
+}
+
+function audit(t) {
+  return check('Audit', t.audit, ({ findings, unchecked, notes: remarks }) => [
+    findings.length === 0 && h('p', h('span.dot', { class: unchecked.length > 0 ? 'warn' : 'good' }, 'No findings for this topic’s queues')),
+    h('ul.findings', findings.map((f) => h('li',
+      h('div', h('span.badge', { class: f.severity === 'error' ? 'bad' : 'warn' }, f.severity), ' ', name(f.object), ' ', h('span.muted', f.rule)),
+      h('p', f.consequence), h('p.muted', f.fix)))),
+    notes([...unchecked, ...remarks]),
+  ]);
+}

@@ -1,0 +1,18 @@
+// Package web is the page of "redeliver ui": a JSON API over package ops, and the embedded files that draw it.
+//
+//	server.go    the configuration, the routes and the lifetime
+//	guard.go     the token, the Host and Origin checks, and the response headers
+//	cache.go     a value that all tabs share, reloaded only while one asks for it
+//	poll.go      the topics, their statuses and their history
+//	overview.go  the list of topics
+//	topic.go     one topic, with its drift and audit findings
+//	job.go       background work on a queue: progress, cancel, and one job per queue
+//	scan.go      the jobs that only read: groups and messages
+//	action.go    replay, export and purge, each after its preview
+//	redact.go    credentials in error messages
+//	assets/      plain ES modules and CSS; start with app.js
+//
+// A GET request never reads a message. Only a job does, and only a POST request starts one.
+//
+// The package imports no broker client and never asks which broker it is on.
+package web

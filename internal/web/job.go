@@ -1,0 +1,217 @@
+package web
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
+)
+
+// keptJobs is how many jobs are remembered.
+const keptJobs = 32
+
+var errCancelled = errors.New("cancelled")
+
+// action is what a job does.
+type action string
+
+const (
+	actionSummary  action = "summary"
+	actionMessages action = "messages"
+	actionReplay   action = "replay"
+	actionExport   action = "export"
+	actionPurge    action = "purge"
+)
+
+func (a action) writes() bool { return a == actionReplay || a == actionPurge }
+
+// jobState is how far a job is.
+type jobState string
+
+const (
+	stateRunning   jobState = "running"
+	stateDone      jobState = "done"
+	stateCancelled jobState = "cancelled"
+	stateFailed    jobState = "failed"
+)
+
+// queueID identifies a queue, which several topics may share.
+type queueID struct {
+	place ops.Place
+	name  string
+}
+
+// target is a topic's dead-letter or parked queue.
+type target struct {
+	queueID
+	manifest topology.Manifest
+	role     topology.Role
+}
+
+type jobView struct {
+	ID      string    `json:"id"`
+	Action  action    `json:"action"`
+	Preview bool      `json:"preview"`
+	State   jobState  `json:"state"`
+	Error   string    `json:"error,omitempty"`
+	Ended   time.Time `json:"ended,omitzero"`
+	// Done of Total is the progress: messages scanned, or for a confirmed action, previewed messages handled.
+	Done  int `json:"done"`
+	Total int `json:"total"`
+	result
+
+	confirmed bool // a replay, export or purge, and not its preview
+}
+
+// result is what a job found or did, even if it was cancelled or failed.
+type result struct {
+	// Found is how many messages the queue had, and Scanned how many were read.
+	Found   int `json:"found"`
+	Scanned int `json:"scanned"`
+	// Count is how many messages a preview selected, or how many were replayed, exported or purged.
+	Count       int           `json:"count"`
+	Failed      int           `json:"failed"`
+	Unconfirmed int           `json:"unconfirmed"`
+	Notes       []string      `json:"notes"`
+	Groups      []ops.Group   `json:"groups,omitempty"`
+	Messages    []messageView `json:"messages,omitempty"`
+
+	selected keySet // of a preview, until it is confirmed
+	file     string // of a complete export, until it is downloaded
+}
+
+// work is the body of a job.
+type work func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error)
+
+type job struct {
+	target
+	cancel context.CancelCauseFunc
+	view   jobView // guarded by jobs.mu
+}
+
+type jobs struct {
+	mu      sync.Mutex
+	all     []*job // oldest first
+	running sync.WaitGroup
+}
+
+// start runs a job unless its queue has one: a scan hides the messages that it has read from any other job. The caller
+// holds s.jobs.mu.
+func (s *Server) start(t target, view jobView, run work) (jobView, *refusal) {
+	js := &s.jobs
+	if s.ctx.Err() != nil {
+		return view, &refusal{http.StatusServiceUnavailable, "redeliver ui is stopping: start it again"}
+	}
+	if slices.ContainsFunc(js.all, func(j *job) bool { return j.queueID == t.queueID && j.view.State == stateRunning }) {
+		return view, &refusal{http.StatusConflict, fmt.Sprintf("queue %q already has a running job: wait for it or cancel it", t.name)}
+	}
+	if i := slices.IndexFunc(js.all, func(j *job) bool { return j.view.State != stateRunning }); i >= 0 && len(js.all) >= keptJobs {
+		js.all[i].removeFile()
+		js.all = slices.Delete(js.all, i, i+1)
+	}
+	ctx, cancel := context.WithCancelCause(s.ctx)
+	view.ID, view.State = rand.Text(), stateRunning
+	j := &job{t, cancel, view}
+	js.all = append(js.all, j)
+	js.running.Go(func() {
+		defer cancel(nil)
+		var r result
+		topic, err := s.cfg.Source.Open(ctx, t.manifest)
+		if err == nil {
+			r, err = run(ctx, topic, func(now transfer.Report) {
+				js.mu.Lock()
+				defer js.mu.Unlock()
+				if view.confirmed {
+					j.view.Done = now.Moved
+				} else {
+					j.view.Done, j.view.Total = scanned(now), now.Found
+				}
+			})
+		}
+		s.finish(j, r, err, ctx.Err() != nil)
+	})
+	return view, nil
+}
+
+func (s *Server) finish(j *job, r result, err error, cancelled bool) {
+	s.jobs.mu.Lock()
+	r.Notes = redactAll(r.Notes)
+	j.view.result, j.view.Error, j.view.Ended = r, errorText(err), time.Now()
+	switch {
+	case err == nil:
+		j.view.State = stateDone
+	case cancelled:
+		j.view.State = stateCancelled
+	default:
+		j.view.State = stateFailed
+	}
+	v := j.view
+	s.jobs.mu.Unlock()
+	if v.confirmed {
+		s.cfg.Log(fmt.Sprintf("%s of queue %q %s: %s of %s, %d failed, %d unconfirmed",
+			v.Action, j.name, v.State, ops.Count(v.Count), ops.MessageCount(v.Total), v.Failed, v.Unconfirmed))
+	}
+}
+
+// withJob calls use with the job that a request names, holding s.jobs.mu.
+func (s *Server) withJob(r *http.Request, use func(*job) (jobView, *refusal)) (jobView, *refusal) {
+	s.jobs.mu.Lock()
+	defer s.jobs.mu.Unlock()
+	i := slices.IndexFunc(s.jobs.all, func(j *job) bool { return j.view.ID == r.PathValue("id") })
+	if i < 0 {
+		return jobView{}, &refusal{http.StatusNotFound, "this job is no longer known: start it again"}
+	}
+	return use(s.jobs.all[i])
+}
+
+func (s *Server) showJob(r *http.Request) (jobView, *refusal) {
+	return s.withJob(r, func(j *job) (jobView, *refusal) { return j.view, nil })
+}
+
+func (s *Server) cancelJob(r *http.Request) (jobView, *refusal) {
+	return s.withJob(r, func(j *job) (jobView, *refusal) {
+		j.cancel(errCancelled)
+		return j.view, nil
+	})
+}
+
+// latest returns a queue's running job, or else its last replay or purge.
+func (js *jobs) latest(queue queueID) (jobView, bool) {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	for _, j := range slices.Backward(js.all) {
+		if v := j.view; j.queueID == queue && (v.State == stateRunning || v.confirmed && v.Action.writes()) {
+			return v, true
+		}
+	}
+	return jobView{}, false
+}
+
+// close waits for all jobs, after the server's context has ended.
+func (js *jobs) close() {
+	js.mu.Lock() // a job that is just starting gets counted
+	all := slices.Clone(js.all)
+	js.mu.Unlock()
+	js.running.Wait()
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	for _, j := range all {
+		j.removeFile()
+	}
+}
+
+func (j *job) removeFile() {
+	if j.view.file != "" {
+		_ = os.Remove(j.view.file) // the system clears its temporary directory eventually
+		j.view.file = ""
+	}
+}

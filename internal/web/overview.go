@@ -1,0 +1,67 @@
+package web
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// pollView is the state of the poller. At is zero until a poll has succeeded.
+type pollView struct {
+	At         time.Time `json:"at,omitzero"`
+	Error      string    `json:"error,omitempty"`
+	Age        float64   `json:"age_seconds"`
+	Interval   float64   `json:"interval_seconds"`
+	Writable   bool      `json:"writable"`
+	AcceptLoss bool      `json:"accept_loss"`
+}
+
+func (s *Server) pollView(r reading[snapshot]) pollView {
+	return pollView{r.At, r.Error, time.Since(r.At).Seconds(), s.cfg.Interval.Seconds(), s.cfg.AllowWrites, s.cfg.AcceptLoss}
+}
+
+type overviewView struct {
+	pollView
+	Discovered bool       `json:"discovered"`
+	Notes      []string   `json:"notes"`
+	Topics     []topicRow `json:"topics"`
+}
+
+type topicRow struct {
+	ID        string   `json:"id"`
+	Name      string   `json:"name"`
+	Location  string   `json:"location"`
+	Queues    []string `json:"queues"`
+	Problems  []string `json:"problems"`
+	Unseen    []string `json:"unseen"`
+	Consumers *int     `json:"consumers"`
+	Acked     *float64 `json:"acked_per_second"`
+	// First and Last are the ends of the history.
+	First sample `json:"first"`
+	Last  sample `json:"last"`
+}
+
+func (s *Server) overview(*http.Request) (overviewView, *refusal) {
+	polled := s.poll()
+	v := overviewView{pollView: s.pollView(polled), Topics: []topicRow{}}
+	if polled.Value == nil {
+		return v, nil
+	}
+	v.Notes = polled.Value.notes
+	for _, t := range polled.Value.topics {
+		row := topicRow{
+			ID: t.id, Name: t.manifest.Topic, Location: t.status.Location, Problems: t.status.Needs, Unseen: t.status.Unseen,
+			Consumers: total(t.status, topology.RoleWork, func(q ops.Queue) *int { return q.Consumers }),
+			Acked:     total(t.status, topology.RoleWork, func(q ops.Queue) *float64 { return q.Acked }),
+			First:     t.history[0], Last: t.history[len(t.history)-1],
+		}
+		for _, q := range t.status.Queues {
+			row.Queues = append(row.Queues, q.Name)
+		}
+		v.Discovered = v.Discovered || t.manifest.Discovery != nil
+		v.Topics = append(v.Topics, row)
+	}
+	return v, nil
+}

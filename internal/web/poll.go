@@ -1,0 +1,129 @@
+package web
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+const (
+	// slowInterval is how long discovered topics, drift and audit findings are reused.
+	slowInterval = time.Minute
+	// historyLength is how long samples are kept.
+	historyLength = 15 * time.Minute
+)
+
+// poller reads the statuses of all topics. Its cache runs one poll at a time.
+type poller struct {
+	cache[snapshot]
+	cfg          Config
+	discovered   ops.Discovered
+	discoveredAt time.Time
+}
+
+// snapshot is the result of one poll. It is never modified.
+type snapshot struct {
+	topics []*topicState // most urgent first
+	byID   map[string]*topicState
+	notes  []string
+}
+
+type topicState struct {
+	id       string
+	manifest topology.Manifest
+	status   ops.Status
+	history  []sample // oldest first, never empty
+}
+
+// sample is a topic's message counts by role. A count is nil if the topic has no such queue, or if it is unknown.
+type sample struct {
+	At     time.Time `json:"at"`
+	Work   *int64    `json:"work"`
+	Hold   *int64    `json:"hold"`
+	Dead   *int64    `json:"dead_letter"`
+	Parked *int64    `json:"parked"`
+}
+
+func (s *Server) poll() reading[snapshot] { return s.poller.get(s, s.cfg.Interval, s.poller.load) }
+
+// find returns a topic of a snapshot, which may be nil.
+func (s *snapshot) find(id string) (*topicState, *refusal) {
+	if s == nil || s.byID[id] == nil {
+		return nil, &refusal{http.StatusNotFound, "this topic is not on the broker or in the manifests: choose one from the overview"}
+	}
+	return s.byID[id], nil
+}
+
+func (p *poller) load(ctx context.Context) (snapshot, error) {
+	if time.Since(p.discoveredAt) >= slowInterval {
+		found, err := p.cfg.Topics(ctx)
+		if err != nil {
+			return snapshot{}, err
+		}
+		p.discovered, p.discoveredAt = found, time.Now()
+	}
+	manifests := p.discovered.Manifests
+	statuses, err := p.cfg.Source.Statuses(ctx, manifests)
+	if err != nil {
+		return snapshot{}, err
+	}
+	previous, now := p.current().Value, time.Now()
+	next := snapshot{byID: map[string]*topicState{}, notes: redactAll(p.discovered.Notes)}
+	for i, m := range manifests {
+		t := &topicState{id: topicID(m), manifest: m, status: redactStatus(statuses[i])}
+		if next.byID[t.id] != nil {
+			continue
+		}
+		if old, missing := previous.find(t.id); missing == nil {
+			t.history = old.history
+		}
+		for len(t.history) > 0 && now.Sub(t.history[0].At) > historyLength {
+			t.history = t.history[1:]
+		}
+		// Earlier snapshots share the array, but do not read past their own length.
+		t.history = append(t.history, sample{
+			now, depth(t.status, topology.RoleWork), depth(t.status, topology.RoleHold),
+			depth(t.status, topology.RoleDeadLetter), depth(t.status, topology.RoleParked),
+		})
+		next.topics, next.byID[t.id] = append(next.topics, t), t
+	}
+	slices.SortStableFunc(next.topics, func(a, b *topicState) int { return ops.CompareUrgency(a.status, b.status) })
+	return next, nil
+}
+
+// topicID stays the same across restarts, and is safe in a URL whatever the names contain.
+func topicID(m topology.Manifest) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", ops.PlaceOf(m), m.Topic, m.WorkQueue.Name+m.WorkQueue.ARN))
+	return fmt.Sprintf("%x", sum[:8])
+}
+
+func redactStatus(s ops.Status) ops.Status {
+	s.Unseen, s.Notes, s.Queues = redactAll(s.Unseen), redactAll(s.Notes), slices.Clone(s.Queues)
+	for i := range s.Queues {
+		s.Queues[i].Unseen = redact(s.Queues[i].Unseen)
+	}
+	return s
+}
+
+// depth adds up the known message counts of the queues that have a role.
+func depth(s ops.Status, role topology.Role) *int64 {
+	return total(s, role, func(q ops.Queue) *int64 { return q.Messages })
+}
+
+func total[N int | int64 | float64](s ops.Status, role topology.Role, value func(ops.Queue) *N) (sum *N) {
+	for _, q := range s.Queues {
+		if n := value(q); q.Role == role && n != nil {
+			if sum == nil {
+				sum = new(N)
+			}
+			*sum += *n
+		}
+	}
+	return sum
+}

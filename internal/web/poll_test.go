@@ -1,0 +1,69 @@
+package web
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+func TestTabsShareOnePollerThatIdlesAndNeverPeeks(t *testing.T) {
+	withPage(t, 2, Config{}, func(t *testing.T, p *page) {
+		time.Sleep(time.Hour)
+		for range 60 {
+			for range 10 { // tabs
+				p.overview()
+				p.topic(0)
+			}
+			time.Sleep(time.Second)
+		}
+		time.Sleep(time.Hour)
+		if got, want := [...]int{p.polls, p.discoveries, p.audits, p.verifies, p.scans}, [...]int{12, 1, 1, 1, 0}; got != want {
+			t.Errorf("polls, discoveries, audits, drift checks and scans in a minute: %v, want %v", got, want)
+		}
+	})
+}
+
+func TestThousandTopics(t *testing.T) {
+	withPage(t, 1000, Config{}, func(t *testing.T, p *page) {
+		p.add("rejected", "a")
+		if v := p.overview(); !v.At.IsZero() {
+			t.Error("the first answer waited for the broker")
+		}
+		v := p.overview()
+		if len(v.Topics) != 1000 || v.Topics[0].Name != "topic-0999" || len(v.Topics[0].Problems) != 1 || p.polls != 1 || p.audits+p.verifies > 0 {
+			t.Errorf("%d topics after %d polls; the first is %+v", len(v.Topics), p.polls, v.Topics[0])
+		}
+	})
+}
+
+func TestBrokerDownKeepsTheLastNumbers(t *testing.T) {
+	withPage(t, 1, Config{}, func(t *testing.T, p *page) {
+		for _, down := range []error{nil, errors.New("GET http://ops:hunter2@broker/api: refused"), nil} {
+			p.down = down
+			time.Sleep(5 * time.Second)
+			p.overview()
+			if v := p.overview(); len(v.Topics) != 1 || (v.Error == "") != (down == nil) || strings.Contains(v.Error, "hunter2") {
+				t.Errorf("with error %v: %+v", down, v)
+			}
+		}
+	})
+}
+
+func TestTopicHasBoundedHistoryAndItsOwnFindings(t *testing.T) {
+	withPage(t, 2, Config{}, func(t *testing.T, p *page) {
+		p.manifests[1].Discovery = &topology.Discovery{}
+		p.overview()
+		for range 20 {
+			time.Sleep(time.Minute)
+			p.overview()
+			p.topic(1)
+		}
+		v := p.topic(1).Topic
+		if len(v.History) != 16 || len(v.Audit.Value.Findings) != 1 || !v.Discovered || p.verifies > 0 {
+			t.Errorf("%d samples, %d drift checks: %+v", len(v.History), p.verifies, v)
+		}
+	})
+}

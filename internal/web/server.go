@@ -1,0 +1,146 @@
+package web
+
+import (
+	"context"
+	"crypto/rand"
+	"embed"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"net"
+	"net/http"
+	"path"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+//go:embed assets
+var assets embed.FS
+
+// Source is the brokers.
+type Source interface {
+	Open(ctx context.Context, m topology.Manifest) (ops.Topic, error)
+	Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error)
+	Audit(ctx context.Context, place ops.Place) (ops.Audit, error)
+}
+
+// Config says what the page shows and what it may do.
+type Config struct {
+	Source Source
+	// Topics lists the topics. It is called again every minute while a tab is open.
+	Topics func(context.Context) (ops.Discovered, error)
+	// Interval is the shortest pause between two polls of the broker.
+	Interval time.Duration
+	// AllowWrites enables replay and purge. AcceptLoss and OtherTopics are those of [ops.PeekOptions].
+	AllowWrites, AcceptLoss, OtherTopics bool
+	// Hostname is a name to answer to, besides localhost and loopback addresses. Remote adds all other IP addresses.
+	Hostname string
+	Remote   bool
+	// Log receives one line for each finished replay, export and purge.
+	Log func(line string)
+}
+
+// Server serves the page and its API.
+type Server struct {
+	http.Handler
+	cfg   Config
+	token string
+
+	ctx  context.Context // of polls and jobs, which outlive their requests
+	stop context.CancelCauseFunc
+
+	poller poller
+	drift  cacheMap[string, ops.VerifyView]
+	audits cacheMap[ops.Place, ops.Audit]
+	jobs   jobs
+}
+
+// New returns a server with a new token. It sends no request to the broker until a page asks. Call Close when done.
+func New(ctx context.Context, cfg Config) *Server {
+	s := &Server{cfg: cfg, token: rand.Text(), poller: poller{cfg: cfg}}
+	s.ctx, s.stop = context.WithCancelCause(ctx)
+
+	api := http.NewServeMux()
+	api.Handle("GET /api/overview", endpoint(s.overview))
+	api.Handle("GET /api/topics/{id}", endpoint(s.topic))
+	api.Handle("POST /api/jobs", endpoint(s.startJob))
+	api.Handle("GET /api/jobs/{id}", endpoint(s.showJob))
+	api.Handle("POST /api/jobs/{id}/cancel", endpoint(s.cancelJob))
+	api.Handle("POST /api/jobs/{id}/confirm", endpoint(s.confirm))
+	api.HandleFunc("GET /api/jobs/{id}/file", s.download)
+
+	mux := http.NewServeMux()
+	mux.Handle("/api/", s.authorize(api))
+	mux.HandleFunc("/", serveAsset)
+	s.Handler = s.guard(mux)
+	return s
+}
+
+// URL is the link that opens the page. The token is in the fragment, which a browser sends to no server.
+func (s *Server) URL(address string) string { return "http://" + address + "/#token=" + s.token }
+
+// Serve answers requests until the context of New ends.
+func (s *Server) Serve(listener net.Listener) error {
+	server := &http.Server{Handler: s, ReadHeaderTimeout: time.Minute, IdleTimeout: 2 * time.Minute}
+	defer context.AfterFunc(s.ctx, func() { _ = server.Close() })()
+	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+// Close cancels the jobs, waits until they have settled their messages, and deletes exported files.
+func (s *Server) Close() {
+	s.stop(errCancelled)
+	s.jobs.close()
+}
+
+// contentTypes does not come from package mime, which on Windows may call a script text/plain.
+var contentTypes = map[string]string{".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
+
+func serveAsset(w http.ResponseWriter, r *http.Request) {
+	name := r.URL.Path
+	if name == "/" {
+		name = "/index.html"
+	}
+	content, err := fs.ReadFile(assets, "assets"+name)
+	if err != nil {
+		http.NotFound(w, r)
+		return
+	}
+	w.Header().Set("Content-Type", contentTypes[path.Ext(name)]+"; charset=utf-8")
+	_, _ = w.Write(content) // fails only if the browser has gone
+}
+
+// refusal is an error response.
+type refusal struct {
+	status  int
+	Message string `json:"error"`
+}
+
+func (r *refusal) write(w http.ResponseWriter) { writeJSON(w, r.status, r) }
+
+// endpoint serves the result of a function as JSON.
+func endpoint[T any](answer func(*http.Request) (T, *refusal)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		value, refused := answer(r)
+		if refused != nil {
+			refused.write(w)
+			return
+		}
+		writeJSON(w, http.StatusOK, value)
+	}
+}
+
+func writeJSON[T any](w http.ResponseWriter, status int, value T) {
+	text, err := json.Marshal(value)
+	if err != nil {
+		(&refusal{http.StatusInternalServerError, "cannot encode the response: " + err.Error()}).write(w)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_, _ = w.Write(text) // fails only if the browser has gone
+}

@@ -1,0 +1,88 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+type topicView struct {
+	pollView
+	// Topic is nil until a poll has succeeded.
+	Topic *topicDetail `json:"topic,omitempty"`
+}
+
+type topicDetail struct {
+	ops.Status
+	ID       string   `json:"id"`
+	Location string   `json:"location"`
+	History  []sample `json:"history"`
+	// A discovered topic has no Policy, Schedule or Drift.
+	Discovered bool                    `json:"discovered"`
+	Policy     string                  `json:"policy,omitempty"`
+	Schedule   []ops.Retry             `json:"schedule,omitempty"`
+	Drift      reading[ops.VerifyView] `json:"drift"`
+	Audit      reading[ops.Audit]      `json:"audit"`
+	// Jobs has each queue's running job, or else its last replay or purge, so that a reloaded page can show it.
+	Jobs map[topology.Role]jobView `json:"jobs"`
+}
+
+func (s *Server) topic(r *http.Request) (topicView, *refusal) {
+	polled := s.poll()
+	v := topicView{pollView: s.pollView(polled)}
+	if polled.Value == nil {
+		return v, nil
+	}
+	t, refused := polled.Value.find(r.PathValue("id"))
+	if refused != nil {
+		return v, refused
+	}
+	v.Topic = &topicDetail{
+		Status: t.status, ID: t.id, Location: t.status.Location, History: t.history, Discovered: t.manifest.Discovery != nil,
+		Audit: s.audit(t), Jobs: map[topology.Role]jobView{},
+	}
+	if !v.Topic.Discovered {
+		v.Topic.Policy, v.Topic.Schedule, v.Topic.Drift = t.status.Policy, ops.Schedule(t.manifest, 0), s.verify(t)
+	}
+	for _, q := range t.status.Queues {
+		if job, found := s.jobs.latest(queueID{ops.PlaceOf(t.manifest), q.Name}); found {
+			v.Topic.Jobs[q.Role] = job
+		}
+	}
+	return v, nil
+}
+
+func (s *Server) verify(t *topicState) reading[ops.VerifyView] {
+	return s.drift.of(t.id).get(s, slowInterval, func(ctx context.Context) (ops.VerifyView, error) {
+		topic, err := s.cfg.Source.Open(ctx, t.manifest)
+		if err != nil {
+			return ops.VerifyView{}, err
+		}
+		report, err := topic.Verify(ctx)
+		report.Unseen, report.Notes = redactAll(report.Unseen), redactAll(report.Notes)
+		return ops.NewVerifyView(report), err
+	})
+}
+
+// audit returns the findings about a topic's queues. All topics of a vhost or region share one audit.
+func (s *Server) audit(t *topicState) reading[ops.Audit] {
+	place := ops.PlaceOf(t.manifest)
+	r := s.audits.of(place).get(s, slowInterval, func(ctx context.Context) (ops.Audit, error) { return s.cfg.Source.Audit(ctx, place) })
+	if r.Value == nil {
+		return r
+	}
+	own := ops.Audit{Findings: []ops.Finding{}, Notes: redactAll(r.Value.Notes), Unchecked: redactAll(r.Value.Unchecked)}
+	for _, f := range r.Value.Findings {
+		if slices.ContainsFunc(t.status.Queues, func(q ops.Queue) bool { return q.Name == f.Object }) {
+			own.Findings = append(own.Findings, f)
+		}
+	}
+	if n := len(r.Value.Findings) - len(own.Findings); n > 0 {
+		own.Notes = append(own.Notes, "Other queues and policies have "+ops.Count(n)+ops.Plural(n, " finding", " findings")+": run redeliver audit.")
+	}
+	r.Value = &own
+	return r
+}
