@@ -201,6 +201,12 @@ demo-sqs: emulators ## the demonstration on Amazon SQS, without an AWS account
 	@go build -o bin/demo-sqs ./examples/demo-sqs
 	bin/demo-sqs
 
+.PHONY: demo-ui
+demo-ui: ## redeliver ui with live traffic on a private broker, until Ctrl-C
+	@echo 'building the demo ...'
+	@go build -o bin/demo-ui ./examples/demo-ui
+	bin/demo-ui
+
 .PHONY: clean
 clean: ## remove build output and the emulators; the user's cache directory is kept
 	rm -rf bin dist internal/sqstest/npm/node_modules
