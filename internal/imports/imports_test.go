@@ -88,6 +88,11 @@ var rules = []rule{
 		deny: []string{cobra, module + "internal/command"},
 	},
 	{
+		why:  "the web page reaches brokers only through ops",
+		dirs: []string{"internal/web"},
+		deny: []string{terraform, rabbitHole, amqp, aws, cobra, module + "internal/command"},
+	},
+	{
 		why:  "the provider does not consume",
 		dirs: []string{"internal/provider"},
 		deny: []string{module + "internal/consumer"},
