@@ -8,6 +8,8 @@ import (
 
 const filterHelp = `A message must match every filter that you set:
 
+    --group ID           selects a group that summary prints.
+    --key KEY            selects a message by the key that inspect --output json prints.
     --filter NAME=VALUE  compares a header.
     --reason TEXT        matches all or part of the reason why it was dead-lettered or parked:
                          rejected, delivery_limit, expired, maxlen, max_receives (Amazon SQS),
@@ -18,7 +20,7 @@ const filterHelp = `A message must match every filter that you set:
 
 An expression can use these variables:
 
-    body      the decoded JSON, otherwise the text, otherwise nil
+    body      the decoded JSON, otherwise the text, otherwise nil; gzip is decompressed first
     headers   the headers by name
     attempts  the number of attempts, according to the headers
     age       the time since it was dead-lettered or parked, or 0 if unknown: age > duration("1h")
@@ -31,6 +33,8 @@ body.amount > 100 fails if the body is text or has no amount. Write this instead
     type(body) == "map" && (body.amount ?? 0) > 100`
 
 func addFilters(cmd *cobra.Command, f *ops.Filters) {
+	cmd.Flags().StringArrayVar(&f.Groups, "group", nil, "only messages in the group with this id; repeat it for several groups")
+	cmd.Flags().StringArrayVar(&f.Keys, "key", nil, "only messages with this key; repeat it for several messages")
 	cmd.Flags().StringArrayVar(&f.Headers, "filter", nil, "only messages with this header, as NAME=VALUE; repeatable")
 	cmd.Flags().StringVar(&f.Reason, "reason", "", "only messages dead-lettered or parked for this reason")
 	cmd.Flags().StringVar(&f.OlderThan, "older-than", "", "only messages dead-lettered or parked more than this long ago, such as 30m or 2d")

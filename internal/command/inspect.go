@@ -24,13 +24,13 @@ import (
 const defaultInspected = 10
 
 func (a *app) inspectCommand(s failedQueue) *cobra.Command {
-	var filters ops.Filters
-	var limit int
-	var full, acceptLoss, others bool
+	var f scanFlags
+	var full bool
 	cmd := &cobra.Command{
-		Use: "inspect MANIFEST", Short: "Show the messages in the " + s.noun,
+		Use: "inspect NAME|MANIFEST", Short: "Show the messages in the " + s.noun,
 		Long: `Inspect shows messages and leaves them in the queue. For each message it prints why, when and where
-it failed, the number of attempts, the headers and the body.
+it failed, the number of attempts, the headers and the body. A gzip body is shown decoded, up to
+1 MiB.
 
 Neither broker has a peek operation, so inspect receives the messages and then requeues them. Other
 consumers cannot receive them in the meantime. On Amazon SQS, they stay invisible for up to five
@@ -47,41 +47,38 @@ RabbitMQ, it needs the management API to check the delivery limit.
 			"    --where 'body.customer == \"c-17\" && attempts > 3' --output json", s.use),
 		Args: manifestArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if limit < 0 {
-				return usagef("--limit %d is negative: use a positive number, or 0 for all messages", limit)
+			if f.o.Limit < 0 {
+				return usagef("--limit %d is negative: use a positive number, or 0 for all messages", f.o.Limit)
 			}
 			m, q, topic, err := a.open(cmd.Context(), s, args[0])
 			if err != nil {
 				return err
 			}
-			ctx, end := context.WithCancelCause(cmd.Context())
-			defer end(nil)
-			filter, err := filters.Filter(ctx, end)
-			if err != nil {
+			var got ops.Peeked
+			err = a.scan(cmd.Context(), q.Name, &f, func(ctx context.Context, o ops.PeekOptions) (err error) {
+				got, err = topic.Peek(ctx, s.role, o)
 				return err
-			}
-			got, err := topic.Peek(ctx, s.role, ops.PeekOptions{Limit: limit, Filter: filter, AcceptLoss: acceptLoss, OtherTopics: others})
+			})
 			if err != nil {
 				for _, note := range got.Notes {
 					a.say("note: %s", note)
 				}
 				return err
 			}
-			a.sayMisfits(filters.Misfits())
-			if err := a.printMessages(m, ops.NewPeekView(m, q.Name, got, filters.Misfits(), full), got, full); err != nil {
+			if err := a.printMessages(m, ops.NewPeekView(m, q.Name, got, f.filters.Misfits(), full), got, full); err != nil {
 				return err
 			}
-			if filters.Misfits().Failed > 0 {
+			if f.filters.Misfits().Failed > 0 {
 				return errFindings
 			}
 			return nil
 		},
 	}
-	cmd.Flags().IntVar(&limit, "limit", defaultInspected, "maximum number of messages to show; 0 shows all")
+	cmd.Flags().IntVar(&f.o.Limit, "limit", defaultInspected, "maximum number of messages to show; 0 shows all")
 	cmd.Flags().BoolVar(&full, "full", false, fmt.Sprintf("show whole bodies instead of the first %d bytes", ops.BodyShown))
-	addAcceptLoss(cmd, &acceptLoss)
-	addOtherTopics(cmd, &others)
-	addFilters(cmd, &filters)
+	addAcceptLoss(cmd, &f.o.AcceptLoss)
+	addOtherTopics(cmd, &f.o.OtherTopics)
+	addFilters(cmd, &f.filters)
 	return a.connects(cmd)
 }
 
@@ -155,7 +152,15 @@ func (a *app) printMessage(n int, v *ops.MessageView, body []byte, full bool) {
 	if what != "" {
 		what += ", "
 	}
-	line("body", what+ops.Count(v.Size)+" bytes")
+	what += ops.Count(v.Size) + " bytes"
+	if d := ops.Decode(body); d != nil {
+		size := ops.Count(len(d.Body)) + " bytes"
+		if d.Cut {
+			size = fmt.Sprintf("cut at %d MiB; export has the whole body", ops.DecodedLimit>>20)
+		}
+		body, what = d.Body, fmt.Sprintf("%s, shown decoded from %s (%s)", what, d.Encoding, size)
+	}
+	line("body", what)
 	a.printf("%s", t.render(a))
 	for text := range strings.Lines(bodyText(body, full)) {
 		a.printf("   %s %s\n", a.styled(dim, "|"), shown(strings.TrimRight(text, "\r\n")))
@@ -172,7 +177,7 @@ func bodyText(body []byte, full bool) string {
 	var text string
 	var cut bool
 	switch {
-	case json.Indent(&indented, body, "", "  ") == nil:
+	case ops.Embeddable(body) && json.Indent(&indented, body, "", "  ") == nil:
 		text, cut = ops.CutText(indented.String(), full)
 	case utf8.Valid(body):
 		text, cut = ops.CutText(string(body), full)

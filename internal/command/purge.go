@@ -1,12 +1,14 @@
 package command
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 // held is how many messages a queue has that is to be purged, as exactly as its broker says.
@@ -17,52 +19,115 @@ func held(p ops.Purged) string {
 	return ops.MessageCount(p.Messages)
 }
 
+// unackedStay is a clause about the messages that a purge cannot reach, or "".
+func unackedStay(p ops.Purged) string {
+	if p.Kept == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; %s that another client has not acked %s", ops.MessageCount(p.Kept), ops.Plural(p.Kept, "stays", "stay"))
+}
+
 func (a *app) purgeCommand(s failedQueue) *cobra.Command {
 	var yes bool
+	var filters ops.Filters
 	var o ops.PurgeOptions
 	cmd := &cobra.Command{
-		Use: "purge MANIFEST", Short: "Delete all messages in the " + s.noun,
-		Long: "Purge permanently deletes the topic's ready messages from the " + s.noun + ".\n" +
-			"It shows the message count and asks for confirmation, unless you pass --yes. Unacked messages stay,\n" +
-			"and so do messages from other topics that share the queue.\n\n" +
-			"With --other-topics, it purges the whole queue in one operation. On Amazon SQS, that also deletes\n" +
-			"in-flight messages, and is allowed once every 60 seconds.",
-		Example: "  redeliver " + s.use + " purge orders.json",
+		Use: "purge NAME|MANIFEST", Short: "Delete messages in the " + s.noun,
+		Long: "Purge permanently deletes the topic's ready messages from the " + s.noun + `.
+It shows the message count and asks for confirmation, unless you pass --yes. Unacked messages stay,
+and so do messages from other topics that share the queue.
+
+With a filter, it deletes only the matching messages. It requeues the others as inspect does, under
+the same safety check. To ask for confirmation, it first scans the queue and counts the matches, and
+then deletes no more than that. The exit code is 1 if the broker did not deliver some messages.
+
+With --other-topics and no filter, it purges the whole queue in one operation. On Amazon SQS, that
+also deletes in-flight messages, and is allowed once every 60 seconds.
+
+` + filterHelp,
+		Example: fmt.Sprintf("  redeliver %[1]s purge orders.json\n  redeliver %[1]s purge orders --group 3f9a1c07be52", s.use),
 		Args:    manifestArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := rejectEmptyFilters(cmd); err != nil {
+				return err
+			}
 			m, q, topic, err := a.open(cmd.Context(), s, args[0])
 			if err != nil {
 				return err
 			}
-			stay := func(p ops.Purged) string {
-				if p.Kept == 0 {
-					return ""
-				}
-				return fmt.Sprintf("; %s that another client has not acked %s", ops.MessageCount(p.Kept), ops.Plural(p.Kept, "stays", "stay"))
-			}
-			if !yes {
-				o.Confirm = func(p ops.Purged) error {
-					ok, err := a.confirm(cmd.Context(), fmt.Sprintf("Permanently delete %s from queue %q (%s of topic %q %s)%s?", held(p), q.Name, s.noun, m.Topic, shown(brokers.All.Location(m)), stay(p)),
-						fmt.Sprintf("queue %q has %s; pass --yes to delete %s%s", q.Name, held(p), ops.Plural(p.Messages, "it", "them"), stay(p)))
-					if err == nil && !ok {
-						a.say("Nothing was deleted.")
-						return errFindings
-					}
-					return err
-				}
-			}
-			purged, err := topic.Purge(cmd.Context(), s.role, o)
-			if err != nil {
+			ctx, end := context.WithCancelCause(cmd.Context())
+			defer end(nil)
+			if o.Filter, err = filters.Filter(ctx, end); err != nil {
 				return err
 			}
-			if a.json() {
-				return a.printJSON(ops.PurgeView{VHost: m.VHost, Topic: m.Topic, Queue: q.Name, Purged: purged.Messages, Unacked: purged.Unacked})
+			bar := a.newProgress(q.Name, 0)
+			o.Progress = func(r transfer.Report) { bar.tell(r) }
+			var counted ops.MisfitView // by the scan before the prompt
+			if !yes {
+				o.Confirm = func(p ops.Purged) error {
+					bar.end()
+					defer func() { bar = a.newProgress(q.Name, 0) }()
+					counted = filters.Misfits()
+					a.sayMisfits(counted)
+					if p.Missed > 0 {
+						fmt.Fprint(a.err, a.notes(p.Notes))
+					}
+					return a.confirmPurge(ctx, p, o.Filter != nil, q.Name, fmt.Sprintf("%s of topic %q %s", s.noun, m.Topic, shown(brokers.All.Location(m))))
+				}
 			}
-			a.printf("queue %s: %s deleted%s\n%s", shown(q.Name), held(purged), stay(purged), a.notes(ops.OthersNote(purged.Others)))
-			return nil
+			purged, err := topic.Purge(ctx, s.role, o)
+			bar.end()
+			if err != nil {
+				if o.Filter != nil && purged.Messages > 0 {
+					return fmt.Errorf("%w; %s deleted; run the command again to resume", err, held(purged))
+				}
+				return err
+			}
+			if counted.Failed == 0 {
+				counted = filters.Misfits()
+				a.sayMisfits(counted)
+			}
+			notes := append(ops.OthersNote(purged.Others), purged.Notes...)
+			if a.json() {
+				err = a.printJSON(ops.PurgeView{
+					VHost: m.VHost, Topic: m.Topic, Queue: q.Name, Purged: purged.Messages, Unacked: purged.Unacked, Missed: purged.Missed, Notes: notes, MisfitView: counted,
+				})
+			} else {
+				a.printf("queue %s: %s deleted%s\n%s", shown(q.Name), held(purged), unackedStay(purged), a.notes(notes))
+			}
+			if err == nil && purged.Missed+counted.Failed > 0 {
+				return errFindings
+			}
+			return err
 		},
 	}
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "skip the confirmation prompt")
+	addAcceptLoss(cmd, &o.AcceptLoss)
 	addOtherTopics(cmd, &o.OtherTopics)
+	addFilters(cmd, &filters)
 	return a.connects(cmd)
+}
+
+// rejectEmptyFilters keeps an unset shell variable, as in --reason "$REASON", from selecting every message.
+func rejectEmptyFilters(cmd *cobra.Command) error {
+	for _, name := range []string{"reason", "where", "older-than", "newer-than"} {
+		if f := cmd.Flag(name); f.Changed && f.Value.String() == "" {
+			return usagef("--%s is empty, so every message would be deleted: give it a value, or remove it", name)
+		}
+	}
+	return nil
+}
+
+func (a *app) confirmPurge(ctx context.Context, p ops.Purged, filtered bool, queue, where string) error {
+	what := held(p)
+	if filtered {
+		what = ops.Count(p.Messages) + " matching " + ops.Plural(p.Messages, "message", "messages")
+	}
+	ok, err := a.confirm(ctx, fmt.Sprintf("Permanently delete %s from queue %q (%s)%s?", what, queue, where, unackedStay(p)),
+		fmt.Sprintf("queue %q has %s; pass --yes to delete %s%s", queue, what, ops.Plural(p.Messages, "it", "them"), unackedStay(p)))
+	if err == nil && !ok {
+		a.say("Nothing was deleted.")
+		return errFindings
+	}
+	return err
 }

@@ -63,7 +63,7 @@ Exit codes:
 func (a *app) replayCommand(s failedQueue) *cobra.Command {
 	f := moveFlags{o: ops.MoveOptions{Replay: true}}
 	cmd := &cobra.Command{
-		Use: "replay MANIFEST", Short: "Move messages from the " + s.noun + " back to their topic",
+		Use: "replay NAME|MANIFEST", Short: "Move messages from the " + s.noun + " back to their topic",
 		Long: `Replay moves messages back to the topic's work queue. For a sequenced topic, it publishes them to
 the exchange that routes to the shards. It resets each message's retry count and age, unless you
 pass --keep-count.
@@ -83,7 +83,7 @@ pass --keep-count.
 func (a *app) moveCommand(s failedQueue) *cobra.Command {
 	var f moveFlags
 	cmd := &cobra.Command{
-		Use: "move MANIFEST", Short: "Move messages from the " + s.noun + " to another queue or exchange",
+		Use: "move NAME|MANIFEST", Short: "Move messages from the " + s.noun + " to another queue or exchange",
 		Long: "Move sends messages to another queue (--to) or to an exchange (--to-exchange). It keeps their\n" +
 			"headers, except those that the broker added for the previous delivery. The x-death header is\n" +
 			"renamed to " + topology.HeaderMovedDeath + ", which inspect, filters and replay read.\n\n" + moveHelp + "\n\n" + filterHelp,

@@ -130,7 +130,7 @@ func NewMessageView(msg *Message, full bool) MessageView {
 func newBodyView(body []byte, full bool) BodyView {
 	v := BodyView{Size: len(body)}
 	switch {
-	case (full || len(body) <= BodyShown) && embeddable(body):
+	case (full || len(body) <= BodyShown) && Embeddable(body):
 		v.BodyJSON = body
 	case utf8.Valid(body):
 		text, cut := CutText(string(body), full)
@@ -148,8 +148,8 @@ func newBodyView(body []byte, full bool) BodyView {
 // encoding/json and jq give up on a whole document that is too deep.
 const bodyLevels = 100
 
-// embeddable says whether a body is JSON that can be part of the output.
-func embeddable(body []byte) bool {
+// Embeddable says whether a body is JSON that can be part of the output.
+func Embeddable(body []byte) bool {
 	if !json.Valid(body) || !utf8.Valid(body) {
 		return false
 	}

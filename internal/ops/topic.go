@@ -22,6 +22,8 @@ type Topic interface {
 	Move(ctx context.Context, role topology.Role, o MoveOptions) (Moved, error)
 	// Purge discards the messages of a queue.
 	Purge(ctx context.Context, role topology.Role, o PurgeOptions) (Purged, error)
+	// Importer prepares to publish exported messages: see [Import].
+	Importer(ctx context.Context, role topology.Role, to ImportTarget) (Importer, error)
 }
 
 // InvalidError says that what was asked for is wrong in itself, whatever the broker's state.

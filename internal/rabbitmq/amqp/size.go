@@ -110,3 +110,12 @@ func fieldSize(value any) (int, error) {
 		return 0, fmt.Errorf("AMQP has no type for a %T", value)
 	}
 }
+
+// CheckSendable returns why a message cannot be encoded, or does not fit the connection's frames.
+func (c *Conn) CheckSendable(exchange, key string, msg *amqp091.Publishing) error {
+	size, err := headerSize(exchange, key, msg)
+	if limit := c.Config.FrameSize; err == nil && limit > 0 && size > limit {
+		return &TooLargeError{msg: msg, Size: size, Max: limit}
+	}
+	return err
+}

@@ -33,15 +33,23 @@ func Guarded(m topology.Manifest, source topology.ManifestQueue, o Options, know
 	return o
 }
 
+// CheckRoute refuses [Guarded] options whose target would drop a copy that fails again.
+func (o Options) CheckRoute() error {
+	if o.guard == nil || !o.guard.strands {
+		return nil
+	}
+	return fmt.Errorf("moving to queue %[1]q by its name %[2]w: the queue dead-letters by each message's routing key, and the key %[1]q is not known to have a route. "+
+		"A message that fails again would be dropped. Bind that key in the dead-letter exchange, or move through an exchange, which copies messages to every queue that their keys match", o.RoutingKey, rmqtopology.ErrMayLose)
+}
+
 // checkGuard refuses a run that could lose messages.
 func (m *mover) checkGuard() error {
 	g, coming := m.o.guard, m.report.Found
 	if g == nil || coming == 0 {
 		return nil
 	}
-	if g.strands {
-		return fmt.Errorf("moving to queue %[1]q by its name %[2]w: the queue dead-letters by each message's routing key, and the key %[1]q is not known to have a route. "+
-			"A message that fails again would be dropped. Bind that key in the dead-letter exchange, or move through an exchange, which copies messages to every queue that their keys match", m.o.RoutingKey, rmqtopology.ErrMayLose)
+	if err := m.o.CheckRoute(); err != nil {
+		return err
 	}
 	version, _ := m.source.conn.Properties["version"].(string)
 	if err := g.source.Check(version); err != nil || g.target.Refuses || !g.target.Below(rmqtopology.Boundless()) {

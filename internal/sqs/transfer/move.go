@@ -222,7 +222,7 @@ func (r *run) batch(messages []types.Message) (batch, rest []types.Message) {
 	bytes, groups := 0, make(map[string]bool)
 	for i := range messages {
 		m := &messages[i]
-		if len(batch) > 0 && bytes+size(m) > sqsapi.BytesMax {
+		if len(batch) > 0 && bytes+Size(m) > sqsapi.BytesMax {
 			return batch, append(rest, messages[i:]...)
 		}
 		if r.FIFO && groups[groupOf(m)] {
@@ -230,7 +230,7 @@ func (r *run) batch(messages []types.Message) (batch, rest []types.Message) {
 			continue
 		}
 		groups[groupOf(m)] = true
-		bytes += size(m)
+		bytes += Size(m)
 		batch = append(batch, *m)
 	}
 	return batch, rest
@@ -422,8 +422,8 @@ func again(ctx context.Context, request func(context.Context) error) error {
 	}
 }
 
-// size is what a message counts, in bytes.
-func size(m *types.Message) int {
+// Size is what a message counts, in bytes.
+func Size(m *types.Message) int {
 	n := len(aws.ToString(m.Body))
 	for name, value := range m.MessageAttributes {
 		n += len(name) + len(aws.ToString(value.DataType)) + len(aws.ToString(value.StringValue)) + len(value.BinaryValue)

@@ -1,0 +1,109 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+)
+
+// exportView is the result of an export as JSON.
+type exportView struct {
+	VHost string `json:"vhost"`
+	Topic string `json:"topic"`
+	Queue string `json:"queue"`
+	// File is the name that was written; "" if there is no file.
+	File     string   `json:"file"`
+	Complete bool     `json:"complete"`
+	Found    int      `json:"found"`
+	Scanned  int      `json:"scanned"`
+	Exported int      `json:"exported"`
+	Missed   int      `json:"missed"`
+	Notes    []string `json:"notes"`
+	Error    string   `json:"error,omitempty"`
+	ops.MisfitView
+}
+
+// topicAndFile wants the arguments of export and import.
+func topicAndFile(stream string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) == 1 || len(args) == 2 && args[1] == "" {
+			return usagef("no file was given: pass a file name as the second argument, or - for standard %s", stream)
+		}
+		return manifestArgs(1, 2)(cmd, args)
+	}
+}
+
+func (a *app) exportCommand(s failedQueue) *cobra.Command {
+	var f scanFlags
+	cmd := &cobra.Command{
+		Use: "export NAME|MANIFEST FILE", Short: "Save the messages in the " + s.noun + " as JSON Lines",
+		Long: `Export writes one line of JSON per message, and leaves the messages in the queue. It keeps bodies,
+properties and header types exactly. A text body is a JSON string that you can edit before an
+import.
+
+FILE must not exist. It gets mode 0600, and appears only when the export is complete. Until then,
+its name ends in .partial. If FILE is -, messages go to stdout and the result to stderr. An
+incomplete export ends with a line that import rejects.
+
+` + scanHelp + "\n\n" + filterHelp,
+		Example: fmt.Sprintf("  redeliver %[1]s export orders backup.jsonl && redeliver %[1]s purge orders\n"+
+			"  redeliver %[1]s export orders - --group 3f9a1c07be52 | jq -r .body", s.use),
+		Args: topicAndFile("output"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if f.o.Limit < 0 {
+				return usagef("--limit %d is negative: use a positive number, or 0 for all messages", f.o.Limit)
+			}
+			m, q, topic, err := a.open(cmd.Context(), s, args[0])
+			if err != nil {
+				return err
+			}
+			var got ops.Peeked
+			write := func(to io.Writer) error {
+				return a.scan(cmd.Context(), q.Name, &f, func(ctx context.Context, o ops.PeekOptions) (err error) {
+					got, err = ops.Export(ctx, topic, s.role, o, to)
+					return err
+				})
+			}
+			file := args[1]
+			if file == "-" {
+				err = write(a.takeStdout())
+			} else {
+				file, err = writeNew(file, write)
+			}
+			if err != nil && got.Scanned == 0 && !errors.Is(err, ops.ErrIncomplete) {
+				return err
+			}
+			return a.printExport(exportView{
+				VHost: m.VHost, Topic: m.Topic, Queue: q.Name, File: file, Complete: err == nil, Found: got.Found, Scanned: got.Scanned,
+				Exported: got.Matched, Missed: got.Missed, Notes: append([]string{}, got.Notes...), Error: errorText(err), MisfitView: f.filters.Misfits(),
+			}, err)
+		},
+	}
+	f.add(cmd)
+	return a.connects(cmd)
+}
+
+func (a *app) printExport(v exportView, failed error) error {
+	if a.json() {
+		_ = a.printJSON(v) // Run reports a failed write
+	} else {
+		file := cmp.Or(v.File, "no file")
+		if file == "-" {
+			file = "standard output"
+		}
+		if !v.Complete {
+			file += "; " + a.styled(bad, "the export is incomplete")
+		}
+		a.printf("queue %s: %s found, %s scanned, %s exported to %s\n%s", shown(v.Queue), ops.Count(v.Found), ops.Count(v.Scanned), ops.Count(v.Exported), file, a.notes(v.Notes))
+	}
+	if errors.Is(failed, ops.ErrIncomplete) || failed == nil && v.Failed > 0 {
+		return errFindings
+	}
+	return failed
+}

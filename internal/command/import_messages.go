@@ -1,0 +1,141 @@
+package command
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+)
+
+// importedView is the result of an import as JSON.
+type importedView struct {
+	VHost  string `json:"vhost"`
+	Topic  string `json:"topic"`
+	Target string `json:"target"`
+	DryRun bool   `json:"dry_run,omitempty"`
+	ops.Imported
+	Error string `json:"error,omitempty"`
+}
+
+func (a *app) importMessagesCommand(s failedQueue) *cobra.Command {
+	var target ops.ImportTarget
+	var o ops.ImportOptions
+	cmd := &cobra.Command{
+		Use: "import NAME|MANIFEST FILE", Short: "Publish exported messages to the " + s.noun + " or their topic",
+		Long: fmt.Sprintf(`Import publishes the messages in a file that export wrote. By default, it restores them to the
+%s with their history, so no consumer of the topic receives them. With --replay,
+they go to the work queue and start again, as with replay. Import removes nothing: purge the
+originals if you no longer need them.
+
+The whole file is validated before anything is published, and an error names the line. If FILE is -
+or a pipe, it is first copied to a private temporary file.
+
+Every message is confirmed. After a failure or Ctrl-C, the error gives the --from-line that resumes
+the import. After kill -9 there is no report, and a new import duplicates what was published.
+
+On RabbitMQ, import refuses to run if the target's length limit would drop messages, unless you pass
+--accept-loss. That check needs the management API.
+
+Exit codes:
+
+    0  All messages were published.
+    2  The file is not valid, or the command failed or was interrupted.`, s.noun),
+		Example: fmt.Sprintf("  redeliver %[1]s import orders backup.jsonl\n"+
+			"  jq -c '.body |= sub(\"EURO\"; \"EUR\")' bad.jsonl | redeliver %[1]s import orders - --replay", s.use),
+		Args: topicAndFile("input"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case o.FromLine < 1:
+				return usagef("--from-line %d is not valid: lines are numbered from 1", o.FromLine)
+			case args[0] == "-" && args[1] == "-":
+				return usagef("standard input (-) is given twice, but can be read only once: use a file for the manifest or the messages")
+			}
+			ctx := cmd.Context()
+			m, _, topic, err := a.open(ctx, s, args[0])
+			if err != nil {
+				return err
+			}
+			to, err := topic.Importer(ctx, s.role, target)
+			if err != nil {
+				return err
+			}
+			defer to.Close(ctx)
+			got, err := a.importFile(ctx, to, args[1], o)
+			if err != nil && got.ResumeLine == 0 {
+				return fmt.Errorf("%s: %w; nothing was published", fileName(args[1]), err)
+			}
+			a.printImport(importedView{VHost: m.VHost, Topic: m.Topic, Target: to.Target(), DryRun: o.DryRun, Imported: got, Error: errorText(err)})
+			if err == nil {
+				return nil
+			}
+			if got.Duplicates > 0 {
+				return fmt.Errorf("%s: %w; resume with --from-line %d, which may duplicate up to %s", fileName(args[1]), err, got.ResumeLine, ops.MessageCount(got.Duplicates))
+			}
+			return fmt.Errorf("%s: %w; resume with --from-line %d", fileName(args[1]), err, got.ResumeLine)
+		},
+	}
+	cmd.Flags().BoolVar(&target.Replay, "replay", false, "publish to the work queue, and reset each message's retry count and age")
+	cmd.Flags().StringVar(&target.Queue, "to", "", "publish to this queue instead")
+	cmd.Flags().IntVar(&o.FromLine, "from-line", 1, "first line to publish")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "check the file and the target without publishing")
+	cmd.Flags().BoolVar(&target.AcceptLoss, "accept-loss", false, "continue even if the target may drop messages, or if its length limit cannot be checked")
+	return a.connects(cmd)
+}
+
+func (a *app) printImport(v importedView) {
+	if a.json() {
+		_ = a.printJSON(v) // Run reports a failed write
+		return
+	}
+	done := ops.Count(v.Published) + " imported"
+	if v.DryRun {
+		done = ops.Count(v.Found) + " would be imported"
+	}
+	a.printf("queue %s: %s read, %s\n%s", shown(v.Target), ops.MessageCount(v.Found), done, a.notes(v.Notes))
+}
+
+// importFile imports a file, or standard input for -. Input that can be read only once is copied while it is validated.
+func (a *app) importFile(ctx context.Context, to ops.Importer, name string, o ops.ImportOptions) (got ops.Imported, err error) {
+	file := a.std.In
+	if name != "-" {
+		if file, err = ops.Await(ctx, func() (*os.File, error) { return os.Open(name) }); err != nil { // a named pipe waits for its writer
+			return got, err
+		}
+		defer file.Close()
+	}
+	first := io.Reader(file)
+	if info, err := file.Stat(); name == "-" || err != nil || !info.Mode().IsRegular() {
+		copied, err := os.CreateTemp("", "redeliver-import-")
+		if err != nil {
+			return got, fmt.Errorf("cannot create a temporary copy: %w; set TMPDIR, or pass a file", err)
+		}
+		if os.Remove(copied.Name()) != nil { // Windows keeps an open file
+			defer os.Remove(copied.Name())
+		}
+		defer copied.Close()
+		first, file = io.TeeReader(interruptible{ctx, file}, copied), copied
+	}
+	p := a.newProgress(to.Target(), 0)
+	defer p.end()
+	o.Progress = p.tell
+	return ops.Import(ctx, to, first, func() (io.Reader, error) {
+		_, err := file.Seek(0, io.SeekStart)
+		return file, err
+	}, o)
+}
+
+// interruptible stops waiting for input when ctx ends.
+type interruptible struct {
+	ctx  context.Context //nolint:containedctx // Read has no parameter for it
+	from io.Reader
+}
+
+func (r interruptible) Read(p []byte) (int, error) {
+	own := make([]byte, min(len(p), 64<<10)) // an abandoned read must not write to p
+	n, err := ops.Await(r.ctx, func() (int, error) { return r.from.Read(own) })
+	return copy(p, own[:n]), err
+}

@@ -1,0 +1,56 @@
+package command
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+)
+
+const scanHelp = `Messages are received and requeued as with inspect, under the same safety check, so the command is
+safe to interrupt. If the broker does not deliver every message, the result says how many were
+covered. RabbitMQ ends a scan at its consumer timeout, 30 minutes by default. Amazon SQS delivers at
+most 120,000 messages, and in a FIFO queue at most the first 10 of each group.
+
+Exit codes:
+
+    0  The whole queue was scanned, or --limit was reached.
+    1  The broker did not deliver some messages, or --where failed on some.
+    2  The command failed or was interrupted.`
+
+// scanFlags are those that summary and export have.
+type scanFlags struct {
+	filters ops.Filters
+	o       ops.PeekOptions
+}
+
+func (f *scanFlags) add(cmd *cobra.Command) {
+	cmd.Flags().IntVar(&f.o.Limit, "limit", 0, "maximum number of matching messages; 0 means all")
+	addAcceptLoss(cmd, &f.o.AcceptLoss)
+	addOtherTopics(cmd, &f.o.OtherTopics)
+	addFilters(cmd, &f.filters)
+}
+
+// scan calls run with the options that the flags give, and shows its progress.
+func (a *app) scan(ctx context.Context, queue string, f *scanFlags, run func(context.Context, ops.PeekOptions) error) (err error) {
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	if f.o.Filter, err = f.filters.Filter(ctx, end); err != nil {
+		return err
+	}
+	p := a.newProgress(queue, f.o.Limit)
+	f.o.Progress = p.tell
+	err = run(ctx, f.o)
+	p.end()
+	a.sayMisfits(f.filters.Misfits())
+	return err
+}
+
+// errorText is "" for nil.
+func errorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}

@@ -1,0 +1,117 @@
+package command
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+)
+
+// defaultGroups is how many groups a summary prints as text.
+const defaultGroups = 20
+
+// summaryView is a summary as JSON.
+type summaryView struct {
+	VHost string `json:"vhost"`
+	Topic string `json:"topic"`
+	Queue string `json:"queue"`
+	ops.Summary
+	Error string `json:"error,omitempty"`
+	ops.MisfitView
+}
+
+func (a *app) summaryCommand(s failedQueue) *cobra.Command {
+	var f scanFlags
+	var top int
+	cmd := &cobra.Command{
+		Use: "summary NAME|MANIFEST", Short: "Group the messages in the " + s.noun + " by why they failed",
+		Long: `Summary groups messages by cause, error, source queue and routing key, largest group first. Ids and
+numbers in an error are replaced by #. It reads the error headers of every convention, Spring and
+MassTransit.
+
+A group has the same id in every run. Pass it with --group to inspect, replay, move, export or
+purge.
+
+` + scanHelp + "\n\n" + filterHelp,
+		Example: fmt.Sprintf("  redeliver %[1]s summary orders\n  redeliver %[1]s summary orders --newer-than 1h --output json", s.use),
+		Args:    manifestArgs(1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if f.o.Limit < 0 || top < 0 {
+				return usagef("--limit and --top must not be negative: use 0 for no limit")
+			}
+			m, q, topic, err := a.open(cmd.Context(), s, args[0])
+			if err != nil {
+				return err
+			}
+			v := summaryView{VHost: m.VHost, Topic: m.Topic, Queue: q.Name}
+			err = a.scan(cmd.Context(), q.Name, &f, func(ctx context.Context, o ops.PeekOptions) (err error) {
+				v.Summary, err = ops.Summarize(ctx, topic, s.role, o)
+				return err
+			})
+			if err != nil && v.Scanned == 0 {
+				return err
+			}
+			v.Error, v.MisfitView = errorText(err), f.filters.Misfits()
+			if a.json() {
+				_ = a.printJSON(v) // Run reports a failed write
+			} else {
+				a.printf("queue %s of topic %s %s: %s, %s scanned, %s %s\n", a.styled(bold, shown(q.Name)), shown(m.Topic), shown(brokers.All.Location(m)),
+					ops.MessageCount(v.Found), ops.Count(v.Scanned), ops.Count(len(v.Groups)), ops.Plural(len(v.Groups), "group", "groups"))
+				a.printGroups(v.Summary, top)
+			}
+			if err == nil && v.Missed+v.Failed > 0 {
+				return errFindings
+			}
+			return err
+		},
+	}
+	cmd.Flags().IntVar(&top, "top", defaultGroups, "number of groups to print; 0 prints all, and JSON always has all")
+	f.add(cmd)
+	return a.connects(cmd)
+}
+
+func (a *app) printGroups(s ops.Summary, top int) {
+	groups, rest := s.Groups, []ops.Group(nil)
+	if top > 0 && len(groups) > top {
+		groups, rest = groups[:top], groups[top:]
+	}
+	for _, g := range groups {
+		a.printf("\n%s  %s (%.0f%%)\n", a.styled(bold, g.ID), ops.MessageCount(g.Count), 100*float64(g.Count)/float64(s.Matched))
+		t := table{indent: "   "}
+		line := func(name, text string) {
+			if text != "" {
+				t.add(cell{name, dim}, cell{text: shown(text)})
+			}
+		}
+		if g.Cause == "" && g.Error == "" {
+			g.Cause = "not recorded"
+		}
+		line("cause", g.Cause)
+		line("error", g.Error)
+		if g.Example != g.Error {
+			line("example", g.Example)
+		}
+		line("failed in", g.Source)
+		line("routing key", g.RoutingKey)
+		if g.First != nil {
+			line("first", g.First.Format(time.RFC3339)+" ("+age(*g.First)+" ago)")
+			line("last", g.Last.Format(time.RFC3339)+" ("+age(*g.Last)+" ago)")
+		}
+		a.printf("%s", t.render(a))
+	}
+	if len(rest) > 0 {
+		n := 0
+		for _, g := range rest {
+			n += g.Count
+		}
+		a.printf("\n%s more %s with %s; --top 0 prints all.\n", ops.Count(len(rest)), ops.Plural(len(rest), "group", "groups"), ops.MessageCount(n))
+	}
+	if len(groups) > 0 {
+		a.printf("\nTo inspect, replay, move, export or purge a group, pass its id: --group %s\n", groups[0].ID)
+	}
+	a.printf("%s", a.notes(s.Notes))
+}

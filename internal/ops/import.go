@@ -1,0 +1,164 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer/jsonl"
+)
+
+// An import waits for confirms after this many messages, or bytes of bodies.
+const (
+	ImportBatch      = 100
+	importBatchBytes = 4 << 20
+)
+
+// ImportTarget says where imported messages go. By default, they are restored to the dead-letter or parked queue.
+type ImportTarget struct {
+	// Replay and Queue are as in [MoveOptions].
+	Replay bool
+	Queue  string
+	// AcceptLoss publishes even if the target may drop messages.
+	AcceptLoss bool
+}
+
+// Importer publishes records to one target. It is not safe for concurrent use, and must be closed.
+type Importer interface {
+	// Target is the name of the queue, or of the topic if an exchange spreads messages over its shards.
+	Target() string
+	// Check returns why a record cannot be published. note is a sentence about what its copy would lack, or "".
+	Check(r *jsonl.Record) (note string, err error)
+	// Guard returns an error if the target may drop messages when it gets n more.
+	Guard(ctx context.Context, n int) error
+	// Publish publishes checked records in order, and returns a result for each: nil if the broker confirmed it. It may stop
+	// after a failure, and return fewer results.
+	Publish(ctx context.Context, records []*jsonl.Record) []error
+	Close(ctx context.Context)
+}
+
+// ImportOptions say which lines are published.
+type ImportOptions struct {
+	// FromLine is the first line to publish. Earlier lines are only validated.
+	FromLine int
+	DryRun   bool
+	// Progress, if set, is called after each batch.
+	Progress func(transfer.Report)
+}
+
+// Imported is the result of an import.
+type Imported struct {
+	// Found is how many messages were to be published, and Published how many the broker confirmed.
+	Found     int `json:"found"`
+	Published int `json:"published"`
+	// ResumeLine is the line of the first message that was not confirmed, or 0 if the import finished or never started.
+	// Resuming there duplicates at most Duplicates messages.
+	ResumeLine int      `json:"resume_line,omitempty"`
+	Duplicates int      `json:"duplicates,omitempty"`
+	Notes      []string `json:"notes"`
+}
+
+// Import validates all of from, calls again to read the same input once more, and publishes it.
+func Import(ctx context.Context, to Importer, from io.Reader, again func() (io.Reader, error), o ImportOptions) (Imported, error) {
+	run := importRun{to: to, o: o, Imported: Imported{Notes: []string{}}}
+	err := run.validate(ctx, from)
+	if err == nil && run.Found > 0 {
+		err = to.Guard(ctx, run.Found)
+	}
+	if err == nil && !o.DryRun {
+		from, err = again()
+	}
+	if err != nil || o.DryRun {
+		return run.Imported, err
+	}
+	if err = run.publish(ctx, from); err == nil {
+		run.ResumeLine = 0
+	}
+	return run.Imported, err
+}
+
+type importRun struct {
+	Imported
+	to Importer
+	o  ImportOptions
+	// batch is the records that wait to be published, with their line numbers and the size of their bodies.
+	batch []*jsonl.Record
+	lines []int
+	bytes int
+}
+
+// read calls each with the checked records from FromLine on.
+func (i *importRun) read(ctx context.Context, from io.Reader, each func(line int, r *jsonl.Record) error) error {
+	return jsonl.Read(from, func(line int, r *jsonl.Record) error {
+		note, err := i.to.Check(r)
+		if err != nil {
+			return fmt.Errorf("line %d: %w", line, err)
+		}
+		if err := context.Cause(ctx); err != nil || line < i.o.FromLine {
+			return err
+		}
+		if note != "" && !slices.Contains(i.Notes, note) {
+			i.Notes = append(i.Notes, note)
+		}
+		return each(line, r)
+	})
+}
+
+func (i *importRun) validate(ctx context.Context, from io.Reader) error {
+	err := i.read(ctx, from, func(int, *jsonl.Record) error {
+		i.Found++
+		return nil
+	})
+	if err == nil && i.Found == 0 && i.o.FromLine > 1 {
+		return Invalidf("--from-line %d is after the last message: use the line that the interrupted import printed", i.o.FromLine)
+	}
+	return err
+}
+
+func (i *importRun) publish(ctx context.Context, from io.Reader) error {
+	i.ResumeLine = max(1, i.o.FromLine)
+	err := i.read(ctx, from, func(line int, r *jsonl.Record) error {
+		i.batch, i.lines, i.bytes = append(i.batch, r), append(i.lines, line), i.bytes+len(r.Body)
+		if len(i.batch) < ImportBatch && i.bytes < importBatchBytes {
+			return nil
+		}
+		return i.flush(ctx)
+	})
+	if err == nil && len(i.batch) > 0 {
+		err = i.flush(ctx)
+	}
+	if err == nil && i.Published != i.Found {
+		return fmt.Errorf("the file changed during the import: it had %s, and now has %s; check both before you resume", MessageCount(i.Found), Count(i.Published))
+	}
+	return err
+}
+
+// flush publishes the batch. An interruption does not stop it, so that ResumeLine is exact.
+func (i *importRun) flush(ctx context.Context) error {
+	if err := i.to.Guard(ctx, len(i.batch)); err != nil { // other publishers may have filled the target
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	var failed error
+	for n, err := range i.to.Publish(context.WithoutCancel(ctx), i.batch) {
+		if err == nil {
+			i.Published++
+		} else if failed == nil {
+			failed, i.ResumeLine = fmt.Errorf("line %d: %w", i.lines[n], err), i.lines[n]
+		}
+		if failed != nil {
+			i.Duplicates++
+		}
+	}
+	if failed != nil {
+		return failed
+	}
+	i.ResumeLine = i.lines[len(i.lines)-1] + 1
+	i.batch, i.lines, i.bytes = nil, nil, 0
+	if i.o.Progress != nil {
+		i.o.Progress(transfer.Report{Found: i.Found, Moved: i.Published})
+	}
+	return nil
+}

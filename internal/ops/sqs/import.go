@@ -1,0 +1,156 @@
+package sqs
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
+	sqstransfer "github.com/redeliver/terraform-provider-redeliver/internal/sqs/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer/jsonl"
+)
+
+// requestBytes is the size of a batch that every region accepts.
+const requestBytes = 256 << 10
+
+type entry = types.SendMessageBatchRequestEntry
+
+// importer sends records to a queue.
+type importer struct {
+	client  *sqs.Client
+	target  sqstransfer.Queue
+	fifo    bool
+	maxSize int
+	// replay says that copies start again, without the attributes in counts.
+	replay bool
+	counts []string
+}
+
+// Importer reads the size limit of the target.
+func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportTarget) (ops.Importer, error) {
+	queue, err := ops.FailedQueue(t.m, role)
+	if err != nil {
+		return nil, err
+	}
+	i := &importer{client: t.Client, replay: to.Replay}
+	if to.Replay {
+		i.counts = append(t.m.Headers.Counts(), t.m.Headers.FirstSeen)
+	} else {
+		to.Queue = cmp.Or(to.Queue, queue.Name)
+	}
+	if i.target, err = targetOf(t.m, ops.MoveOptions{Queue: to.Queue}); err != nil {
+		return nil, err
+	}
+	live, err := t.Attributes(ctx, topology.ManifestQueue{Name: i.target.Name, URL: i.target.URL, ARN: i.target.ARN})
+	if denied, _ := sqsapi.Denied(err); err != nil && !denied { // sending does not need that permission
+		return nil, err
+	}
+	size, _ := strconv.Atoi(live.Attributes[sqstopology.AttrMaxMessageSize])
+	i.maxSize, i.fifo = cmp.Or(size, sqsapi.BytesMax), strings.HasSuffix(i.target.Name, ".fifo")
+	return i, nil
+}
+
+func (i *importer) Target() string { return i.target.Name }
+
+// Guard returns nil: a queue has no length limit.
+func (i *importer) Guard(context.Context, int) error { return nil }
+
+func (i *importer) Close(context.Context) {}
+
+func (i *importer) Check(r *jsonl.Record) (note string, err error) {
+	_, err = i.entryOf(r)
+	return "", err
+}
+
+// entryOf is what is sent for a record.
+func (i *importer) entryOf(r *jsonl.Record) (entry, error) {
+	e, err := entryOf(r)
+	switch {
+	case err != nil:
+		return e, err
+	case i.fifo && e.MessageGroupId == nil:
+		return e, fmt.Errorf("queue %q is a FIFO queue: set the property MessageGroupId", i.target.Name)
+	case sizeOf(&e) > i.maxSize:
+		return e, fmt.Errorf("the message has %d bytes with its attributes, and queue %q accepts %d: shorten it, or raise the queue's limit", sizeOf(&e), i.target.Name, i.maxSize)
+	case i.fifo: // with the exported id, SQS would confirm and drop a message that is imported twice in five minutes
+		e.MessageDeduplicationId = new(rand.Text())
+	}
+	for _, name := range i.counts {
+		delete(e.MessageAttributes, name)
+	}
+	// Only SQS can set the source. Without it, another topic that shares the queue would replay the message.
+	source := r.Properties[string(types.MessageSystemAttributeNameDeadLetterQueueSourceArn)]
+	if _, has := e.MessageAttributes[topology.HeaderFailedIn]; source != "" && !has && !i.replay && len(e.MessageAttributes) < maxAttributes {
+		e.MessageAttributes[topology.HeaderFailedIn] = types.MessageAttributeValue{DataType: new(typeString), StringValue: new(source[strings.LastIndex(source, ":")+1:])}
+		if sizeOf(&e) > i.maxSize {
+			delete(e.MessageAttributes, topology.HeaderFailedIn)
+		}
+	}
+	return e, nil
+}
+
+func sizeOf(e *entry) int {
+	return sqstransfer.Size(&types.Message{Body: e.MessageBody, MessageAttributes: e.MessageAttributes})
+}
+
+// Publish sends at most one message of a FIFO group per request, so that a failure does not reorder the group.
+func (i *importer) Publish(ctx context.Context, records []*jsonl.Record) (results []error) {
+	for len(results) < len(records) && errors.Join(results...) == nil {
+		var batch []entry
+		bytes := 0
+		for _, r := range records[len(results):min(len(records), len(results)+sqsapi.BatchMax)] {
+			e, err := i.entryOf(r)
+			if err != nil {
+				return append(results, err)
+			}
+			sameGroup := func(other entry) bool { return i.fifo && *other.MessageGroupId == *e.MessageGroupId }
+			if bytes += sizeOf(&e); len(batch) > 0 && bytes > requestBytes || slices.ContainsFunc(batch, sameGroup) {
+				break
+			}
+			e.Id = new(strconv.Itoa(len(batch)))
+			batch = append(batch, e)
+		}
+		results = append(results, i.send(ctx, batch)...)
+	}
+	return results
+}
+
+// send makes one request, with the SDK's retries.
+func (i *importer) send(ctx context.Context, batch []entry) []error {
+	ctx, cancel := context.WithTimeout(ctx, 3*sqsapi.Timeout)
+	defer cancel()
+	out, err := i.client.SendMessageBatch(ctx, &sqs.SendMessageBatchInput{QueueUrl: &i.target.URL, Entries: batch})
+	if denied, key := sqsapi.Denied(err); denied && !key {
+		err = fmt.Errorf("%w; grant %s on %s", sqsapi.Said(err), sqstopology.ActionSend, i.target.ARN)
+	}
+	if err != nil {
+		return slices.Repeat([]error{sqsapi.Said(err)}, len(batch))
+	}
+	byID := map[string]error{}
+	for _, ok := range out.Successful {
+		byID[aws.ToString(ok.Id)] = nil
+	}
+	for _, f := range out.Failed {
+		byID[aws.ToString(f.Id)] = sqsapi.EntryError(f)
+	}
+	results := make([]error, len(batch))
+	for n, e := range batch {
+		var answered bool
+		if results[n], answered = byID[*e.Id]; !answered {
+			results[n] = errors.New("SQS did not confirm the message")
+		}
+	}
+	return results
+}
