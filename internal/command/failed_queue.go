@@ -40,6 +40,7 @@ func (a *app) failedQueueCommand(s failedQueue) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.listCommand(s), a.inspectCommand(s), a.replayCommand(s), a.moveCommand(s), a.purgeCommand(s))
+	cmd.AddCommand(a.summaryCommand(s), a.exportCommand(s), a.importMessagesCommand(s))
 	for _, child := range cmd.Commands() {
 		a.discovers(child)
 	}
