@@ -1,0 +1,86 @@
+package jsonl
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"unicode/utf16"
+)
+
+func bodies(from io.Reader) (text string, err error) {
+	err = Read(from, func(line int, r *Record) error {
+		text += fmt.Sprintf("%d:%s ", line, r.Body)
+		return nil
+	})
+	return text, err
+}
+
+func TestEncodings(t *testing.T) {
+	t.Parallel()
+	const text = "{\"body\":\"\u0a41\u0100\u0a41😀\"}\r\n\r\n{\"body_base64\":\"Yg==\"}" // in UTF-16, a line feed's bytes straddle these characters
+	wide := func(order binary.AppendByteOrder, text string) (out []byte) {
+		for _, unit := range utf16.Encode([]rune(text)) {
+			out = order.AppendUint16(out, unit)
+		}
+		return out
+	}
+	for _, text := range []string{text, "\ufeff" + text + "\r\n"} {
+		for _, raw := range [][]byte{[]byte(text), wide(binary.LittleEndian, text), wide(binary.BigEndian, text)} {
+			for _, from := range []io.Reader{bytes.NewReader(raw), iotest.OneByteReader(bytes.NewReader(raw))} {
+				if got, err := bodies(from); err != nil || got != "1:\u0a41\u0100\u0a41😀 3:b " {
+					t.Errorf("% x: %q, %v", raw[:4], got, err)
+				}
+			}
+		}
+	}
+}
+
+func TestBadLines(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		`{`:                                "jq -c",
+		`{"body":}`:                        "invalid JSON",
+		`[{"body":""}]`:                    "JSON array",
+		`null`:                             "exactly one",
+		`{"body":""},`:                     "text follows",
+		`{"body":{"a":1}}`:                 `"body" has a JSON object`,
+		`{"body":"","body_base64":""}`:     "exactly one",
+		`{"body_base64":"!"}`:              "not valid base64",
+		`{"bdy":""}`:                       `unknown key "bdy"`,
+		`{"body":"\ud83d\ude00\ud83d!"}`:   "surrogate",
+		"{\"body\":\"\xe9\"}":              "not UTF-8",
+		`{"body":"","headers":[]}`:         "headers an object",
+		`{"body":"","properties":{"a":1}}`: "must be a string",
+		`{"body":"","headers":{"a":"` + strings.Repeat("a", MaxHeaders) + `"}}`: "larger than 4 MiB",
+		`{"headers":` + strings.Repeat("[", 20_000):                             "exceeded max depth",
+	} {
+		_, err := bodies(strings.NewReader("{\"body\":\"\\\\ud800\"}\n" + line + "\n"))
+		if text := fmt.Sprint(err); !strings.HasPrefix(text, "line 2: ") || !strings.Contains(text, want) {
+			t.Errorf("%.40s: %v, want %q", line, err, want)
+		}
+	}
+}
+
+func TestUnclosedOutputIsRejected(t *testing.T) {
+	t.Parallel()
+	var out bytes.Buffer
+	w := NewWriter(&out)
+	for range 2 {
+		if err := w.Write(Record{Body: []byte("a")}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := bodies(bytes.NewReader(out.Bytes())); err == nil {
+			t.Errorf("%q is accepted", &out)
+		}
+	}
+	if err := w.Close(nil); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := bodies(&out); err != nil || got != "1:a 2:a " {
+		t.Errorf("%q, %v", got, err)
+	}
+}
