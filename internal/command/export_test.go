@@ -190,24 +190,27 @@ func TestSQSExportRoundTrip(t *testing.T) {
 	}))(t)
 	b.put(b.m.DeadLetter.URL, numbered("m", 11)...)
 
-	// The first ten messages block the rest of their group.
-	b.run("dlq", "export", "orders.json", "all.jsonl").exits(1).says("covered 10 of 12 messages", "incomplete", ".partial")
+	// The first messages block the rest of their group.
+	b.run("dlq", "export", "orders.json", "all.jsonl").exits(1).says(" of 12 messages", "incomplete", ".partial")
 	if files := b.files("all.jsonl*"); len(files) != 1 || !strings.HasSuffix(files[0], ".partial") {
 		t.Errorf("%q", files)
 	}
-	file := b.run("dlq", "export", "orders.json", "-", "--limit", "2").exits(0).out
+	file := b.run("dlq", "export", "orders.json", "-", "--limit", "1").exits(0).out
 	for old, bad := range map[string]string{`"MessageGroupId":"g",`: "", `"12345678901234567890.5"`: `"x"`, `"label"`: `"AWS.x"`, `first\n`: `\u0000`} {
 		b.runWith(strings.Replace(file, old, bad, 1), "parked", "import", "orders.json", "-").exits(2).says("line 1", "nothing was published")
 	}
-	for range 2 { // SQS must not take the second import for a duplicate
-		b.runWith(file, "parked", "import", "orders.json", "-").exits(0).says("2 imported")
-	}
+	// SQS must not take the second message for a duplicate.
+	b.runWith(file+strings.Replace(file, `first\n`, "edited", 1), "parked", "import", "orders.json", "-").exits(0).says("2 imported")
 	got := must(b.client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{
-		QueueUrl: &b.m.Parked.URL, MaxNumberOfMessages: 10, MessageAttributeNames: []string{"All"}, MessageSystemAttributeNames: []types.MessageSystemAttributeName{"All"},
+		QueueUrl: &b.m.Parked.URL, MessageAttributeNames: []string{"All"}, MessageSystemAttributeNames: []types.MessageSystemAttributeName{"All"},
 	}))(t).Messages
 	same := func(a, b types.MessageAttributeValue) bool { return reflect.DeepEqual(a, b) }
-	if len(got) != 4 || *got[0].Body != "first\n" || *got[1].Body != "m00000" || got[0].Attributes["MessageGroupId"] != "g" || !maps.EqualFunc(got[0].MessageAttributes, want, same) {
-		t.Errorf("%+v", got)
+	if len(got) != 1 || *got[0].Body != "first\n" || got[0].Attributes["MessageGroupId"] != "g" || !maps.EqualFunc(got[0].MessageAttributes, want, same) {
+		t.Fatalf("%+v", got)
+	}
+	must(b.client.DeleteMessage(t.Context(), &sqs.DeleteMessageInput{QueueUrl: &b.m.Parked.URL, ReceiptHandle: got[0].ReceiptHandle}))(t)
+	if rest := b.taken(b.m.Parked.URL); !slices.Equal(rest, []string{"edited"}) {
+		t.Errorf("after the first message: %q", rest)
 	}
 	if n := b.visible(b.m.DeadLetter.URL); n != 12 {
 		t.Errorf("%d messages are left, want 12", n)

@@ -98,7 +98,11 @@ func (t *topic) scan(ctx context.Context, role topology.Role, o ops.PeekOptions,
 	}
 	out.Notes = append(ops.OthersNote(report.Others), peekNotes(queue, live.Depth(), requeued)...)
 	if out.Cover(o, max(out.Found, live.Depth().Total())) {
-		out.Notes = append(out.Notes, out.Coverage()+"; that total is approximate, and SQS allows 120,000 messages in flight.")
+		why := "SQS allows 120,000 messages in flight"
+		if queue.Type == sqstopology.FIFO {
+			why = "scanned messages block the rest of their groups"
+		}
+		out.Notes = append(out.Notes, fmt.Sprintf("%s; that total is approximate, and %s.", out.Coverage(), why))
 	}
 	if sqsapi.OverLimit(err) && out.Missed > 0 {
 		err = nil
