@@ -145,6 +145,12 @@ bench-provider: withbroker ## apply, plan and destroy 50 topics, in 5 minutes; L
 	terraform=$(TERRAFORM); bin/withbroker -- bin/bench-provider -terraform "$$terraform" -provider bin/terraform-provider-redeliver \
 		$(if $(LONG),-topics 1000 -o bench/provider.json,-without-amqp) $(BENCHFLAGS)
 
+.PHONY: bench-dlq
+bench-dlq: withbroker ## time and peak memory of dlq summary and export on 25,000 to 100,000 messages (Linux)
+	@go build -o bin/bench-dlq ./bench/dlq
+	@CGO_ENABLED=0 go build -o bin/redeliver ./cmd/redeliver
+	bin/withbroker -- bin/bench-dlq $(BENCHFLAGS)
+
 .PHONY: bench-sqs
 bench-sqs: emulators ## requests per message and idle requests on Amazon SQS: a table, and bench/sqs.json
 	@go build -o bin/bench-sqs ./bench/sqs
