@@ -91,8 +91,13 @@ func TestDiscoverSharedQueue(t *testing.T) {
 	sameIDs(t, "mail", b.drained("mail"), "mail1", "mail2")
 	sameIDs(t, "sms", b.drained("sms"), "sms1", "sms2")
 	b.waitDepth("dead", 3)
+	b.run("dlq", "export", "dead", "backup.jsonl").exits(0)
 	b.run("dlq", "purge", "dead", "--yes").exits(0).says("3 messages deleted")
 	b.waitDepth("dead", 0)
+	b.run("dlq", "import", "dead", "backup.jsonl", "--replay").exits(2).says("name the topic")
+	b.run("dlq", "import", "dead", "backup.jsonl").exits(0)
+	b.run("dlq", "summary", "dead").exits(0).says("old")
+	sameIDs(t, "dead", b.drained("dead"), "old1", "old2", "stray")
 }
 
 func TestDiscoverKeepsGuards(t *testing.T) {

@@ -72,7 +72,11 @@ also deletes in-flight messages, and is allowed once every 60 seconds.
 					if p.Missed > 0 {
 						fmt.Fprint(a.err, a.notes(p.Notes))
 					}
-					return a.confirmPurge(ctx, p, o.Filter != nil, q.Name, fmt.Sprintf("%s of topic %q %s", s.noun, m.Topic, shown(brokers.All.Location(m))))
+					owner := fmt.Sprintf("%s of topic %q", s.noun, m.Topic)
+					if m.Discovery != nil && m.Discovery.WholeQueue {
+						owner = "the messages of every topic that uses it,"
+					}
+					return a.confirmPurge(ctx, p, o.Filter != nil, q.Name, owner+" "+shown(brokers.All.Location(m)))
 				}
 			}
 			purged, err := topic.Purge(ctx, s.role, o)

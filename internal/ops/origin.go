@@ -70,6 +70,19 @@ func (t discovered) Move(ctx context.Context, role topology.Role, o MoveOptions)
 	return t.Topic.Move(ctx, role, o)
 }
 
+func (t discovered) Importer(ctx context.Context, role topology.Role, to ImportTarget) (Importer, error) {
+	switch {
+	case to.Queue != "":
+	case to.Replay && t.m.Discovery.WholeQueue:
+		return nil, Invalidf("the messages of queue %q can belong to several topics: name the topic to replay them to instead, or pass --to", t.m.QueueNames()[0])
+	case !to.Replay:
+		if err := t.mayChange(role); err != nil {
+			return nil, err
+		}
+	}
+	return t.Topic.Importer(ctx, role, to)
+}
+
 // replay returns each message to the topic that it failed in. It scans the queue once for each such topic, so that the
 // guards of that topic's replay apply. The first scan also finds the topics.
 func (t discovered) replay(ctx context.Context, role topology.Role, o MoveOptions) (Moved, error) {
