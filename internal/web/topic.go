@@ -9,6 +9,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
+// maxRetries is how many retries the schedule shows. topic.js has the same number.
+const maxRetries = 100
+
 type topicView struct {
 	pollView
 	// Topic is nil until a poll has succeeded.
@@ -45,7 +48,9 @@ func (s *Server) topic(r *http.Request) (topicView, *refusal) {
 		Audit: s.audit(t), Jobs: map[topology.Role]jobView{},
 	}
 	if !v.Topic.Discovered {
-		v.Topic.Policy, v.Topic.Schedule, v.Topic.Drift = t.status.Policy, ops.Schedule(t.manifest, 0), s.verify(t)
+		m := t.manifest
+		m.Retry.MaxRetries = min(m.Retry.MaxRetries, maxRetries)
+		v.Topic.Policy, v.Topic.Schedule, v.Topic.Drift = t.status.Policy, ops.Schedule(m, 0), s.verify(t)
 	}
 	for _, q := range t.status.Queues {
 		if job, found := s.jobs.latest(queueID{ops.PlaceOf(t.manifest), q.Name}); found {

@@ -21,9 +21,9 @@ function chart(role, samples) {
   ].join(' ')).join(' ');
   const change = values.at(-1) - values[0];
   return h(`figure.panel.${role}`,
-    h('figcaption', h('strong', roles[role]), h('span.muted', change ? signed(change) : 'no change', ' since ', clock(times[0]))),
+    h('figcaption', h('strong', roles[role]), h('span.muted', `now ${number(values.at(-1))}, peak ${number(peak)}`)),
     samples.length < 2
       ? h('p.muted', 'Collecting history…')
       : h('svg', { viewBox: '0 0 100 100', preserveAspectRatio: 'none', role: 'img', 'aria-label': `From ${values[0]} to ${values.at(-1)} messages` }, h('path', { d })),
-    h('small.muted', `now ${number(values.at(-1))}, peak ${number(peak)}`));
+    h('small.muted', change ? signed(change) : 'No change', ' since ', clock(times[0])));
 }

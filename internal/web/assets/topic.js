@@ -27,7 +27,7 @@ function schedule(t) {
   if (!t.schedule) return panel('Retry schedule', '', h('p.muted', 'No retries: the first failure is final.'));
   // Jitter leaves fractions that are of no use to a reader.
   const short = (d) => d.replace(/(\d[smhd])[\d.]+(ms|us|µs|ns).*/, '$1');
-  return panel('Retry schedule', 'For a message that always fails', table('schedule', ['>Retry', 'Waits in', '>Delay', '>Runs after', '>At the latest'],
+  return panel('Retry schedule', t.schedule.length < 100 ? 'For a message that always fails' : 'The first 100 retries', table('schedule', ['>Retry', 'Waits in', '>Delay', '>Runs after', '>At the latest'],
     t.schedule.map((r) => h('tr',
       h('td.num', r.retry),
       h('td', t.queues.some((q) => q.name === r.waits_in) ? name(r.waits_in) : r.waits_in,
