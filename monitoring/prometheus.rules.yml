@@ -3,8 +3,10 @@ groups:
   - name: redeliver
     rules:
       - alert: RedeliverConsumerDown
-        # Health 2 is down. One working replica keeps the alert quiet.
-        expr: min by (redeliver_vhost, redeliver_topic, messaging_destination_name) (redeliver_health_ratio) == 2
+        # Health 2 is down, and a consumer that has ended reports only counters. One working replica keeps the alert quiet.
+        expr: >-
+          min by (redeliver_vhost, redeliver_topic, messaging_destination_name)
+          (redeliver_health_ratio or redeliver_handled_total * 0 + 2) == 2
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -40,13 +42,20 @@ groups:
         # This series appears with the first failure, which increase() alone would miss.
         expr: >-
           sum by (redeliver_vhost, redeliver_topic, redeliver_target) (
-            (redeliver_set_aside_failed_total unless redeliver_set_aside_failed_total offset 15m)
+            (redeliver_set_aside_failed_total unless last_over_time(redeliver_set_aside_failed_total[1d] offset 15m))
             or increase(redeliver_set_aside_failed_total[15m])
           ) > 0
         labels: { severity: critical }
         annotations:
           summary: "Queue {{ $labels.redeliver_target }} does not accept failed messages"
           description: "They stay in the work queue. Check the queue and the consumer's write permission."
+
+      - alert: RedeliverDeadLetterBurst
+        expr: sum by (redeliver_vhost, redeliver_topic) (increase(redeliver_dead_lettered_total[10m])) >= 100
+        labels: { severity: warning }
+        annotations:
+          summary: "Topic {{ $labels.redeliver_topic }} is dead-lettering many messages"
+          description: "Run redeliver dlq summary with the topic's name to see the causes."
 
       - alert: RedeliverDeadLettersGrowing
         expr: sum by (redeliver_vhost, redeliver_topic) (increase(redeliver_dead_lettered_total[10m])) > 0

@@ -116,3 +116,32 @@ tests:
             exp_annotations:
               summary: "The dead-letter queue of topic orders is growing"
               description: "Run redeliver dlq summary with the topic's name to see the causes."
+
+  - name: a burst, an ended consumer, and an old failure after a scrape gap
+    interval: 1m
+    input_series:
+      - series: 'redeliver_dead_lettered_total{redeliver_vhost="/",redeliver_topic="orders",messaging_destination_name="orders"}'
+        values: 0x10 20000x40
+      - series: 'redeliver_handled_total{redeliver_vhost="/",redeliver_topic="orders",messaging_destination_name="orders"}'
+        values: 5x50
+      - series: 'redeliver_health_ratio{redeliver_vhost="/",redeliver_topic="orders",messaging_destination_name="orders"}'
+        values: 0x10 stale
+      - series: 'redeliver_set_aside_failed_total{redeliver_vhost="/",redeliver_topic="orders",messaging_destination_name="orders",redeliver_target="orders-dlq"}'
+        values: 1x10 _x10 1x30
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RedeliverConsumerDown, exp_alerts: [] }
+      - { eval_time: 33m, alertname: RedeliverDeadLetteringFailed, exp_alerts: [] }
+      - eval_time: 12m
+        alertname: RedeliverDeadLetterBurst
+        exp_alerts:
+          - exp_labels: { severity: warning, redeliver_vhost: /, redeliver_topic: orders }
+            exp_annotations:
+              summary: Topic orders is dead-lettering many messages
+              description: "Run redeliver dlq summary with the topic's name to see the causes."
+      - eval_time: 18m
+        alertname: RedeliverConsumerDown
+        exp_alerts:
+          - exp_labels: { severity: critical, redeliver_vhost: /, redeliver_topic: orders, messaging_destination_name: orders }
+            exp_annotations:
+              summary: No consumer of queue orders is subscribed
+              description: "Check the broker and the consumers' logs."

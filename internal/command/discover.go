@@ -119,6 +119,9 @@ func (a *app) topics(ctx context.Context, args []string) (out []topology.Manifes
 			return nil, err
 		}
 	}
+	if err := a.checkPlace(out...); err != nil {
+		return nil, err
+	}
 	for _, arg := range args {
 		if slices.Contains(files, arg) {
 			continue
@@ -136,10 +139,21 @@ func (a *app) topics(ctx context.Context, args []string) (out []topology.Manifes
 	return out, nil
 }
 
+// checkPlace refuses a manifest that contradicts --vhost or --sqs.
+func (a *app) checkPlace(manifests ...topology.Manifest) error {
+	for _, m := range manifests {
+		if a.scope.vhost != "" && m.VHost != a.scope.vhost || a.scope.sqs && m.VHost != "" {
+			return usagef("the manifest of topic %q is not for the place that --vhost or --sqs selects: remove the flag, or pass a name that is not a file", m.Topic)
+		}
+	}
+	return nil
+}
+
 // failedQueueOf returns the manifest through which a command operates on a dead-letter or parked queue.
 func (a *app) failedQueueOf(ctx context.Context, s failedQueue, arg string) (topology.Manifest, error) {
 	if a.isFile(arg) {
-		return a.manifest(ctx, arg)
+		m, err := a.manifest(ctx, arg)
+		return m, cmp.Or(err, a.checkPlace(m))
 	}
 	name, topics, err := a.lookup(ctx, arg)
 	if err != nil {

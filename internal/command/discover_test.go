@@ -60,6 +60,7 @@ func TestDiscoverNames(t *testing.T) {
 	}
 	b.write("aaa", m.Encode())
 	b.run("graph", "aaa").exits(0).says("orders-dlq", "at most 5 retries")
+	b.run("dlq", "purge", "aaa", "--vhost", "staging", "--yes").exits(2).says("--vhost")
 	b.run("dlq", "replay", "orders-dlq").exits(0).says("2 replayed")
 	sameIDs(t, "orders", b.drained("orders"), "a", "b")
 	b.waitDepth("orders-dlq", 0)
@@ -86,6 +87,7 @@ func TestDiscoverSharedQueue(t *testing.T) {
 	b.run("dlq", "inspect", "dead", "--topic", "sms").exits(0).says("sms1").lacks("mail1")
 	b.run("dlq", "replay", "dead", "--dry-run").exits(1).says("7 found, 4 would be replayed, 3 failed")
 	b.run("dlq", "replay", "dead", "--accept-loss").exits(2).says("one topic at a time")
+	b.run("dlq", "replay", "dead", "--accept-loss", "--dry-run", "--where", `queue == "sms"`).exits(0).says("2 would be replayed")
 	b.run("dlq", "replay", "dead", "--limit", "3").exits(1).says("3 replayed")
 	b.run("dlq", "replay", "dead").exits(1).says("4 found, 1 replayed, 3 failed", `queue "old"`, "does not record")
 	sameIDs(t, "mail", b.drained("mail"), "mail1", "mail2")
@@ -95,6 +97,7 @@ func TestDiscoverSharedQueue(t *testing.T) {
 	b.run("dlq", "purge", "dead", "--yes").exits(0).says("3 messages deleted")
 	b.waitDepth("dead", 0)
 	b.run("dlq", "import", "dead", "backup.jsonl", "--replay").exits(2).says("name the topic")
+	b.run("dlq", "import", "mail", "backup.jsonl", "--replay").exits(2).says(`queue "old"`, "nothing was published")
 	b.run("dlq", "import", "dead", "backup.jsonl").exits(0)
 	b.run("dlq", "summary", "dead").exits(0).says("old")
 	sameIDs(t, "dead", b.drained("dead"), "old1", "old2", "stray")
@@ -171,4 +174,27 @@ func TestDiscoverSQS(t *testing.T) {
 	run("dlq", "move", dlq.Name, "--to", other).exits(0)
 	sameIDs(t, other, b.taken(b.service.QueueURL(other)), "stray")
 	sameIDs(t, dlq.Name, b.taken(dlq.URL))
+}
+
+// TestDiscoverAmbiguousRoutes: each command here could lose a message if it trusted a guess.
+func TestDiscoverAmbiguousRoutes(t *testing.T) {
+	b := byName(t, map[string]amqp091.Table{
+		"jobs": {"x-dead-letter-exchange": "amq.fanout"}, "jobs-audit": nil, "bin": nil,
+		"mail": {"x-dead-letter-exchange": "amq.direct"}, "mail-dlq": nil,
+	})
+	ch := brokertest.Channel(t, b.broker, b.vhost)
+	for _, bind := range [][3]string{{"jobs-audit", "", "amq.fanout"}, {"bin", "", "amq.fanout"}, {"mail-dlq", "sent", "amq.direct"}, {"mail", "sent", "amq.topic"}} {
+		if err := ch.QueueBind(bind[0], bind[1], bind[2], false, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	b.publish("jobs-audit", "a")
+	b.publish("mail-dlq", "b")
+	b.run("dlq", "purge", "jobs", "--yes").exits(2).says("pass its own name")
+	b.run("dlq", "replay", "mail-dlq", "--to", "mail").exits(2).says("would be dropped")
+	b.waitDepth("jobs-audit", 1)
+	b.waitDepth("mail-dlq", 1)
+
+	<-must(ch.Consume("mail-dlq", "", false, false, false, false, nil))(t)
+	b.run("dlq", "export", "mail-dlq", "backup.jsonl").exits(1).says("incomplete")
 }

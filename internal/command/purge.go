@@ -39,7 +39,7 @@ and so do messages from other topics that share the queue.
 
 With a filter, it deletes only the matching messages. It requeues the others as inspect does, under
 the same safety check. To ask for confirmation, it first scans the queue and counts the matches, and
-then deletes no more than that. The exit code is 1 if the broker did not deliver some messages.
+then deletes only those. The exit code is 1 if the broker did not deliver some messages.
 
 With --other-topics and no filter, it purges the whole queue in one operation. On Amazon SQS, that
 also deletes in-flight messages, and is allowed once every 60 seconds.

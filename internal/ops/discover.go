@@ -85,7 +85,7 @@ func (d Discovered) FailedQueue(name string, topics []topology.Manifest, role to
 		whole := m.Alone(role, q.Manifest)
 		whole.Discovery.Topics = d.Manifests
 		switch {
-		case alone:
+		case alone, m.Discovery.WholeQueue && len(m.Discovery.ByName) > 0:
 			whole.Discovery.ByName = []string{name}
 		case len(topics) == 1:
 			whole.Topic = m.Topic

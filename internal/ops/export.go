@@ -30,6 +30,9 @@ func Export(ctx context.Context, t Topic, role topology.Role, o PeekOptions, to 
 		return got, err
 	case err == nil && got.Missed > 0:
 		err = fmt.Errorf("%w: %s", ErrIncomplete, got.Coverage())
+	case err == nil && got.Consumers > 0:
+		err = fmt.Errorf("%w: the queue has another consumer", ErrIncomplete)
+		got.Notes = append(got.Notes, "another consumer or scan may have had messages; export again when it has stopped.")
 	}
 	if failed := w.Close(err); err == nil && failed != nil {
 		err = fmt.Errorf("writing the last message: %w", failed)

@@ -45,7 +45,7 @@ func (t discovered) mayChange(role topology.Role) error {
 	case err != nil || !slices.Contains(t.m.Discovery.ByName, q.Name):
 		return err
 	case t.m.Discovery.WholeQueue:
-		return Invalidf("queue %q may be a work queue, because no route and no word in its name marks it as a %s: "+
+		return Invalidf("queue %q may be a work queue and not a %s, because no queue dead-letters to it: "+
 			"replay it to the origins of its messages, or pass a manifest that names it", q.Name, RoleName(role))
 	default:
 		return Invalidf("only its name suggests that queue %q is the %s of topic %q: to change that queue, pass its own name", q.Name, RoleName(role), t.m.Topic)
@@ -56,7 +56,6 @@ func (t discovered) Purge(ctx context.Context, role topology.Role, o PurgeOption
 	if err := t.mayChange(role); err != nil {
 		return Purged{}, err
 	}
-	o.OtherTopics = o.OtherTopics || t.m.Discovery.WholeQueue
 	return t.Topic.Purge(ctx, role, o)
 }
 
@@ -90,12 +89,12 @@ func (t discovered) replay(ctx context.Context, role topology.Role, o MoveOption
 	if err != nil {
 		return NotMoved(), err
 	}
-	r := &originReplay{o: o, queue: queue, open: t.open, origins: newOrigins(t.m.Discovery.Topics, queue.Name), total: NotMoved()}
+	r := &originReplay{o: o, queue: queue, open: t.open, origins: newOrigins(t.m.Discovery.Topics, queue.Name), total: NotMoved(), selected: map[*topology.Manifest]keyCounts{}}
 	if sole := r.origins.sole; sole != nil {
 		err = r.pass(ctx, sole, true)
 	} else {
 		var seen Peeked
-		seen, err = t.Peek(ctx, role, PeekOptions{AcceptLoss: o.AcceptLoss, Filter: r.filter(nil, true)})
+		seen, err = t.Peek(ctx, role, PeekOptions{AcceptLoss: o.AcceptLoss, Filter: r.firstScan(nil)})
 		if err != nil {
 			return NotMoved(), err
 		}
@@ -122,27 +121,27 @@ type originReplay struct {
 	queue   topology.ManifestQueue
 	open    Opener
 	origins origins
-	// pending are the topics that the first scan found.
-	pending []*topology.Manifest
-	total   Moved
+	// pending are the topics that the first scan found, and selected has the messages of each.
+	pending  []*topology.Manifest
+	selected map[*topology.Manifest]keyCounts
+	total    Moved
 }
 
-// filter selects the messages of one topic. The caller's filter sees each message in only one scan.
-func (r *originReplay) filter(topic *topology.Manifest, first bool) Filter {
+// firstScan applies the caller's filter. It selects the messages of one topic, and remembers those of the others.
+func (r *originReplay) firstScan(topic *topology.Manifest) Filter {
 	return func(msg *Message) bool {
-		origin := r.origins.of(msg.OriginalQueue)
-		switch {
-		case origin != topic && !first:
-		case origin != topic && origin != nil:
-			if !slices.Contains(r.pending, origin) {
-				r.pending = append(r.pending, origin)
-			}
+		switch origin := r.origins.of(msg.OriginalQueue); {
 		case r.o.Filter != nil && !r.o.Filter(msg):
 			r.total.Skipped++
 		case origin == nil:
 			r.total.Fail(msg.ID, noOrigin(msg.OriginalQueue), false, func(a, b error) bool { return errors.Is(a, errNoOrigin) == errors.Is(b, errNoOrigin) })
-		default:
+		case origin == topic:
 			return true
+		default:
+			if r.selected[origin] == nil {
+				r.pending, r.selected[origin] = append(r.pending, origin), keyCounts{}
+			}
+			r.selected[origin].add(msg)
 		}
 		return false
 	}
@@ -167,7 +166,10 @@ func (r *originReplay) pass(ctx context.Context, of *topology.Manifest, first bo
 		return err
 	}
 	o, total := r.o, &r.total
-	o.Filter, o.OtherTopics = r.filter(of, first), true
+	o.Filter, o.OtherTopics = r.selected[of].take, true
+	if first {
+		o.Filter = r.firstScan(of)
+	}
 	if o.Limit > 0 {
 		o.Limit -= total.Moved
 	}

@@ -38,13 +38,15 @@ func (p *Peeked) Coverage() string {
 }
 
 // PurgeMatching deletes the messages that match Filter. scan is a peek that deletes the matches if discard is set. If Confirm
-// is set, a first scan counts the matches, and the second deletes no more than were confirmed.
+// is set, a first scan counts the matches, and the second deletes only those.
 func (o PurgeOptions) PurgeMatching(scan func(o PeekOptions, discard bool) (Peeked, error)) (Purged, error) {
 	options := PeekOptions{
 		Filter: o.Filter, AcceptLoss: o.AcceptLoss, OtherTopics: o.OtherTopics, Progress: o.Progress, Each: func(*Message) error { return nil },
 	}
 	var counted Peeked
 	if o.Confirm != nil {
+		confirmed := keyCounts{}
+		options.Filter = func(msg *Message) bool { return o.Filter(msg) && confirmed.add(msg) }
 		var err error
 		if counted, err = scan(options, false); err != nil || counted.Matched == 0 {
 			return Purged{Unacked: counted.Unacked, Missed: counted.Missed, Notes: counted.Notes}, err
@@ -52,11 +54,29 @@ func (o PurgeOptions) PurgeMatching(scan func(o PeekOptions, discard bool) (Peek
 		if err := o.Confirm(Purged{Messages: counted.Matched, Unacked: counted.Unacked, Missed: counted.Missed, Notes: counted.Notes}); err != nil {
 			return Purged{}, err
 		}
-		options.Limit = counted.Matched
+		options.Filter, options.Limit = confirmed.take, counted.Matched
 	}
 	got, err := scan(options, true)
 	if counted.Missed > got.Missed {
 		got.Missed, got.Notes = counted.Missed, counted.Notes
 	}
 	return Purged{Messages: got.Matched, Unacked: got.Unacked, Missed: got.Missed, Notes: got.Notes}, err
+}
+
+// keyCounts remembers the messages that one scan selected, for a later one. Exact duplicates have the same key.
+type keyCounts map[string]int
+
+func (k keyCounts) add(msg *Message) bool {
+	k[msg.Key()]++
+	return true
+}
+
+// take selects a message as often as it was added.
+func (k keyCounts) take(msg *Message) bool {
+	key := msg.Key()
+	if k[key] == 0 {
+		return false
+	}
+	k[key]--
+	return true
 }

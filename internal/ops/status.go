@@ -162,6 +162,9 @@ func waiting(q Queue) int64 {
 	if q.Delayed != nil {
 		n -= *q.Delayed
 	}
+	if q.Role == topology.RoleHold && q.In != nil && *q.In > 0 && float64(n) <= 1+*q.In {
+		return 0 // a second's worth of expired messages is on its way; stuck ones pile up
+	}
 	return max(0, n)
 }
 

@@ -62,6 +62,8 @@ type PeekOptions struct {
 
 // Peeked is what Peek read.
 type Peeked struct {
+	// Consumers is how many other consumers the queue had, if the broker says. They may have messages that no count shows yet.
+	Consumers int
 	// Found is how many messages the queue had, and Scanned how many were read.
 	Found, Scanned int
 	// Matched is how many messages were returned or passed to Each. Missed is how many the scan should have read and did not.

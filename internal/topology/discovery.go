@@ -18,6 +18,16 @@ type Discovery struct {
 	Topics []Manifest
 }
 
+// TopicOf returns the discovered topic that has this work queue, or else m.
+func (m Manifest) TopicOf(workQueue string) Manifest {
+	if m.Discovery != nil {
+		if at := slices.IndexFunc(m.Discovery.Topics, func(t Manifest) bool { return t.WorkQueue.Name == workQueue }); at >= 0 && workQueue != "" {
+			return m.Discovery.Topics[at]
+		}
+	}
+	return m
+}
+
 // QueueNames lists all queues of the topic.
 func (m Manifest) QueueNames() []string {
 	var names []string

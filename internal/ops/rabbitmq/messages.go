@@ -76,6 +76,7 @@ func (t *topic) scan(ctx context.Context, role topology.Role, o ops.PeekOptions,
 	}
 	report, err := rabbitmqtransfer.Move(ctx, options)
 	out.Found, out.Scanned, out.Unacked = report.Found, report.Moved+report.Skipped+report.Doubtful, unacked
+	out.Consumers = peek.consumers
 	requeued := out.Scanned
 	if discard {
 		out.Matched, requeued = report.Moved, report.Skipped
@@ -180,10 +181,11 @@ func (t *topic) guard(ctx context.Context, queue topology.ManifestQueue, options
 			return options, notes, fmt.Errorf("moved messages may be deleted with the target queue: %s; wait for the migration to finish, %s", text, elseAccept)
 		}
 	}
+	target := t.m.TopicOf(options.RoutingKey)
 	if client, err := t.Admin(ctx); err == nil {
-		options.RouteChecked = client.View().ReplaysSafely(ctx, t.m)
+		options.RouteChecked = client.View().ReplaysSafely(ctx, target)
 	}
-	return rabbitmqtransfer.Guarded(t.m, queue, options, t.known(ctx)), notes, nil
+	return rabbitmqtransfer.Guarded(target, queue, options, t.known(ctx)), notes, nil
 }
 
 // known is what is known of a queue's deliveries: with AMQP alone, what its manifest says.
@@ -246,7 +248,7 @@ func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOption
 		return ops.Purged{}, advised(t.m, queue, err)
 	}
 	return o.Purge(ops.Purged{Messages: ready, Unacked: unacked, Kept: held(unacked)}, func() (int, int, error) {
-		if o.OtherTopics {
+		if o.OtherTopics || t.m.Discovery != nil && t.m.Discovery.WholeQueue {
 			n, err := rabbitmqtransfer.Purge(ctx, dial, queue.Name)
 			return n, 0, advised(t.m, queue, err)
 		}

@@ -23,8 +23,8 @@ const (
 // peek is what the broker makes of messages that are read and requeued.
 type peek struct {
 	deliveries rmqtopology.Deliveries
-	// found is how many messages are there.
-	found int
+	// found is how many messages are ready, and consumers how many consumers the queue has.
+	found, consumers int
 	// version is the broker's.
 	version string
 	// unknown says why the live queue and its policies could not be asked: deliveries is then what the manifest says.
@@ -42,7 +42,7 @@ func (t *topic) peek(ctx context.Context, dial rabbitmqtransfer.Dial, queue topo
 	if err := conn.Close(ctx); err != nil {
 		return p, fmt.Errorf("closing the connection to %s: %w", conn.Address, err)
 	}
-	if p.found, _, err = rabbitmqtransfer.Ready(ctx, dial, queue.Name); err != nil {
+	if p.found, p.consumers, err = rabbitmqtransfer.Ready(ctx, dial, queue.Name); err != nil {
 		return p, err
 	}
 	p.deliveries, p.unknown = t.deliveries(ctx, queue)

@@ -73,6 +73,10 @@ func (t *topic) scan(ctx context.Context, role topology.Role, o ops.PeekOptions,
 		return ops.Peeked{}, err
 	}
 	inFlight := int64(live.Depth().InFlight)
+	if d := t.m.Discovery; d != nil && d.WholeQueue && len(d.ByName) > 0 && inFlight > 0 && !o.AcceptLoss {
+		return ops.Peeked{}, fmt.Errorf("queue %q may be a work queue in use: no queue redrives to it, and it has messages in flight. "+
+			"A scan would hide messages from its consumers. Stop them, or pass --accept-loss", queue.Name)
+	}
 	out := ops.Peeked{Unacked: &inFlight}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)

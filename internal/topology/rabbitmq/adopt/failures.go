@@ -62,6 +62,11 @@ func (v *VHost) findFailureQueues(names []string) {
 	}
 }
 
+// Ambiguous reports whether a queue's dead letters reach several queues, and the one picked is not named for failures.
+func (v *VHost) Ambiguous(work string) bool {
+	return len(v.targets(work)) > 1 && !v.namesFailures(v.failures[work].deadLetter)
+}
+
 // Cycles reports whether a queue's dead letters can return to it through other queues.
 func (v *VHost) Cycles(name string) bool { return len(v.routes.Cycle(v.settingsOf, name)) > 1 }
 
@@ -93,7 +98,8 @@ func (v *VHost) likeliest(work string, targets []string) string {
 		_, onwards := v.Route(name)
 		return !v.namesFailures(name) && (v.hints[work].Hold || onwards && v.hints[name].Hold) || v.roles[name] == topology.RoleHold
 	})
-	for _, fits := range []func(string) bool{func(name string) bool { return strings.Contains(name, work) }, v.namesFailures, func(string) bool { return true }} {
+	named := func(name string) bool { return strings.Contains(name, work) }
+	for _, fits := range []func(string) bool{func(name string) bool { return named(name) && v.namesFailures(name) }, v.namesFailures, named, func(string) bool { return true }} {
 		if at := slices.IndexFunc(targets, fits); at >= 0 {
 			return targets[at]
 		}

@@ -73,11 +73,15 @@ func (f *finder) role(name string) topology.Role {
 	if role != topology.RoleDeadLetter || hints.Failure {
 		return role
 	}
-	published := slices.ContainsFunc(f.Inbound(name), func(b rmqtopology.Binding) bool { return !f.deadExchanges[b.Source] })
-	if f.inUse(name) || published && !hints.Exit {
+	if f.inUse(name) || f.published(name) && !hints.Exit {
 		return topology.RoleWork
 	}
 	return role
+}
+
+// published reports whether a queue is bound to an exchange that is no dead-letter exchange.
+func (f *finder) published(name string) bool {
+	return slices.ContainsFunc(f.Inbound(name), func(b rmqtopology.Binding) bool { return !f.deadExchanges[b.Source] })
 }
 
 func (f *finder) inUse(name string) bool {
@@ -101,7 +105,7 @@ func (f *finder) customTopic(name string) topology.Manifest {
 		}
 	}
 	m.Discovery = &topology.Discovery{ByName: []string{t.ParkedQueue}}
-	if t.DeadLetterVia != "" {
+	if t.DeadLetterVia != "" || f.custom.Ambiguous(name) {
 		m.Discovery.ByName = append(m.Discovery.ByName, t.DeadLetterQueue)
 	}
 	route, routed := f.custom.Route(name)
@@ -129,6 +133,9 @@ func (f *finder) finish(m *topology.Manifest) {
 
 func (f *finder) alone(name string) topology.Manifest {
 	m := f.blank().Alone(f.role(name), f.queue(name))
+	if f.inUse(name) && f.published(name) { // such as "video-dl"
+		m.Discovery.ByName = []string{name}
+	}
 	if len(m.HoldQueues) > 0 {
 		m.HoldQueues[0].Delay = topology.Duration(f.custom.Queue(topology.RoleHold, name).Delay)
 	}
