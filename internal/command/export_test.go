@@ -73,14 +73,14 @@ func TestExportRoundTrip(t *testing.T) {
 		}
 	}
 	b.send("orders-dlq", want...)
-	b.run("dlq", "export", "orders.json", "backup.jsonl").exits(0).says(ops.Count(len(want)) + " exported to backup.jsonl")
+	b.run("dlq", "export", "orders-dlq", "backup.jsonl", "--vhost", b.vhost).exits(0).says(ops.Count(len(want)) + " exported to backup.jsonl")
 	if files := b.files("backup*"); len(files) != 1 || must(os.Stat(files[0]))(t).Mode() != 0o600 {
 		t.Errorf("%q, want one file with mode 0600", files)
 	}
 	b.run("dlq", "export", "orders.json", "backup.jsonl").exits(2).says("already exists")
 	b.waitDepth("orders-dlq", len(want))
 	b.run("dlq", "purge", "orders.json", "--yes").exits(0)
-	b.run("dlq", "import", "orders.json", "backup.jsonl").exits(0).says(ops.Count(len(want)) + " imported")
+	b.run("dlq", "import", "orders-dlq", "backup.jsonl", "--vhost", b.vhost).exits(0).says(ops.Count(len(want)) + " imported")
 	got := brokertest.Drain(t, b.broker, b.vhost, "orders-dlq")
 	if len(got) != len(want) {
 		t.Fatalf("%d messages, want %d", len(got), len(want))
@@ -106,7 +106,9 @@ func TestImportEditedMessages(t *testing.T) {
 	b.runWith(file+file+`{"broker":"sqs","body":"a"}`, "dlq", "import", "orders.json", "-", "--replay").exits(2).says("standard input: line 3", "nothing was published")
 	b.runWith(file, "dlq", "import", "orders.json", "-", "--replay", "--dry-run").exits(0).says("1 would be imported")
 	b.runWith(file, "dlq", "import", "orders.json", "-", "--to", "nowhere").exits(2).says(`"nowhere" does not exist`)
-	b.runWith(file, "dlq", "import", "orders.json", "-", "--replay").exits(0)
+	b.runWith(strings.ReplaceAll(file, `"orders"`, `"billing"`), "dlq", "import", "orders.json", "-", "--replay").exits(2).says(`not part of topic "orders"`)
+	b.runWith(file, "dlq", "import", "orders-dlq", "-", "--vhost", b.vhost, "--replay").exits(2).says("name the topic")
+	b.runWith(file, "dlq", "import", "orders", "-", "--vhost", b.vhost, "--replay").exits(0)
 	got := brokertest.Drain(t, b.broker, b.vhost, "orders")
 	if len(got) != 1 || !bytes.Contains(got[0].Body, []byte(`"us"`)) || got[0].Headers["x-redeliver-retry-count"] != nil || got[0].Headers["x-death"] != nil {
 		t.Errorf("replayed: %+v", got)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer/jsonl"
 )
@@ -38,6 +39,14 @@ type Importer interface {
 	// after a failure, and return fewer results.
 	Publish(ctx context.Context, records []*jsonl.Record) []error
 	Close(ctx context.Context)
+}
+
+// CheckOrigin refuses to replay a message to a topic's work queue if it failed in another topic's. origin may be "".
+func (to ImportTarget) CheckOrigin(m topology.Manifest, origin string) error {
+	if !to.Replay || to.Queue != "" || origin == "" || m.Owns(origin) {
+		return nil
+	}
+	return fmt.Errorf("the message failed in queue %q, which is not part of topic %q: remove the line, or name the target with --to", origin, m.Topic)
 }
 
 // ImportOptions say which lines are published.

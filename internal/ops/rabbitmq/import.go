@@ -24,6 +24,7 @@ const closeWithin = 5 * time.Second
 // importer publishes records as a move with the same options publishes deliveries.
 type importer struct {
 	m     topology.Manifest
+	to    ops.ImportTarget
 	queue topology.ManifestQueue // the dead-letter or parked queue
 	move  rabbitmqtransfer.Options
 	// limits are those of the target queues that drop their oldest messages.
@@ -38,7 +39,7 @@ func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportT
 	if err != nil {
 		return nil, err
 	}
-	i := &importer{m: t.m, queue: queue, move: rabbitmqtransfer.Options{RoutingKey: to.Queue, Edit: rabbitmqtransfer.KeepHistory}}
+	i := &importer{m: t.m, to: to, queue: queue, move: rabbitmqtransfer.Options{RoutingKey: to.Queue, Edit: rabbitmqtransfer.KeepHistory}}
 	switch {
 	case to.Replay:
 		i.move = rabbitmqtransfer.Replay(t.m, i.move, false)
@@ -125,6 +126,9 @@ func (i *importer) copyOf(d *amqp091.Delivery) (key string, msg amqp091.Publishi
 func (i *importer) Check(r *jsonl.Record) (note string, err error) {
 	d, err := deliveryOf(r)
 	if err != nil {
+		return "", err
+	}
+	if err := i.to.CheckOrigin(i.m, rmqtopology.OriginOf(amqp.PlainHeaders(d.Headers), i.m.Headers).Queue); err != nil {
 		return "", err
 	}
 	if i.move.Check != nil && i.move.Check(d) != nil {

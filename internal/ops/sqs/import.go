@@ -33,8 +33,9 @@ type importer struct {
 	target  sqstransfer.Queue
 	fifo    bool
 	maxSize int
-	// replay says that copies start again, without the attributes in counts.
-	replay bool
+	m       topology.Manifest
+	to      ops.ImportTarget
+	// counts are the attributes that a replay removes.
 	counts []string
 }
 
@@ -44,7 +45,7 @@ func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportT
 	if err != nil {
 		return nil, err
 	}
-	i := &importer{client: t.Client, replay: to.Replay}
+	i := &importer{client: t.Client, m: t.m, to: to}
 	if to.Replay {
 		i.counts = append(t.m.Headers.Counts(), t.m.Headers.FirstSeen)
 	} else {
@@ -70,8 +71,11 @@ func (i *importer) Guard(context.Context, int) error { return nil }
 func (i *importer) Close(context.Context) {}
 
 func (i *importer) Check(r *jsonl.Record) (note string, err error) {
-	_, err = i.entryOf(r)
-	return "", err
+	e, err := i.entryOf(r)
+	if err != nil {
+		return "", err
+	}
+	return "", i.to.CheckOrigin(i.m, messageOf(i.m, &types.Message{MessageAttributes: e.MessageAttributes, Attributes: r.Properties}).OriginalQueue)
 }
 
 // entryOf is what is sent for a record.
@@ -92,7 +96,7 @@ func (i *importer) entryOf(r *jsonl.Record) (entry, error) {
 	}
 	// Only SQS can set the source. Without it, another topic that shares the queue would replay the message.
 	source := r.Properties[string(types.MessageSystemAttributeNameDeadLetterQueueSourceArn)]
-	if _, has := e.MessageAttributes[topology.HeaderFailedIn]; source != "" && !has && !i.replay && len(e.MessageAttributes) < maxAttributes {
+	if _, has := e.MessageAttributes[topology.HeaderFailedIn]; source != "" && !has && !i.to.Replay && len(e.MessageAttributes) < maxAttributes {
 		e.MessageAttributes[topology.HeaderFailedIn] = types.MessageAttributeValue{DataType: new(typeString), StringValue: new(source[strings.LastIndex(source, ":")+1:])}
 		if sizeOf(&e) > i.maxSize {
 			delete(e.MessageAttributes, topology.HeaderFailedIn)
