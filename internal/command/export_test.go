@@ -51,7 +51,9 @@ func randomField(r *rand.Rand, depth int) any {
 	n := r.Uint64()
 	values := []any{
 		nil, n%2 == 0, int8(n), uint8(n), int16(n), uint16(n), int32(n), uint32(n), int64(n), float32(r.NormFloat64()), math.Float64frombits(n &^ (1 << 62)),
-		amqp091.Decimal{Scale: uint8(n), Value: int32(n >> 8)}, time.Unix(int64(n>>24), 0), randomText(r), []byte(randomText(r) + "b"),
+		amqp091.Decimal{Scale: uint8(n), Value: int32(n >> 8)},
+		time.Unix(int64(n>>24), 0), randomText(r),
+		[]byte(randomText(r) + "b"),
 	}
 	if depth > 0 && r.IntN(3) == 0 {
 		values = []any{[]any{randomField(r, depth-1), randomField(r, depth-1)}, amqp091.Table{randomText(r): randomField(r, depth-1)}}
