@@ -17,8 +17,8 @@ type failedQueue struct {
 }
 
 var (
-	deadLetters = failedQueue{"dlq", "dead-letter queue", "List, inspect, replay, move and purge dead-letter queues", topology.RoleDeadLetter}
-	parked      = failedQueue{"parked", "parked queue", "List, inspect, replay, move and purge parked queues", topology.RoleParked}
+	deadLetters = failedQueue{"dlq", "dead-letter queue", "Summarize, inspect, replay, export and purge dead-letter queues", topology.RoleDeadLetter}
+	parked      = failedQueue{"parked", "parked queue", "Summarize, inspect, replay, export and purge parked queues", topology.RoleParked}
 )
 
 const failedQueueHelp = `The name of a dead-letter or parked queue selects all of its messages, even if topics share it, and

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"sync"
 	"time"
 
@@ -138,13 +139,13 @@ func (i *importer) Check(r *jsonl.Record) (note string, err error) {
 	if err := i.conn.CheckSendable(i.move.Exchange, key, &msg); err != nil {
 		return "", fmt.Errorf("the message cannot be published: %w", err)
 	}
-	switch {
-	case d.Headers[topology.HeaderCC] != nil, d.Headers[topology.HeaderBCC] != nil:
-		note = "CC and BCC headers are left out, because the broker would deliver a copy to each queue that they name."
-	case d.Expiration != "", d.UserId != "":
-		note = fmt.Sprintf("expiration and user_id become the headers %s and %s.", topology.HeaderOriginalExpiration, topology.HeaderOriginalUserID)
+	if d.Headers[topology.HeaderCC] != nil || d.Headers[topology.HeaderBCC] != nil {
+		note = "CC and BCC headers are left out, because the broker would deliver a copy to each queue that they name. "
 	}
-	return note, nil
+	if d.Expiration != "" || d.UserId != "" {
+		note += fmt.Sprintf("expiration and user_id become the headers %s and %s.", topology.HeaderOriginalExpiration, topology.HeaderOriginalUserID)
+	}
+	return strings.TrimSpace(note), nil
 }
 
 func (i *importer) Guard(ctx context.Context, n int) error {

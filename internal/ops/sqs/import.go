@@ -75,7 +75,13 @@ func (i *importer) Check(r *jsonl.Record) (note string, err error) {
 	if err != nil {
 		return "", err
 	}
-	return "", i.to.CheckOrigin(i.m, messageOf(i.m, &types.Message{MessageAttributes: e.MessageAttributes, Attributes: r.Properties}).OriginalQueue)
+	origin := messageOf(i.m, &types.Message{MessageAttributes: e.MessageAttributes, Attributes: r.Properties}).OriginalQueue
+	kept := messageOf(i.m, &types.Message{MessageAttributes: e.MessageAttributes}).OriginalQueue
+	if origin != "" && kept == "" && !i.to.Replay && !i.to.AcceptLoss {
+		return "", fmt.Errorf("the attribute %s does not fit into the message, so another topic that shares the queue could replay or purge it: "+
+			"remove an attribute, shorten the body, or pass --accept-loss", topology.HeaderFailedIn)
+	}
+	return "", i.to.CheckOrigin(i.m, origin)
 }
 
 // entryOf is what is sent for a record.
