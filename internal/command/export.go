@@ -49,7 +49,8 @@ import.
 
 FILE must not exist. It gets mode 0600, and appears only when the export is complete. Until then,
 its name ends in .partial. If FILE is -, messages go to stdout and the result to stderr. An
-incomplete export ends with a line that import rejects.
+incomplete export ends with a line that import rejects. The exit code is also 1 if --group or --key
+matches nothing.
 
 ` + scanHelp + "\n\n" + filterHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s export orders backup.jsonl && redeliver %[1]s purge orders\n"+
@@ -79,10 +80,14 @@ incomplete export ends with a line that import rejects.
 			if err != nil && got.Scanned == 0 && !errors.Is(err, ops.ErrIncomplete) {
 				return err
 			}
-			return a.printExport(exportView{
+			err = a.printExport(exportView{
 				VHost: m.VHost, Topic: m.Topic, Queue: q.Name, File: file, Complete: err == nil, Found: got.Found, Scanned: got.Scanned,
 				Exported: got.Matched, Missed: got.Missed, Notes: append([]string{}, got.Notes...), Error: errorText(err), MisfitView: f.filters.Misfits(),
 			}, err)
+			if err == nil && f.filters.NamesNothing() { // so that a purge does not follow an empty backup
+				return errFindings
+			}
+			return err
 		},
 	}
 	f.add(cmd)

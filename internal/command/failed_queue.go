@@ -8,6 +8,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
 // failedQueue is one of the two queues that messages which failed are in.
@@ -31,14 +32,15 @@ func (a *app) failedQueueCommand(s failedQueue) *cobra.Command {
 		Use: s.use, Short: s.short,
 		Long:    s.short + ".\n\n" + namesHelp + "\n\n" + failedQueueHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s list --vhost shop\n  redeliver %[1]s inspect orders-%[1]s --vhost shop\n  redeliver %[1]s replay orders.json --dry-run", s.use),
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return usagef("unknown command %q for %s", args[0], s.use)
-			}
-			return nil
-		},
+		Args:    noArguments, SuggestionsMinimumDistance: 2,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
+	cmd.SetFlagErrorFunc(func(of *cobra.Command, err error) error {
+		if of == cmd && of.Flags().NArg() > 0 { // a mistyped subcommand makes its flags unknown too
+			return noArguments(of, of.Flags().Args())
+		}
+		return usagef("%w", err)
+	})
 	cmd.AddCommand(a.listCommand(s), a.inspectCommand(s), a.replayCommand(s), a.moveCommand(s), a.purgeCommand(s))
 	cmd.AddCommand(a.summaryCommand(s), a.exportCommand(s), a.importMessagesCommand(s))
 	for _, child := range cmd.Commands() {
@@ -59,4 +61,24 @@ func (a *app) open(ctx context.Context, s failedQueue, name string) (topology.Ma
 	}
 	topic, err := a.brokers.Open(ctx, m)
 	return m, q, topic, err
+}
+
+// queueTitle names a queue with its place, and with its topic if it has exactly one.
+func (a *app) queueTitle(m topology.Manifest, queue string) string {
+	title := "queue " + a.styled(bold, shown(queue))
+	if m.Topic != queue {
+		title += " of topic " + shown(m.Topic)
+	}
+	return title + " " + shown(brokers.All.Location(m))
+}
+
+// noArguments refuses an unknown subcommand.
+func noArguments(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
+		return usagef("unknown command %q for %s: did you mean %s?", args[0], cmd.Name(), near[0])
+	}
+	return usagef("unknown command %q for %s", args[0], cmd.Name())
 }

@@ -42,6 +42,13 @@ func addFilters(cmd *cobra.Command, f *ops.Filters) {
 	cmd.Flags().StringVar(&f.Where, "where", "", "only messages that match this expression, such as 'body.amount > 100'")
 }
 
+// sayUnmatched warns of a --group or --key that selected nothing.
+func (a *app) sayUnmatched(f *ops.Filters) {
+	if f.NamesNothing() && !a.json() {
+		a.say("no message matches --group or --key: run summary to see the current groups")
+	}
+}
+
 // sayMisfits says on how many messages the expression could not be evaluated: it may have a mistake in it.
 func (a *app) sayMisfits(v ops.MisfitView) {
 	if v.Failed > 0 && !a.json() {

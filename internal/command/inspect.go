@@ -17,7 +17,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
 // defaultInspected is how many messages are shown.
@@ -94,7 +93,7 @@ func (a *app) printMessages(m topology.Manifest, v ops.PeekView, got ops.Peeked,
 	if a.json() {
 		return a.printJSON(v)
 	}
-	a.printf("queue %s of topic %s %s: %s, %d scanned, %d shown\n", a.styled(bold, shown(v.Queue)), shown(m.Topic), shown(brokers.All.Location(m)), ops.MessageCount(v.Found), v.Scanned, len(v.Messages))
+	a.printf("%s: %s, %d scanned, %d shown\n", a.queueTitle(m, v.Queue), ops.MessageCount(v.Found), v.Scanned, len(v.Messages))
 	for i := range v.Messages {
 		a.printMessage(i+1, &v.Messages[i], got.Messages[i].Body, full)
 	}

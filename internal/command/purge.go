@@ -73,10 +73,15 @@ also deletes in-flight messages, and is allowed once every 60 seconds.
 						fmt.Fprint(a.err, a.notes(p.Notes))
 					}
 					owner := fmt.Sprintf("%s of topic %q", s.noun, m.Topic)
-					if m.Discovery != nil && m.Discovery.WholeQueue {
+					whole := m.Discovery != nil && m.Discovery.WholeQueue
+					if whole {
 						owner = "the messages of every topic that uses it,"
 					}
-					return a.confirmPurge(ctx, p, o.Filter != nil, q.Name, owner+" "+shown(brokers.All.Location(m)))
+					where := owner + " " + shown(brokers.All.Location(m))
+					if o.Filter == nil && !o.OtherTopics && !whole {
+						where += "; the count includes any messages of other topics, which stay"
+					}
+					return a.confirmPurge(ctx, p, o.Filter != nil, q.Name, where)
 				}
 			}
 			purged, err := topic.Purge(ctx, s.role, o)
@@ -91,6 +96,7 @@ also deletes in-flight messages, and is allowed once every 60 seconds.
 				counted = filters.Misfits()
 				a.sayMisfits(counted)
 			}
+			a.sayUnmatched(&filters)
 			notes := append(ops.OthersNote(purged.Others), purged.Notes...)
 			if a.json() {
 				err = a.printJSON(ops.PurgeView{

@@ -133,6 +133,9 @@ func (a *app) move(cmd *cobra.Command, s failedQueue, f *moveFlags, manifest, do
 		return fmt.Errorf("queue %q: %w", q.Name, err)
 	}
 	a.sayMisfits(f.filters.Misfits())
+	if err == nil {
+		a.sayUnmatched(&f.filters)
+	}
 	if f.o.DryRun {
 		done = "would be " + done
 	}

@@ -44,6 +44,9 @@ func (a *app) scan(ctx context.Context, queue string, f *scanFlags, run func(con
 	err = run(ctx, f.o)
 	p.end()
 	a.sayMisfits(f.filters.Misfits())
+	if err == nil {
+		a.sayUnmatched(&f.filters)
+	}
 	return err
 }
 

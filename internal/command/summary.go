@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
 // defaultGroups is how many groups a summary prints as text.
@@ -59,9 +58,9 @@ purge.
 			if a.json() {
 				_ = a.printJSON(v) // Run reports a failed write
 			} else {
-				a.printf("queue %s of topic %s %s: %s, %s scanned, %s %s\n", a.styled(bold, shown(q.Name)), shown(m.Topic), shown(brokers.All.Location(m)),
+				a.printf("%s: %s, %s scanned, %s %s\n", a.queueTitle(m, q.Name),
 					ops.MessageCount(v.Found), ops.Count(v.Scanned), ops.Count(len(v.Groups)), ops.Plural(len(v.Groups), "group", "groups"))
-				a.printGroups(v.Summary, top)
+				a.printGroups(v.Summary, top, f.o.Filter != nil || f.o.Limit > 0)
 			}
 			if err == nil && v.Missed+v.Failed > 0 {
 				return errFindings
@@ -74,7 +73,7 @@ purge.
 	return a.connects(cmd)
 }
 
-func (a *app) printGroups(s ops.Summary, top int) {
+func (a *app) printGroups(s ops.Summary, top int, filtered bool) {
 	groups, rest := s.Groups, []ops.Group(nil)
 	if top > 0 && len(groups) > top {
 		groups, rest = groups[:top], groups[top:]
@@ -112,6 +111,9 @@ func (a *app) printGroups(s ops.Summary, top int) {
 	}
 	if len(groups) > 0 {
 		a.printf("\nTo inspect, replay, move, export or purge a group, pass its id: --group %s\n", groups[0].ID)
+		if filtered {
+			a.printf("Repeat your filters and --limit too: the id alone also selects the messages that they left out.\n")
+		}
 	}
 	a.printf("%s", a.notes(s.Notes))
 }

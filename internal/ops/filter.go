@@ -31,6 +31,8 @@ type Filters struct {
 	// misfits are the messages that the expression could not be evaluated on, and misfit is why the first one was none.
 	misfits int
 	misfit  error
+	// named: a message was in Groups or Keys.
+	named bool
 }
 
 // evaluationTimeout is how long an expression may take on one message. Nothing but the end of the command ends one that
@@ -116,7 +118,11 @@ func (f *Filters) selections() (all []Filter, err error) {
 			wanted[id] = true
 		}
 		if len(wanted) > 0 {
-			all = append(all, func(msg *Message) bool { return wanted[s.of(msg)] })
+			all = append(all, func(msg *Message) bool {
+				has := wanted[s.of(msg)]
+				f.named = f.named || has
+				return has
+			})
 		}
 	}
 	return all, nil
@@ -212,3 +218,6 @@ func bodyOf(body []byte) any {
 	}
 	return nil
 }
+
+// NamesNothing reports whether Groups or Keys were given and matched no message so far. An id may be mistyped.
+func (f *Filters) NamesNothing() bool { return len(f.Groups)+len(f.Keys) > 0 && !f.named }

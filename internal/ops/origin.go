@@ -73,7 +73,19 @@ func (t discovered) Importer(ctx context.Context, role topology.Role, to ImportT
 	switch {
 	case to.Queue != "":
 	case to.Replay && t.m.Discovery.WholeQueue:
-		return nil, Invalidf("the messages of queue %q can belong to several topics: name the topic to replay them to instead, or pass --to", t.m.QueueNames()[0])
+		queue, err := FailedQueue(t.m, role)
+		if err != nil {
+			return nil, err
+		}
+		sole := newOrigins(t.m.Discovery.Topics, queue.Name).sole
+		if sole == nil {
+			return nil, Invalidf("queue %q does not belong to exactly one topic: name the topic to replay to instead, or pass --to", queue.Name)
+		}
+		topic, err := openOrigin(ctx, t.open, *sole, queue)
+		if err != nil {
+			return nil, err
+		}
+		return topic.Importer(ctx, topology.RoleParked, to)
 	case !to.Replay:
 		if err := t.mayChange(role); err != nil {
 			return nil, err
@@ -156,12 +168,16 @@ func noOrigin(queue string) error {
 	return fmt.Errorf("the message failed in queue %q, which does not exist or is not part of exactly one topic: choose a target with --to", queue)
 }
 
+// openOrigin opens a topic with source as its parked queue. It keeps its dead-letter queue, because the guards follow the
+// route there.
+func openOrigin(ctx context.Context, open Opener, m topology.Manifest, source topology.ManifestQueue) (Topic, error) {
+	m.Parked = &topology.ManifestTarget{ManifestQueue: source, RoutingKey: source.Name}
+	return open(ctx, m)
+}
+
 // pass replays the messages of one topic.
 func (r *originReplay) pass(ctx context.Context, of *topology.Manifest, first bool) error {
-	// The source stands in for the parked queue, because the guards follow the route to the topic's dead-letter queue.
-	m := *of
-	m.Parked = &topology.ManifestTarget{ManifestQueue: r.queue, RoutingKey: r.queue.Name}
-	topic, err := r.open(ctx, m)
+	topic, err := openOrigin(ctx, r.open, *of, r.queue)
 	if err != nil {
 		return err
 	}
@@ -187,7 +203,7 @@ func (r *originReplay) pass(ctx context.Context, of *topology.Manifest, first bo
 	total.Left, total.Unseen = moved.Left, cmp.Or(total.Unseen, moved.Unseen)
 	total.Failures = append(total.Failures, moved.Failures...)
 	if moved.Moved > 0 {
-		total.Notes = append(total.Notes, fmt.Sprintf("topic %q: %s.", m.Topic, MessageCount(moved.Moved)))
+		total.Notes = append(total.Notes, fmt.Sprintf("topic %q: %s.", of.Topic, MessageCount(moved.Moved)))
 	}
 	total.Notes = append(total.Notes, moved.Notes...)
 	return err

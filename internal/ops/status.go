@@ -82,7 +82,7 @@ func QueuesOf(m topology.Manifest) []Queue {
 // NewStatus is the state of a topic whose queues are so.
 func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 	s := Status{
-		VHost: m.VHost, Topic: m.Topic, Queues: queues, Needs: needs(queues, m.Discovery != nil), Unseen: []string{}, Notes: append([]string{}, notes...),
+		VHost: m.VHost, Topic: m.Topic, Queues: queues, Needs: needs(m, queues), Unseen: []string{}, Notes: append([]string{}, notes...),
 		Location: brokers.All.Location(m), Policy: PolicyText(m),
 	}
 	for i := range queues {
@@ -103,7 +103,11 @@ func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 }
 
 // needs says what needs a human.
-func needs(queues []Queue, discovered bool) []string {
+func needs(m topology.Manifest, queues []Queue) []string {
+	discovered, place := m.Discovery != nil, " --vhost "+ShellQuote(m.VHost)
+	if m.VHost == "" {
+		place = " --region " + ShellQuote(PlaceOf(m).Scope)
+	}
 	out := []string{}
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	for _, q := range queues {
@@ -139,11 +143,12 @@ func needs(queues []Queue, discovered bool) []string {
 			}
 		case topology.RoleDeadLetter:
 			if held {
-				say("dead-letter queue %q has %s: run redeliver dlq inspect", q.Name, MessageCount(*q.Messages))
+				say("dead-letter queue %q has %s: run redeliver dlq summary %s", q.Name, MessageCount(*q.Messages), ShellQuote(q.Name)+place)
 			}
 		case topology.RoleParked:
 			if held {
-				say("parked queue %q has %s that consumers could not read: run redeliver parked inspect", q.Name, MessageCount(*q.Messages))
+				say("parked queue %q has %s that consumers could not read: run redeliver parked summary %s",
+					q.Name, MessageCount(*q.Messages), ShellQuote(q.Name)+place)
 			}
 		}
 		if n := waiting(q); n > 0 && !q.DelaysRetries && q.Role != topology.RoleDeadLetter && q.Role != topology.RoleParked {

@@ -204,9 +204,10 @@ func (m Manifest) Owns(queue string) bool {
 	return m.Convention.baseOf(queue) == m.Convention.baseOf(m.WorkQueue.Name)
 }
 
-// namedAfterTopic reports whether a queue's name is the topic's and one more word, as in "orders_error". No queue is too.
+// namedAfterTopic reports whether a queue's name is the topic's and one more word, as in "orders_error" and Spring's
+// "error.orders". No queue is too.
 func (m Manifest) namedAfterTopic(queue *ManifestTarget) bool {
-	if queue == nil {
+	if queue == nil || queue.Name == "error."+m.Topic {
 		return true
 	}
 	rest, found := strings.CutPrefix(strings.TrimSuffix(queue.Name, ".fifo"), strings.TrimSuffix(m.Topic, ".fifo"))

@@ -177,9 +177,9 @@ func TestDeferredCopiesComeFirst(t *testing.T) {
 	}
 	w.send(msgs...)
 	first := g.next(t)
-	brokertest.WaitFor(t, func() (bool, string) { // and so the next message of the backlog is prefetched
-		n := l.Stats().Republished
-		return n == 2, fmt.Sprintf("%d copies were taken", n)
+	brokertest.WaitFor(t, func() (bool, string) {
+		s := l.Stats()
+		return s.Republished == 2 && s.Delivered == 4, fmt.Sprintf("%d copies were taken, and %d messages delivered", s.Republished, s.Delivered)
 	})
 	w.waitDepth("orders", backlog-2+2)
 	first.answer <- redeliver.Ack()

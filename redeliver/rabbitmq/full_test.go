@@ -22,7 +22,10 @@ func TestBrokerFull(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
 	// A broker soon closes a connection that is not read, unless it is told to be patient.
-	b := brokertest.Dedicated(t, brokertest.Options{Config: []string{fmt.Sprintf("tcp_listen_options.send_timeout = %d", time.Hour.Milliseconds())}})
+	b := brokertest.Dedicated(t, brokertest.Options{Config: []string{
+		fmt.Sprintf("tcp_listen_options.send_timeout = %d", time.Hour.Milliseconds()),
+		"heartbeat = 3600", // the shorter one of client and broker applies
+	}})
 	var trials []*trial
 	for _, strategy := range []topology.Strategy{topology.Republish, topology.Hybrid} {
 		trials = append(trials, begin(newWorldOn(t, b, strategies[strategy]), false))

@@ -85,7 +85,7 @@ func Advise(err error) error {
 		return fmt.Errorf("%w; grant the user write permission on that exchange (\"amq.default\" is the name of the default one), or replay as "+
 			"another user (the provider function build_permissions returns the patterns for the operator role)", err)
 	case errors.Is(err, amqp.ErrNoExchange), errors.Is(err, amqp.ErrUnroutable):
-		return fmt.Errorf("%w; apply the Terraform configuration that creates the target, or correct the exchange and the routing key", err)
+		return fmt.Errorf("%w; check the name of the target, or apply the Terraform configuration that creates it", err)
 	default:
 		return err
 	}
