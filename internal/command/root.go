@@ -25,7 +25,7 @@ const (
 )
 
 // ErrInterrupted is why a command ended that was told to.
-var ErrInterrupted = errors.New("received Ctrl-C or a signal")
+var ErrInterrupted = errors.New("interrupted by Ctrl-C or a signal")
 
 // errFindings ends a command that has printed what is not as it should be.
 var errFindings = errors.New("findings")

@@ -360,7 +360,7 @@ func TestReplayRefused(t *testing.T) {
 		"parked":   {redeliver.ReplayOptions{From: redeliver.ReplayParked}, "parked_queue"},
 		"slow":     {redeliver.ReplayOptions{Limit: 1, Rate: 1e-10}, "a day"},
 		"no rate":  {redeliver.ReplayOptions{Limit: 1, Rate: math.NaN()}, "a day"},
-		"itself":   {redeliver.ReplayOptions{RoutingKey: "orders-dlq"}, "already"},
+		"itself":   {redeliver.ReplayOptions{RoutingKey: "orders-dlq"}, "the target is the source queue"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inFake(t, func(w *world) {
