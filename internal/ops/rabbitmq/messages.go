@@ -94,7 +94,8 @@ func (t *topic) scan(ctx context.Context, role topology.Role, o ops.PeekOptions,
 	return out, nil
 }
 
-// begin is what every run needs: its queue, the way there, and how many messages others have unacked.
+// begin is what every run needs: its queue, the way there, and how many messages others have unacked. It drops cached
+// reads, so that the guards of a long-lived process see the current limits and routes.
 func (t *topic) begin(ctx context.Context, role topology.Role) (queue topology.ManifestQueue, dial rabbitmqtransfer.Dial, unacked *int64, err error) {
 	if queue, err = ops.FailedQueue(t.m, role); err != nil {
 		return queue, nil, nil, err
@@ -102,6 +103,9 @@ func (t *topic) begin(ctx context.Context, role topology.Role) (queue topology.M
 	broker, err := t.access.AMQP(t.m.VHost)
 	if err != nil {
 		return queue, nil, nil, err
+	}
+	if client, err := t.shared(t.access.Config); err == nil {
+		client.Forget(t.m.VHost)
 	}
 	unacked, err = t.unacked(ctx, broker.Dial, queue)
 	return queue, broker.Dial, unacked, err
