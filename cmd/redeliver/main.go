@@ -30,6 +30,9 @@ func run() int {
 	defer cancel(nil)
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	if !signal.Ignored(syscall.SIGHUP) { // nohup must keep working
+		signal.Notify(signals, syscall.SIGHUP)
+	}
 	defer signal.Stop(signals)
 	go func() {
 		<-signals
@@ -39,8 +42,10 @@ func run() int {
 			select {
 			case <-hint:
 				fmt.Fprintln(os.Stderr, "redeliver: stopping gracefully; press Ctrl-C again to exit immediately")
-			case <-signals:
-				os.Exit(command.ExitFailed)
+			case again := <-signals:
+				if again != syscall.SIGHUP { // a closing terminal can send it twice
+					os.Exit(command.ExitFailed)
+				}
 			}
 		}
 	}()
