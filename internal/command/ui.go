@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/web"
 )
 
@@ -22,6 +23,8 @@ problems first, draws their queues with live depths, and groups dead letters by 
 arguments, it covers the vhost or region. Drift and the exact retry schedule need a manifest.
 
 ` + namesHelp + `
+
+The name of a dead-letter or parked queue shows all messages of that queue, whatever their topic.
 
 The page is read-only unless you pass --allow-writes. It reads messages only when you click, with
 the same guards as dlq inspect. It polls the broker only while a tab is open, once for all tabs.
@@ -61,7 +64,6 @@ port can use the page. Broker credentials never reach the browser.`,
 	f.BoolVar(&cfg.AllowWrites, "allow-writes", false, "enable replay and purge")
 	f.BoolVar(&cfg.AcceptLoss, "accept-loss", false, "scan and replay even if that may lose messages")
 	f.Var((*durationFlag)(&cfg.Interval), "interval", "pause between polls of the broker")
-	addOtherTopics(cmd, &cfg.OtherTopics)
 	return a.discovers(cmd)
 }
 
@@ -89,25 +91,52 @@ func (a *app) listen(address string, cfg *web.Config) (net.Listener, string, err
 
 // uiTopics returns the function that lists the page's topics. It connects once, so that a password prompt or an error
 // comes before the link.
-func (a *app) uiTopics(ctx context.Context, args []string) (func(context.Context) (ops.Discovered, error), error) {
+func (a *app) uiTopics(ctx context.Context, args []string) (func(context.Context) (web.Topics, error), error) {
 	if len(args) > 0 {
-		manifests, err := a.topics(ctx, args)
+		manifests, err := a.uiNamed(ctx, args)
 		for i := 0; err == nil && i < len(manifests); i++ {
 			_, err = a.brokers.Open(ctx, manifests[i])
 		}
-		return func(context.Context) (ops.Discovered, error) { return ops.Discovered{Manifests: manifests}, nil }, err
+		topics := web.Topics{Shown: manifests, Places: a.scope.places}
+		return func(context.Context) (web.Topics, error) { return topics, nil }, err
 	}
 	place, err := a.place()
 	if err != nil {
 		return nil, err
 	}
-	discover := func(ctx context.Context) (ops.Discovered, error) {
+	discover := func(ctx context.Context) (web.Topics, error) {
 		found, err := a.brokers.Discover(ctx, place)
-		if err == nil {
-			found.Manifests, err = a.selected(found.Manifests)
+		if err != nil {
+			return web.Topics{}, err
 		}
-		return found, err
+		shown, err := a.selected(found.Manifests)
+		return web.Topics{Shown: shown, Notes: found.Notes, Places: map[ops.Place]ops.Discovered{place: found}}, err
 	}
 	_, err = discover(ctx)
 	return discover, err
+}
+
+// uiNamed is [app.topics], except that the name of a dead-letter or parked queue selects the whole queue, as in dlq.
+func (a *app) uiNamed(ctx context.Context, args []string) ([]topology.Manifest, error) {
+	var queues []topology.Manifest
+	var others []string
+	for _, arg := range args {
+		if !a.isFile(arg) && a.topic == "" {
+			name, topics, err := a.lookup(ctx, arg)
+			if err != nil {
+				return nil, err
+			}
+			role := topology.RoleDeadLetter
+			if parked := topics[0].Parked; parked != nil && parked.Name == name.Text {
+				role = topology.RoleParked
+			}
+			if m, err := a.scope.places[name.Place].FailedQueue(name.Text, topics, role); err == nil && m.Discovery.WholeQueue {
+				queues = append(queues, m)
+				continue
+			}
+		}
+		others = append(others, arg)
+	}
+	topics, err := a.topics(ctx, others)
+	return append(topics, queues...), err
 }

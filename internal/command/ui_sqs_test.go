@@ -20,11 +20,10 @@ type uiAnswer struct {
 	Messages         []struct{ Key string }
 }
 
-// TestSQSUI checks that a message's key survives the scans between a peek, a preview and a replay.
-func TestSQSUI(t *testing.T) {
-	b := setupSQS(t, sqstest.Faux(t))
-	b.put(b.m.DeadLetter.URL, "a", "b", "c")
-	address, token, _ := strings.Cut(b.ui("orders.json", "--allow-writes"), "#token=")
+// uiClient returns the request fields for the first topic's dead-letter queue, and a function that runs a job.
+func uiClient(t *testing.T, link string) (queue string, run func(path, body string) uiAnswer) {
+	t.Helper()
+	address, token, _ := strings.Cut(link, "#token=")
 	ask := func(method, path, body string) (answer uiAnswer) {
 		r := must(http.NewRequestWithContext(t.Context(), method, address+"api/"+path, strings.NewReader(body)))(t)
 		r.Header.Set("Authorization", "Bearer "+token)
@@ -33,7 +32,7 @@ func TestSQSUI(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer response.Body.Close()
-		if err := json.NewDecoder(response.Body).Decode(&answer); err != nil || answer.Error != "" {
+		if err := json.NewDecoder(response.Body).Decode(&answer); err != nil || response.StatusCode != http.StatusOK {
 			t.Fatalf("%s: %v %s", path, err, answer.Error)
 		}
 		return answer
@@ -41,13 +40,19 @@ func TestSQSUI(t *testing.T) {
 	await := func(path string) (answer uiAnswer) {
 		brokertest.WaitFor(t, func() (bool, string) {
 			answer = ask(http.MethodGet, path, "")
-			return answer.State == "done" || len(answer.Topics) > 0, fmt.Sprint(path, answer)
+			return answer.State == "done" || answer.State == "failed" || len(answer.Topics) > 0, fmt.Sprint(path, answer)
 		})
 		return answer
 	}
-	run := func(path, body string) uiAnswer { return await("jobs/" + ask(http.MethodPost, path, body).ID) }
+	run = func(path, body string) uiAnswer { return await("jobs/" + ask(http.MethodPost, path, body).ID) }
+	return fmt.Sprintf(`"topic":%q,"role":"dead_letter"`, await("overview").Topics[0].ID), run
+}
 
-	queue := fmt.Sprintf(`"topic":%q,"role":"dead_letter"`, await("overview").Topics[0].ID)
+// TestSQSUI checks that a message's key survives the scans between a peek, a preview and a replay.
+func TestSQSUI(t *testing.T) {
+	b := setupSQS(t, sqstest.Faux(t))
+	b.put(b.m.DeadLetter.URL, "a", "b", "c")
+	queue, run := uiClient(t, b.ui("orders.json", "--allow-writes"))
 	messages := run("jobs", `{`+queue+`,"action":"messages"}`).Messages
 	if len(messages) != 3 {
 		t.Fatalf("%d messages", len(messages))

@@ -9,10 +9,12 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -25,9 +27,14 @@ import (
 // ui starts the page and returns its link. When the test ends, Ctrl-C must stop it with exit code 0.
 func (b *bundle) ui(args ...string) string {
 	b.t.Helper()
+	return b.uiUntil(os.Interrupt, args...)
+}
+
+func (b *bundle) uiUntil(stop os.Signal, args ...string) string {
+	b.t.Helper()
 	var stderr bytes.Buffer
 	cmd := b.command(append([]string{"ui", "--interval", "500ms"}, args...)...)
-	cmd.Stderr, cmd.Cancel = &stderr, func() error { return cmd.Process.Signal(os.Interrupt) }
+	cmd.Stderr, cmd.Cancel = &stderr, func() error { return cmd.Process.Signal(stop) }
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -53,6 +60,39 @@ func TestUIListensOnLoopbackUnlessTold(t *testing.T) {
 	b := offline(t)
 	b.run("ui", "--listen", ":0").exits(2).says("not a loopback address", "--allow-remote")
 	b.run("ui", "--listen", "8080").exits(2).says("HOST:PORT")
+}
+
+func TestUIStopsOnHangup(t *testing.T) {
+	if signal.Ignored(syscall.SIGHUP) {
+		t.Skip("SIGHUP is ignored, as under nohup")
+	}
+	byName(t, nil).uiUntil(syscall.SIGHUP)
+}
+
+func TestUIWholeQueueAndFreshGuards(t *testing.T) {
+	b := byName(t, map[string]amqp091.Table{"dead": nil, "mail": deadLettersTo("dead"), "sms": deadLettersTo("dead")})
+	b.publish("sms", "sms1")
+	b.reject("sms", "dead", 1)
+	b.publish("dead", "stray")
+	b.waitDepth("dead", 2)
+	queue, run := uiClient(t, b.ui("mail", "--allow-writes"))
+	if job := run("jobs/"+run("jobs", `{`+queue+`,"action":"replay","whole":true}`).ID+"/confirm", ""); job.Count != 1 {
+		t.Errorf("replay: %+v", job)
+	}
+	sameIDs(t, "sms", b.drained("sms"), "sms1")
+
+	queue, run = uiClient(t, b.ui("dead", "--allow-writes", "--interval", "1h"))
+	if job := run("jobs", `{`+queue+`,"action":"purge"}`); job.Count != 1 {
+		t.Errorf("purge preview: %+v", job)
+	}
+	sameIDs(t, "dead", b.drained("dead"), "stray")
+	ch := brokertest.Channel(t, b.broker, b.vhost)
+	must(ch.QueueDelete("dead", false, false, false))(t)
+	must(ch.QueueDeclare("dead", true, false, false, false, amqp091.Table{"x-queue-type": "quorum", "x-delivery-limit": 2}))(t)
+	b.publish("dead", "fragile")
+	if job := run("jobs", `{`+queue+`,"action":"summary"}`); !strings.Contains(job.Error, "may lose messages") {
+		t.Errorf("a scan after the limit was set: %+v", job)
+	}
 }
 
 // TestUIInBrowser is one long session, because starting a browser is slow.
@@ -90,7 +130,7 @@ func TestUIInBrowser(t *testing.T) {
 	page.shows("Open the link from your terminal")
 	page.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf("location.href = %q", link)))
 	page.shows("1 topic needs attention")
-	page.waitFor("!location.href.includes('token')")
+	page.waitFor("!location.href.includes('token') && sessionStorage.token && !localStorage.length")
 
 	// By keyboard to the topic.
 	page.do(chromedp.KeyEvent("/nothing"))
@@ -101,8 +141,15 @@ func TestUIInBrowser(t *testing.T) {
 	page.do(chromedp.Reload())
 	page.shows("Messages are read only when you ask")
 
+	// The first poll of each job fails, and so does the first download.
+	page.do(chromedp.Evaluate[chromedp.Void](`{
+		const real = fetch, seen = new Set();
+		window.fetch = (url, o) => o.method === 'GET' && url.includes('jobs/') && !seen.has(url) && seen.add(url) ? Promise.reject() : real(url, o);
+		document.querySelector('#scan').focus();
+	}`))
 	page.click("#scan")
 	page.shows("Scanned 7 of 7 messages", "order # timed out", markup)
+	page.waitFor("document.activeElement.id === 'scan'")
 	page.click(".groups tr:nth-child(2) button")
 	page.shows("evilU+202Egpj.exe", "<b>")
 	page.waitFor(fmt.Sprintf(`document.querySelector('.body').textContent === %q && !document.querySelector('main :is(img, script, b)') &&
@@ -110,12 +157,16 @@ func TestUIInBrowser(t *testing.T) {
 
 	page.click("#export")
 	page.click("#confirm")
+	page.shows("The file was not saved")
+	page.click("dialog .actions button")
 	page.shows("Exported 7 messages", "Saved as")
 	brokertest.WaitFor(t, func() (bool, string) {
 		files, _ := filepath.Glob(filepath.Join(b.dir, "orders-dlq-*.jsonl"))
 		content, _ := os.ReadFile(strings.Join(files, ""))
 		return bytes.Count(content, []byte("\n")) == 7, fmt.Sprintf("the download %v has %q", files, content)
 	})
+	page.click("#purge-exported")
+	page.shows("7 messages will be permanently deleted", "First check that your browser saved")
 	page.do(chromedp.KeyEvent(kb.Escape))
 	page.waitFor("!document.querySelector('dialog')")
 
@@ -149,6 +200,7 @@ func TestUIInBrowser(t *testing.T) {
 	page.do(chromedp.Navigate(b.ui("--vhost", b.vhost)))
 	page.shows("Read-only", "Drift and the exact retry schedule need a manifest")
 	page.click(".topics a.bad")
+	page.click("#whole")
 	page.click("#scan")
 	page.waitFor("document.querySelector('#replay')?.disabled && document.querySelector('#purge').disabled")
 	b.waitDepth("orders-dlq", 2)

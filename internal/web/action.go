@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"net/http"
 	"os"
 	"time"
@@ -24,6 +26,12 @@ type jobRequest struct {
 	Action action        `json:"action"`
 	Groups []string      `json:"groups"`
 	Keys   []string      `json:"keys"`
+	// Whole includes the messages of other topics. Only a discovered topic allows it.
+	Whole bool `json:"whole"`
+}
+
+func readOnly(a action) *refusal {
+	return &refusal{http.StatusForbidden, "this page is read-only: restart redeliver ui with --allow-writes to " + string(a)}
 }
 
 func (s *Server) startJob(r *http.Request) (jobView, *refusal) {
@@ -37,16 +45,17 @@ func (s *Server) startJob(r *http.Request) (jobView, *refusal) {
 		return invalid(err)
 	}
 	if req.Action.writes() && !s.cfg.AllowWrites {
-		return jobView{}, &refusal{http.StatusForbidden, "this page is read-only: restart redeliver ui with --allow-writes to " + string(req.Action)}
+		return jobView{}, readOnly(req.Action)
 	}
 	if req.Role != topology.RoleDeadLetter && req.Role != topology.RoleParked {
 		return invalid(fmt.Errorf("role %q: use dead_letter or parked", req.Role))
 	}
-	topic, refused := s.poller.current().Value.find(req.Topic)
+	polled := s.poller.current().Value
+	topic, refused := polled.find(req.Topic)
 	if refused != nil {
 		return jobView{}, refused
 	}
-	queue, err := ops.FailedQueue(topic.manifest, req.Role)
+	t, err := polled.target(topic.manifest, req)
 	if err != nil {
 		return invalid(err)
 	}
@@ -54,7 +63,7 @@ func (s *Server) startJob(r *http.Request) (jobView, *refusal) {
 	if err != nil {
 		return invalid(err)
 	}
-	t, view := target{queueID{ops.PlaceOf(topic.manifest), queue.Name}, topic.manifest, req.Role}, jobView{Action: req.Action}
+	view := jobView{Action: req.Action}
 	var run work
 	switch req.Action {
 	case actionSummary:
@@ -84,6 +93,13 @@ func (k keySet) take(msg *ops.Message) bool {
 	return true
 }
 
+func (k keySet) size() (n int) {
+	for _, copies := range k {
+		n += copies
+	}
+	return n
+}
+
 // preview records the selected messages. The action later touches only those, whatever has arrived since.
 func (s *Server) preview(t target, a action, filter ops.Filter) work {
 	return func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (r result, err error) {
@@ -95,9 +111,12 @@ func (s *Server) preview(t target, a action, filter ops.Filter) work {
 			}
 			return wanted
 		}, progress)
-		if a == actionReplay {
+		switch a {
+		case actionReplay:
 			r, err = replay(ctx, topic, t.role, o, true)
-		} else {
+		case actionPurge:
+			r, err = previewPurge(ctx, topic, t.role, o)
+		default:
 			o.Each = func(*ops.Message) error { return nil }
 			var got ops.Peeked
 			got, err = topic.Peek(ctx, t.role, o)
@@ -110,37 +129,77 @@ func (s *Server) preview(t target, a action, filter ops.Filter) work {
 	}
 }
 
+var errPreview = errors.New("only a preview")
+
+// previewPurge starts a purge and declines its confirmation, so that it meets the purge's refusals before it scans.
+func previewPurge(ctx context.Context, topic ops.Topic, role topology.Role, o ops.PeekOptions) (result, error) {
+	var would ops.Purged
+	seen := 0
+	got, err := topic.Purge(ctx, role, ops.PurgeOptions{
+		AcceptLoss: o.AcceptLoss, Progress: o.Progress,
+		Filter:  func(msg *ops.Message) bool { seen++; return o.Filter(msg) },
+		Confirm: func(p ops.Purged) error { would = p; return errPreview },
+	})
+	if errors.Is(err, errPreview) {
+		got, err = would, nil
+	}
+	return result{Found: seen + got.Missed, Scanned: seen, Count: got.Messages, Notes: got.Notes}, err
+}
+
 // confirm runs the action of a preview, once. The request carries no selection of its own.
 func (s *Server) confirm(r *http.Request) (jobView, *refusal) {
 	return s.withJob(r, func(j *job) (jobView, *refusal) {
-		p := j.view
-		if p.selected == nil || time.Since(p.Ended) > previewLife {
-			return jobView{}, &refusal{http.StatusConflict, "this preview is unfinished, empty, used or older than 10 minutes: preview the action again"}
+		if !j.view.Preview || j.view.selected == nil {
+			return jobView{}, &refusal{http.StatusConflict, "this preview is unfinished, empty, used, replaced or older than 10 minutes: preview the action again"}
 		}
-		view, refused := s.start(j.target, jobView{Action: p.Action, Total: p.Count, confirmed: true},
-			func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
-				o := s.peekOptions(p.selected.take, progress)
-				o.Limit = p.Count
-				switch p.Action {
-				case actionReplay:
-					return replay(ctx, topic, j.role, o, false)
-				case actionPurge:
-					got, err := topic.Purge(ctx, j.role, ops.PurgeOptions{Filter: o.Filter, AcceptLoss: o.AcceptLoss, OtherTopics: o.OtherTopics, Progress: progress})
-					return result{Count: got.Messages, Notes: got.Notes}, err
-				default:
-					return export(ctx, topic, j.role, o)
-				}
-			})
-		if refused == nil {
-			j.view.selected = nil
-		}
-		return view, refused
+		return s.act(j, j.view.Action)
 	})
+}
+
+// purgeExported purges the messages of a saved export, once.
+func (s *Server) purgeExported(r *http.Request) (jobView, *refusal) {
+	if !s.cfg.AllowWrites {
+		return jobView{}, readOnly(actionPurge)
+	}
+	return s.withJob(r, func(j *job) (jobView, *refusal) {
+		if v := j.view; !v.confirmed || v.selected == nil || v.file != nil {
+			return jobView{}, &refusal{http.StatusConflict, "this export is unsaved, used, replaced or older than 10 minutes: export again"}
+		}
+		return s.act(j, actionPurge)
+	})
+}
+
+// act starts an action on the selection of a job, and uses that selection up. The caller holds s.jobs.mu.
+func (s *Server) act(j *job, a action) (jobView, *refusal) {
+	selected := j.view.selected
+	total := selected.size() // with those that a dry run refused, which count towards a limit too
+	view, refused := s.start(j.target, jobView{Action: a, Total: total, confirmed: true},
+		func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
+			o := s.peekOptions(maps.Clone(selected).take, progress)
+			o.Limit = total
+			switch a {
+			case actionReplay:
+				return replay(ctx, topic, j.role, o, false)
+			case actionPurge:
+				got, err := topic.Purge(ctx, j.role, ops.PurgeOptions{Filter: o.Filter, AcceptLoss: o.AcceptLoss, Progress: progress})
+				return result{Count: got.Messages, Notes: got.Notes}, err
+			default:
+				r, err := export(ctx, topic, j.role, o)
+				if err == nil {
+					r.selected = selected
+				}
+				return r, err
+			}
+		})
+	if refused == nil {
+		j.release()
+	}
+	return view, refused
 }
 
 func replay(ctx context.Context, topic ops.Topic, role topology.Role, o ops.PeekOptions, dryRun bool) (result, error) {
 	got, err := topic.Move(ctx, role, ops.MoveOptions{
-		Replay: true, DryRun: dryRun, Filter: o.Filter, Limit: o.Limit, AcceptLoss: o.AcceptLoss, OtherTopics: o.OtherTopics, Progress: o.Progress,
+		Replay: true, DryRun: dryRun, Filter: o.Filter, Limit: o.Limit, AcceptLoss: o.AcceptLoss, Progress: o.Progress,
 	})
 	r := result{Found: got.Found, Scanned: scanned(got.Report), Count: got.Moved, Failed: got.Failed, Unconfirmed: got.Doubtful, Notes: got.Notes}
 	if got.Unacked != nil {
@@ -155,37 +214,60 @@ func replay(ctx context.Context, topic ops.Topic, role topology.Role, o ops.Peek
 	return r, err
 }
 
-// export writes to a private temporary file, and keeps it only if it has all previewed messages.
+// spool is a temporary file. It is unlinked at once if the system allows that, so that even a crash leaves nothing behind.
+type spool struct {
+	*os.File
+	size   int64
+	linked bool
+}
+
+func (f *spool) discard() {
+	_ = f.Close() // its content is no longer needed
+	if f.linked {
+		_ = os.Remove(f.Name()) // the system clears its temporary directory eventually
+	}
+}
+
+// export writes to a spool, and keeps it only if it has all previewed messages.
 func export(ctx context.Context, topic ops.Topic, role topology.Role, o ops.PeekOptions) (result, error) {
-	file, err := os.CreateTemp("", "redeliver-export-")
+	temp, err := os.CreateTemp("", "redeliver-export-")
 	if err != nil {
 		return result{}, fmt.Errorf("%w: set TMPDIR to a writable directory", err)
 	}
+	file := &spool{File: temp, linked: os.Remove(temp.Name()) != nil}
 	got, err := ops.Export(ctx, topic, role, o, file)
-	if err = errors.Join(err, file.Close()); err == nil && got.Matched < o.Limit {
+	if err == nil && got.Matched < o.Limit {
 		err = fmt.Errorf("only %s of the %s in the preview could be read: export again", ops.Count(got.Matched), ops.MessageCount(o.Limit))
 	}
-	if err != nil {
-		return result{Notes: got.Notes}, errors.Join(err, os.Remove(file.Name()))
+	if err == nil {
+		file.size, err = file.Seek(0, io.SeekCurrent)
 	}
-	return result{Count: got.Matched, Notes: got.Notes, file: file.Name()}, nil
+	if err != nil {
+		file.discard()
+		return result{Notes: got.Notes}, err
+	}
+	return result{Count: got.Matched, Notes: got.Notes, file: file}, nil
 }
 
-// download serves a complete export once. Its Content-Length makes the browser reject a transfer that breaks off.
+// download serves a complete export until it is saved. Its Content-Length makes the browser reject a transfer that
+// breaks off.
 func (s *Server) download(w http.ResponseWriter, r *http.Request) {
-	job, refused := s.withJob(r, func(j *job) (jobView, *refusal) {
-		view := j.view
-		if view.file == "" {
-			return view, &refusal{http.StatusConflict, "this job has no complete export, or it was already downloaded: export again"}
-		}
-		j.view.file = ""
-		return view, nil
-	})
+	job, refused := s.showJob(r)
+	if refused == nil && job.file == nil {
+		refused = &refusal{http.StatusConflict, "this job has no complete export, or it was already saved: export again"}
+	}
 	if refused != nil {
 		refused.write(w)
 		return
 	}
-	defer os.Remove(job.file)
 	w.Header().Set("Content-Type", "application/jsonl")
-	http.ServeFile(w, r, job.file)
+	http.ServeContent(w, r, "", time.Time{}, io.NewSectionReader(job.file, 0, job.file.size))
+}
+
+// saved records that the browser has the whole file of an export.
+func (s *Server) saved(r *http.Request) (jobView, *refusal) {
+	return s.withJob(r, func(j *job) (jobView, *refusal) {
+		j.removeFile()
+		return j.view, nil
+	})
 }

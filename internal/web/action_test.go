@@ -6,11 +6,13 @@ import (
 	"errors"
 	"net/http"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 func ids(messages []ops.Message) (out string) {
@@ -80,15 +82,14 @@ func TestActionTouchesOnlyWhatItsPreviewShowed(t *testing.T) {
 func TestOneJobPerQueueAndCancel(t *testing.T) {
 	withPage(t, 2, Config{AllowWrites: true}, func(t *testing.T, p *page) {
 		p.add("rejected", "a", "b", "c")
-		preview, other := p.job(p.request(0, jobRequest{Action: actionReplay})), p.job(p.request(0, jobRequest{Action: actionPurge}))
+		preview := p.job(p.request(0, jobRequest{Action: actionReplay}))
 		p.stallAfter = 2
 		job := p.job(p.post(preview, "confirm"))
 		p.refused(p.request(1, jobRequest{Action: actionSummary}), http.StatusConflict) // through the other topic of the queue
-		p.refused(p.post(other, "confirm"), http.StatusConflict)
 		if shown := p.topic(0).Topic.Jobs["dead_letter"]; shown.ID != job.ID || shown.State != stateRunning {
 			t.Errorf("a reloaded page sees %+v", shown)
 		}
-		if job = p.job(p.post(job, "cancel")); job.State != stateCancelled || job.Count != 2 || ids(p.dead) != "c" {
+		if job = p.job(p.post(job, "cancel")); job.State != stateCancelled || job.Count != 2 || ids(p.dead) != "c" || !strings.HasSuffix(p.log[0], `: "cancelled"`) {
 			t.Errorf("%+v left %q", job, ids(p.dead))
 		}
 
@@ -109,9 +110,13 @@ func TestOnlyACompleteExportIsDelivered(t *testing.T) {
 		}
 		file := func(job jobView) string { return "/api/jobs/" + job.ID + "/file" }
 		job := export(func() {})
-		if w := p.send(http.MethodGet, file(job), nil); strings.Count(w.Body.String(), "\n") != 3 || w.Header().Get("Content-Length") == "" {
-			t.Errorf("%v %s", w.Header(), w.Body)
+		for range 2 { // a download can be repeated until it is saved
+			if w := p.send(http.MethodGet, file(job), nil); strings.Count(w.Body.String(), "\n") != 3 || w.Header().Get("Content-Length") == "" {
+				t.Errorf("%v %s", w.Header(), w.Body)
+			}
 		}
+		p.refused(p.send(http.MethodGet, file(p.job(p.post(job, "saved"))), nil), http.StatusConflict)
+		p.refused(p.post(job, "purge"), http.StatusForbidden)
 		for name, meanwhile := range map[string]func(){
 			"cancelled": func() { p.stallAfter = 1 },
 			"failed":    func() { p.stallAfter, p.broken = 1, errors.New("connection lost") },
@@ -123,10 +128,89 @@ func TestOnlyACompleteExportIsDelivered(t *testing.T) {
 			}
 		}
 		export(func() {})
-		path := p.server.jobs.all[len(p.server.jobs.all)-1].view.file
+		kept := p.server.jobs.all[len(p.server.jobs.all)-1].view.file
+		if _, err := os.Stat(kept.Name()); err == nil && runtime.GOOS != "windows" {
+			t.Errorf("file %q is in the temporary directory", kept.Name())
+		}
 		p.server.Close()
-		if _, err := os.Stat(path); path == "" || err == nil {
-			t.Errorf("file %q is still there", path)
+		if _, err := kept.Stat(); err == nil {
+			t.Error("the file is still open")
+		}
+	})
+}
+
+func TestPurgeOfAnExportDeletesOnlyWhatWasSaved(t *testing.T) {
+	withPage(t, 1, Config{AllowWrites: true}, func(t *testing.T, p *page) {
+		p.add("rejected", "a", "b")
+		preview := p.job(p.request(0, jobRequest{Action: actionExport}))
+		p.refused(p.post(preview, "purge"), http.StatusConflict)
+		export := p.job(p.post(preview, "confirm"))
+		p.refused(p.post(export, "purge"), http.StatusConflict)
+		p.post(export, "saved")
+		p.refused(p.post(export, "confirm"), http.StatusConflict)
+		p.add("rejected", "c", "a")
+		if job := p.job(p.post(export, "purge")); job.Count != 2 || ids(p.dead) != "ca" {
+			t.Errorf("%+v left %q", job, ids(p.dead))
+		}
+		p.refused(p.post(export, "purge"), http.StatusConflict)
+	})
+}
+
+func TestReplayGetsPastRefusedMessages(t *testing.T) {
+	withPage(t, 1, Config{AllowWrites: true}, func(t *testing.T, p *page) {
+		p.add("rejected", "a", "b", "c")
+		p.unmovable = "a"
+		if p.post(p.job(p.request(0, jobRequest{Action: actionReplay})), "confirm"); ids(p.replayed) != "bc" {
+			t.Errorf("replayed %q", ids(p.replayed))
+		}
+	})
+}
+
+func TestQueueKeepsOnePreviewAndOneListUntilTheyExpire(t *testing.T) {
+	withPage(t, 1, Config{}, func(t *testing.T, p *page) {
+		p.add("rejected", "a")
+		for range 3 {
+			p.request(0, jobRequest{Action: actionExport})
+			p.request(0, jobRequest{Action: actionMessages})
+		}
+		for _, want := range []int{1, 0} {
+			keys, messages := 0, 0
+			p.server.jobs.mu.Lock()
+			for _, j := range p.server.jobs.all {
+				keys, messages = keys+len(j.view.selected), messages+len(j.view.Messages)
+			}
+			p.server.jobs.mu.Unlock()
+			if keys != want || messages != want {
+				t.Errorf("%d keys and %d messages are kept, want %d", keys, messages, want)
+			}
+			time.Sleep(previewLife + time.Second)
+		}
+	})
+}
+
+func TestWholeQueue(t *testing.T) {
+	withPage(t, 4, Config{AllowWrites: true}, func(t *testing.T, p *page) {
+		p.add("rejected", "a")
+		p.notes = ops.OthersNote(1)
+		p.manifests[0].Discovery = &topology.Discovery{}
+		p.manifests[1].Discovery = &topology.Discovery{ByName: []string{"dlq"}}
+		p.manifests[2].Discovery, p.manifests[2].DeadLetter = &topology.Discovery{}, nil
+		if job := p.job(p.request(0, jobRequest{Action: actionSummary})); job.Whole || !strings.HasSuffix(job.Notes[0], `select "Whole queue".`) {
+			t.Errorf("one topic: %+v", job)
+		}
+		for topic, req := range []jobRequest{{Action: actionPurge, Whole: true}, {Action: actionPurge}} {
+			if job := p.job(p.request(topic, req)); !job.Whole || job.Count != 1 || ids(p.dead) != "a" {
+				t.Errorf("topic %d: %+v", topic, job)
+			}
+		}
+		p.refused(p.request(3, jobRequest{Action: actionPurge, Whole: true}), http.StatusBadRequest) // it has a manifest
+
+		idle := p.manifests[2]
+		guess, _ := ops.Discovered{}.FailedQueue(idle.Topic, []topology.Manifest{idle}, topology.RoleDeadLetter)
+		p.manifests, p.scans = append(p.manifests, guess), 0
+		time.Sleep(slowInterval)
+		if job := p.job(p.request(4, jobRequest{Action: actionPurge})); !strings.Contains(job.Error, "may be a work queue") || p.scans > 0 {
+			t.Errorf("after %d scans: %+v", p.scans, job)
 		}
 	})
 }

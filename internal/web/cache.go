@@ -31,7 +31,7 @@ func (c *cache[T]) current() reading[T] {
 }
 
 // get returns the last reading at once, and starts a load in the background if one is due. The pause between loads is
-// at least as long as the last load took, which spares a slow broker.
+// at least as long as the last load took, which spares a slow or failing broker.
 func (c *cache[T]) get(s *Server, pause time.Duration, load func(context.Context) (T, error)) reading[T] {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -48,11 +48,11 @@ func (c *cache[T]) get(s *Server, pause time.Duration, load func(context.Context
 		defer c.mu.Unlock()
 		now := time.Now()
 		if err != nil {
-			c.last.Error, pause = errorText(err), s.cfg.Interval
+			c.last.Error = errorText(err)
 		} else {
-			c.last, pause = reading[T]{Value: &value, At: now}, max(pause, now.Sub(start))
+			c.last = reading[T]{Value: &value, At: now}
 		}
-		c.loading, c.due = false, now.Add(pause)
+		c.loading, c.due = false, now.Add(max(pause, now.Sub(start)))
 	}()
 	return c.last
 }

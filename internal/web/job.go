@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -55,12 +55,14 @@ type target struct {
 	queueID
 	manifest topology.Manifest
 	role     topology.Role
+	whole    bool // all messages of the queue, and not only the topic's
 }
 
 type jobView struct {
 	ID      string    `json:"id"`
 	Action  action    `json:"action"`
 	Preview bool      `json:"preview"`
+	Whole   bool      `json:"whole"`
 	State   jobState  `json:"state"`
 	Error   string    `json:"error,omitempty"`
 	Ended   time.Time `json:"ended,omitzero"`
@@ -85,8 +87,8 @@ type result struct {
 	Groups      []ops.Group   `json:"groups,omitempty"`
 	Messages    []messageView `json:"messages,omitempty"`
 
-	selected keySet // of a preview, until it is confirmed
-	file     string // of a complete export, until it is downloaded
+	selected keySet // of a preview or an export, until it is used, replaced or expired
+	file     *spool // of a complete export, until it is saved
 }
 
 // work is the body of a job.
@@ -116,10 +118,11 @@ func (s *Server) start(t target, view jobView, run work) (jobView, *refusal) {
 	}
 	if i := slices.IndexFunc(js.all, func(j *job) bool { return j.view.State != stateRunning }); i >= 0 && len(js.all) >= keptJobs {
 		js.all[i].removeFile()
+		js.all[i].release()
 		js.all = slices.Delete(js.all, i, i+1)
 	}
 	ctx, cancel := context.WithCancelCause(s.ctx)
-	view.ID, view.State = rand.Text(), stateRunning
+	view.ID, view.State, view.Whole = rand.Text(), stateRunning, t.whole
 	j := &job{t, cancel, view}
 	js.all = append(js.all, j)
 	js.running.Go(func() {
@@ -145,6 +148,12 @@ func (s *Server) start(t target, view jobView, run work) (jobView, *refusal) {
 func (s *Server) finish(j *job, r result, err error, cancelled bool) {
 	s.jobs.mu.Lock()
 	r.Notes = redactAll(r.Notes)
+	for i, note := range r.Notes {
+		if fact, _, found := strings.Cut(note, "; --other-topics"); found { // ui has no such flag
+			r.Notes[i] = fact + ". " + j.wholeHint()
+		}
+	}
+	s.jobs.retain(j, r)
 	j.view.result, j.view.Error, j.view.Ended = r, errorText(err), time.Now()
 	switch {
 	case err == nil:
@@ -157,10 +166,40 @@ func (s *Server) finish(j *job, r result, err error, cancelled bool) {
 	v := j.view
 	s.jobs.mu.Unlock()
 	if v.confirmed {
-		s.cfg.Log(fmt.Sprintf("%s of queue %q %s: %s of %s, %d failed, %d unconfirmed",
-			v.Action, j.name, v.State, ops.Count(v.Count), ops.MessageCount(v.Total), v.Failed, v.Unconfirmed))
+		line := fmt.Sprintf("%s of queue %q %s: %s of %s, %d failed, %d unconfirmed",
+			v.Action, j.name, v.State, ops.Count(v.Count), ops.MessageCount(v.Total), v.Failed, v.Unconfirmed)
+		if err != nil {
+			line += fmt.Sprintf(": %q", v.Error)
+		}
+		s.cfg.Log(line)
 	}
 }
+
+func (t target) wholeHint() string {
+	if t.manifest.Discovery == nil {
+		return fmt.Sprintf("To see all messages, run redeliver ui with the queue name %q.", t.name)
+	}
+	return `To see all messages, select "Whole queue".`
+}
+
+// retain bounds memory: a queue keeps one selection and one message list, each for previewLife. The caller holds js.mu.
+func (js *jobs) retain(j *job, r result) {
+	if r.selected == nil && r.Messages == nil {
+		return
+	}
+	for _, old := range js.all {
+		if old.queueID == j.queueID && (old.view.Action == actionMessages) == (j.view.Action == actionMessages) {
+			old.release()
+		}
+	}
+	time.AfterFunc(previewLife, func() {
+		js.mu.Lock()
+		defer js.mu.Unlock()
+		j.release()
+	})
+}
+
+func (j *job) release() { j.view.selected, j.view.Messages = nil, nil }
 
 // withJob calls use with the job that a request names, holding s.jobs.mu.
 func (s *Server) withJob(r *http.Request, use func(*job) (jobView, *refusal)) (jobView, *refusal) {
@@ -210,8 +249,8 @@ func (js *jobs) close() {
 }
 
 func (j *job) removeFile() {
-	if j.view.file != "" {
-		_ = os.Remove(j.view.file) // the system clears its temporary directory eventually
-		j.view.file = ""
+	if j.view.file != nil {
+		j.view.file.discard()
+		j.view.file = nil
 	}
 }

@@ -23,7 +23,8 @@ const (
 type poller struct {
 	cache[snapshot]
 	cfg          Config
-	discovered   ops.Discovered
+	discovered   Topics
+	outdated     []string // a note, if the last discovery failed
 	discoveredAt time.Time
 }
 
@@ -32,6 +33,7 @@ type snapshot struct {
 	topics []*topicState // most urgent first
 	byID   map[string]*topicState
 	notes  []string
+	places map[ops.Place]ops.Discovered
 }
 
 type topicState struct {
@@ -60,21 +62,51 @@ func (s *snapshot) find(id string) (*topicState, *refusal) {
 	return s.byID[id], nil
 }
 
+// alwaysWhole reports whether the page treats a queue only as a whole: it has no topic, or only its name links it to one.
+func alwaysWhole(m topology.Manifest, queue string) bool {
+	return m.Discovery != nil && (m.Discovery.WholeQueue || slices.Contains(m.Discovery.ByName, queue))
+}
+
+// target resolves the queue of a request. A whole queue is resolved by its name, as on the command line.
+func (s *snapshot) target(m topology.Manifest, req jobRequest) (target, error) {
+	queue, err := ops.FailedQueue(m, req.Role)
+	t := target{queueID{ops.PlaceOf(m), queue.Name}, m, req.Role, req.Whole || alwaysWhole(m, queue.Name)}
+	if err != nil || !t.whole {
+		return t, err
+	}
+	for _, found := range s.places { // not by key, which may leave the region to the configuration
+		if m.Discovery == nil || len(found.Manifests) == 0 || ops.PlaceOf(found.Manifests[0]) != t.place {
+			continue
+		}
+		topics, err := found.Topics(ops.Name{Text: t.name})
+		if err == nil {
+			t.manifest, err = found.FailedQueue(t.name, topics, t.role)
+		}
+		return t, err
+	}
+	return t, fmt.Errorf("a manifest covers only its own topic: run redeliver ui with the queue name %q", t.name)
+}
+
 func (p *poller) load(ctx context.Context) (snapshot, error) {
 	if time.Since(p.discoveredAt) >= slowInterval {
 		found, err := p.cfg.Topics(ctx)
-		if err != nil {
+		switch {
+		case err == nil:
+			p.discovered, p.outdated = found, nil
+		case p.discoveredAt.IsZero():
 			return snapshot{}, err
+		default:
+			p.outdated = []string{"The list of topics may be out of date: " + err.Error()}
 		}
-		p.discovered, p.discoveredAt = found, time.Now()
+		p.discoveredAt = time.Now()
 	}
-	manifests := p.discovered.Manifests
+	manifests := p.discovered.Shown
 	statuses, err := p.cfg.Source.Statuses(ctx, manifests)
 	if err != nil {
 		return snapshot{}, err
 	}
 	previous, now := p.current().Value, time.Now()
-	next := snapshot{byID: map[string]*topicState{}, notes: redactAll(p.discovered.Notes)}
+	next := snapshot{byID: map[string]*topicState{}, notes: redactAll(slices.Concat(p.outdated, p.discovered.Notes)), places: p.discovered.Places}
 	for i, m := range manifests {
 		t := &topicState{id: topicID(m), manifest: m, status: redactStatus(statuses[i])}
 		if next.byID[t.id] != nil {
@@ -99,7 +131,11 @@ func (p *poller) load(ctx context.Context) (snapshot, error) {
 
 // topicID stays the same across restarts, and is safe in a URL whatever the names contain.
 func topicID(m topology.Manifest) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", ops.PlaceOf(m), m.Topic, m.WorkQueue.Name+m.WorkQueue.ARN))
+	queue := m.WorkQueue.Name + m.WorkQueue.ARN
+	if m.WorkQueue.Name == "" { // a whole queue, which may have the name of its topic
+		queue += fmt.Sprintf("%q", m.QueueNames())
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", ops.PlaceOf(m), m.Topic, queue))
 	return fmt.Sprintf("%x", sum[:8])
 }
 

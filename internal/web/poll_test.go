@@ -67,3 +67,31 @@ func TestTopicHasBoundedHistoryAndItsOwnFindings(t *testing.T) {
 		}
 	})
 }
+
+func TestSlowFailuresArePaced(t *testing.T) {
+	withPage(t, 1, Config{}, func(t *testing.T, p *page) {
+		p.down, p.slow = errors.New("timeout"), 30*time.Second
+		for range 110 {
+			p.overview()
+			time.Sleep(time.Second)
+		}
+		if p.overview(); p.polls != 2 {
+			t.Errorf("%d polls", p.polls)
+		}
+		time.Sleep(time.Minute)
+	})
+}
+
+func TestFailedRediscoveryKeepsStatusesComing(t *testing.T) {
+	withPage(t, 1, Config{}, func(t *testing.T, p *page) {
+		p.overview()
+		p.lost = errors.New("denied")
+		for _, pause := range []time.Duration{slowInterval, 5 * time.Second} {
+			time.Sleep(pause)
+			p.overview()
+		}
+		if v := p.overview(); v.Error != "" || len(v.Topics) != 1 || len(v.Notes) != 1 || p.polls != 3 || p.discoveries != 2 {
+			t.Errorf("after %d polls and %d discoveries: %+v", p.polls, p.discoveries, v)
+		}
+	})
+}

@@ -57,7 +57,7 @@ func indented(text string) string {
 }
 
 func (s *Server) peekOptions(filter ops.Filter, progress func(transfer.Report)) ops.PeekOptions {
-	return ops.PeekOptions{Filter: filter, AcceptLoss: s.cfg.AcceptLoss, OtherTopics: s.cfg.OtherTopics, Progress: progress}
+	return ops.PeekOptions{Filter: filter, AcceptLoss: s.cfg.AcceptLoss, Progress: progress}
 }
 
 func scanned(r transfer.Report) int { return r.Moved + r.Skipped + r.Failed + r.Doubtful }

@@ -26,15 +26,23 @@ type Source interface {
 	Audit(ctx context.Context, place ops.Place) (ops.Audit, error)
 }
 
+// Topics is what the page lists.
+type Topics struct {
+	Shown []topology.Manifest
+	Notes []string
+	// Places has everything that was discovered, shown or not. A whole queue is replayed to those topics.
+	Places map[ops.Place]ops.Discovered
+}
+
 // Config says what the page shows and what it may do.
 type Config struct {
 	Source Source
 	// Topics lists the topics. It is called again every minute while a tab is open.
-	Topics func(context.Context) (ops.Discovered, error)
+	Topics func(context.Context) (Topics, error)
 	// Interval is the shortest pause between two polls of the broker.
 	Interval time.Duration
-	// AllowWrites enables replay and purge. AcceptLoss and OtherTopics are those of [ops.PeekOptions].
-	AllowWrites, AcceptLoss, OtherTopics bool
+	// AllowWrites enables replay and purge. AcceptLoss is that of [ops.PeekOptions].
+	AllowWrites, AcceptLoss bool
 	// Hostname is a name to answer to, besides localhost and loopback addresses. Remote adds all other IP addresses.
 	Hostname string
 	Remote   bool
@@ -70,6 +78,8 @@ func New(ctx context.Context, cfg Config) *Server {
 	api.Handle("POST /api/jobs/{id}/cancel", endpoint(s.cancelJob))
 	api.Handle("POST /api/jobs/{id}/confirm", endpoint(s.confirm))
 	api.HandleFunc("GET /api/jobs/{id}/file", s.download)
+	api.Handle("POST /api/jobs/{id}/saved", endpoint(s.saved))
+	api.Handle("POST /api/jobs/{id}/purge", endpoint(s.purgeExported))
 
 	mux := http.NewServeMux()
 	mux.Handle("/api/", s.authorize(api))

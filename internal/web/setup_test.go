@@ -25,21 +25,32 @@ type fake struct {
 	// down fails every poll. A scan fails with broken, or waits for its cancellation, after stallAfter messages.
 	down, broken error
 	stallAfter   int
+	// lost fails every discovery, and slow is how long a poll takes.
+	lost error
+	slow time.Duration
+	// unmovable is the ID of a message that a replay refuses.
+	unmovable string
+	notes     []string
 
 	discoveries, polls, audits, verifies, scans int
 }
 
-func (f *fake) Open(context.Context, topology.Manifest) (ops.Topic, error) {
-	return fakeTopic{fake: f}, nil
+func (f *fake) Open(ctx context.Context, m topology.Manifest) (ops.Topic, error) {
+	open := func(context.Context, topology.Manifest) (ops.Topic, error) { return fakeTopic{fake: f}, nil }
+	if m.Discovery != nil {
+		return ops.OpenDiscovered(ctx, m, open)
+	}
+	return open(ctx, m)
 }
 
 // Statuses gives the last topic the dead letters.
 func (f *fake) Statuses(_ context.Context, manifests []topology.Manifest) (out []ops.Status, _ error) {
 	f.polls++
+	time.Sleep(f.slow)
 	for i, m := range manifests {
 		queues := ops.QueuesOf(m)
 		if i == len(manifests)-1 {
-			queues[1].Messages = new(int64(len(f.dead)))
+			queues[len(queues)-1].Messages = new(int64(len(f.dead)))
 		}
 		out = append(out, ops.Status{Topic: m.Topic, Queues: queues, Needs: ops.NewStatus(m, queues).Needs})
 	}
@@ -98,11 +109,19 @@ func (f *fake) scan(ctx context.Context, filter ops.Filter, remove bool, use fun
 
 func (t fakeTopic) Peek(ctx context.Context, _ topology.Role, o ops.PeekOptions) (ops.Peeked, error) {
 	r, err := t.scan(ctx, o.Filter, false, o.Each)
-	return ops.Peeked{Found: r.Found, Scanned: scanned(r), Matched: r.Moved}, err
+	return ops.Peeked{Found: r.Found, Scanned: scanned(r), Matched: r.Moved, Notes: t.notes}, err
 }
 
 func (t fakeTopic) Move(ctx context.Context, _ topology.Role, o ops.MoveOptions) (ops.Moved, error) {
-	r, err := t.scan(ctx, o.Filter, !o.DryRun, func(msg *ops.Message) error {
+	chosen := 0
+	filter := func(msg *ops.Message) bool {
+		if o.Limit > 0 && chosen == o.Limit || !o.Filter(msg) {
+			return false
+		}
+		chosen++
+		return msg.ID != t.unmovable
+	}
+	r, err := t.scan(ctx, filter, !o.DryRun, func(msg *ops.Message) error {
 		if !o.DryRun {
 			t.replayed = append(t.replayed, *msg)
 		}
@@ -112,8 +131,10 @@ func (t fakeTopic) Move(ctx context.Context, _ topology.Role, o ops.MoveOptions)
 }
 
 func (t fakeTopic) Purge(ctx context.Context, _ topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
-	r, err := t.scan(ctx, o.Filter, true, func(*ops.Message) error { return nil })
-	return ops.Purged{Messages: r.Moved}, err
+	return o.PurgeMatching(func(o ops.PeekOptions, discard bool) (ops.Peeked, error) {
+		r, err := t.scan(ctx, o.Filter, discard, o.Each)
+		return ops.Peeked{Matched: r.Moved}, err
+	})
 }
 
 // page is a server and its fake broker, on a fake clock.
@@ -138,9 +159,9 @@ func withPage(t *testing.T, topics int, cfg Config, test func(t *testing.T, p *p
 			})
 		}
 		cfg.Source, cfg.Interval, cfg.Log = p.fake, 5*time.Second, func(line string) { p.log = append(p.log, line) }
-		cfg.Topics = func(context.Context) (ops.Discovered, error) {
+		cfg.Topics = func(context.Context) (Topics, error) {
 			p.discoveries++
-			return ops.Discovered{Manifests: p.manifests}, nil
+			return Topics{Shown: p.manifests, Places: map[ops.Place]ops.Discovered{{}: {Manifests: p.manifests}}}, p.lost
 		}
 		p.server = New(t.Context(), cfg)
 		defer p.server.Close()

@@ -29,6 +29,8 @@ type topicDetail struct {
 	Schedule   []ops.Retry             `json:"schedule,omitempty"`
 	Drift      reading[ops.VerifyView] `json:"drift"`
 	Audit      reading[ops.Audit]      `json:"audit"`
+	// Whole is true for a queue whose jobs always cover all of its messages.
+	Whole map[topology.Role]bool `json:"whole"`
 	// Jobs has each queue's running job, or else its last replay or purge, so that a reloaded page can show it.
 	Jobs map[topology.Role]jobView `json:"jobs"`
 }
@@ -45,7 +47,7 @@ func (s *Server) topic(r *http.Request) (topicView, *refusal) {
 	}
 	v.Topic = &topicDetail{
 		Status: t.status, ID: t.id, Location: t.status.Location, History: t.history, Discovered: t.manifest.Discovery != nil,
-		Audit: s.audit(t), Jobs: map[topology.Role]jobView{},
+		Audit: s.audit(t), Jobs: map[topology.Role]jobView{}, Whole: map[topology.Role]bool{},
 	}
 	if !v.Topic.Discovered {
 		m := t.manifest
@@ -53,6 +55,7 @@ func (s *Server) topic(r *http.Request) (topicView, *refusal) {
 		v.Topic.Policy, v.Topic.Schedule, v.Topic.Drift = t.status.Policy, ops.Schedule(m, 0), s.verify(t)
 	}
 	for _, q := range t.status.Queues {
+		v.Topic.Whole[q.Role] = alwaysWhole(t.manifest, q.Name)
 		if job, found := s.jobs.latest(queueID{ops.PlaceOf(t.manifest), q.Name}); found {
 			v.Topic.Jobs[q.Role] = job
 		}

@@ -1,8 +1,8 @@
 // The dialog for replay, export and purge: preview, confirmation, progress and result.
 
-import { cancelJob, request, runJob } from './api.js';
+import { cancelJob, post, request, runJob } from './api.js';
 import { h, redraw } from './dom.js';
-import { clock, count, name, notes, notice, number, sentence } from './parts.js';
+import { clock, count, loading, name, notes, notice, number, sentence } from './parts.js';
 
 const verbs = {
   replay: { doing: 'Replaying', done: 'Replayed' },
@@ -12,36 +12,56 @@ const verbs = {
 
 let current = null; // the open dialog
 
+// track notes the jobs that this tab follows itself. The queue's view shows any other running job.
+export const track = (own, job) => (job.state === 'unknown' ? own.delete(job.id) : own.add(job.id));
+
 const report = (d) => (job) => {
   d.job = job;
-  d.own.add(job.id);
+  track(d.own, job);
   redraw();
 };
 
 export async function preview(options) {
-  const d = current = { ...options, opener: document.activeElement };
+  const d = current = { ...options, action: options.request.action, opener: document.activeElement };
   d.preview = await runJob('jobs', d.request, report(d));
   redraw();
 }
 
 async function confirm(d) {
-  d.confirmed = true;
-  const job = await runJob(`jobs/${d.preview.id}/confirm`, null, report(d));
-  if (d.request.action !== 'export') {
+  Object.assign(d, { confirmed: true, refusal: null });
+  const job = await runJob(d.exported ? `jobs/${d.exported.id}/purge` : `jobs/${d.preview.id}/confirm`, null, report(d));
+  if (job.state === 'refused') {
+    Object.assign(d, { confirmed: false, refusal: job.error, job: d.preview });
+  } else if (d.action !== 'export') {
     d.changed();
   } else if (job.state === 'done') {
-    await save(d, job).catch((error) => { d.job = { ...job, state: 'failed', error: error.message }; });
+    await save(d);
   }
   redraw();
 }
 
-// save hands the file to the browser only after all of it has arrived.
-async function save(d, job) {
-  const href = URL.createObjectURL(await (await request('GET', `jobs/${job.id}/file`)).blob());
-  const partial = d.preview.scanned < d.preview.found ? '-partial' : '';
-  d.file = `${d.queue.replace(/[^\w.-]/g, '_')}-${job.ended.slice(0, 19).replace(/[-:]/g, '')}${partial}.jsonl`;
-  h('a', { href, download: d.file }).click();
-  setTimeout(() => URL.revokeObjectURL(href), 60_000);
+// save hands the file to the browser only after all of it has arrived. Until then the server keeps it.
+async function save(d) {
+  const { job } = d;
+  d.unsaved = null;
+  redraw();
+  try {
+    const href = URL.createObjectURL(await (await request('GET', `jobs/${job.id}/file`)).blob());
+    const partial = d.preview.scanned < d.preview.found ? '-partial' : '';
+    const file = `${d.queue.replace(/[^\w.-]/g, '_')}-${job.ended.slice(0, 19).replace(/[-:]/g, '')}${partial}.jsonl`;
+    h('a', { href, download: file }).click();
+    setTimeout(() => URL.revokeObjectURL(href), 600_000);
+    await post(`jobs/${job.id}/saved`).catch(() => {}); // without it, the server refuses a purge
+    d.file = file;
+  } catch (error) {
+    d.unsaved = error.message;
+  }
+  redraw();
+}
+
+function askToPurge(d) {
+  Object.assign(d, { action: 'purge', exported: d.job, job: d.preview, confirmed: false });
+  redraw();
 }
 
 function close() {
@@ -54,7 +74,7 @@ function close() {
 export function progress(job) {
   const doing = (!job.preview && verbs[job.action]?.doing) || (job.id ? 'Scanning' : 'Starting');
   return h('div.actions.running',
-    h('span', { role: 'status' }, doing, job.total ? ` ${number(job.done)} of ${number(job.total)}` : '…'),
+    h('span', { role: 'status' }, doing, job.total ? ` ${number(job.done)} of ${number(job.total)}` : '…', job.misses && ' (reconnecting)'),
     h('progress.grow', job.total ? { value: job.done, max: job.total } : {}),
     h('button', { 'data-key': 'cancel', onclick: () => job.id && cancelJob(job) }, 'Cancel'));
 }
@@ -62,8 +82,8 @@ export function progress(job) {
 // outcome reports a replay, export or purge that has ended, however far it got.
 export function outcome(job) {
   const error = job.error && !job.error.endsWith('cancelled') && h('p', sentence(job.error));
+  if (job.state === 'unknown') return notice('bad', 'The result is unknown, and the job may still run: check the terminal', error);
   if (job.action === 'export' && job.state !== 'done') return notice('bad', `The export ${job.state === 'failed' ? 'failed' : 'was cancelled'}: no file was saved`, error);
-  if (job.unknown) return notice('bad', job.id ? 'The result is unknown: check the terminal' : 'The job did not start', error);
   const rest = job.total - job.count - job.failed - job.unconfirmed;
   const complete = job.state === 'done' && job.count === job.total;
   return notice(complete ? 'good' : job.state === 'failed' ? 'bad' : 'warn',
@@ -75,19 +95,22 @@ export function outcome(job) {
 }
 
 function question(d) {
-  const { action } = d.request;
-  const { count: n, found, scanned } = d.job;
+  const { action } = d;
+  const { count: n, found, scanned, whole } = d.job;
   const messages = h('strong', count(n));
-  const destination = d.topic.queues.some((q) => q.role === 'work') ? ['topic ', name(d.topic.topic)] : 'the queue that each failed in,';
+  const destination = !whole ? ['topic ', name(d.topic.topic)] : 'the queue that each failed in,';
   const more = d.labels.length - 5;
   return [
     h('p.lead', n === 0 ? `The selection has no message to ${action}.` : {
       replay: [messages, ' will go back to ', destination, ' with a new retry count.'],
       export: [messages, ' will be saved as JSON Lines, and stay in the queue.'],
-      purge: [messages, ' will be permanently deleted. Export first to keep a copy.'],
+      purge: [messages, ' will be permanently deleted. ', d.exported
+        ? ['First check that your browser saved ', name(d.file), '.']
+        : 'To keep a copy, export them and purge from the saved export.'],
     }[action]),
-    h('ul.selection', d.labels.length === 0 && h('li', 'All messages of this topic'),
+    h('ul.selection', d.labels.length === 0 && h('li', whole ? 'All messages of this queue, whatever their topic' : 'All messages of this topic'),
       d.labels.slice(0, 5).map((text) => h('li', h('bdi', text))), more > 0 && h('li', `and ${number(more)} more`)),
+    d.refusal && notice('warn', `The ${action} did not start`, h('p', sentence(d.refusal))),
     scanned < found && notice('warn', `The preview reached only ${number(scanned)} of ${count(found)}`),
     notes([`Scanned ${number(scanned)} of ${count(found)}. Messages that arrive later are not included.`, ...d.job.notes]),
   ];
@@ -96,13 +119,17 @@ function question(d) {
 export function dialog() {
   const d = current;
   if (!d) return null;
-  const { job, request: { action } } = d;
-  const running = job.state === 'running';
+  const { job, action } = d;
+  const exported = d.confirmed && action === 'export' && job.state === 'done';
+  const saving = exported && !d.file && !d.unsaved;
+  const running = job.state === 'running' || saving;
   const asking = !d.confirmed && d.preview?.state === 'done';
   const result = () => {
+    if (d.unsaved) return notice('bad', 'The file was not saved', h('p', sentence(d.unsaved)));
     if (d.confirmed) return [outcome(job), d.file && h('p', 'Saved as ', name(d.file))];
     if (asking) return question(d);
-    return job.state !== 'done' && notice('warn', job.state === 'failed' ? 'The preview failed' : 'The preview was cancelled', job.state === 'failed' && h('p', sentence(job.error)));
+    if (job.state === 'cancelled') return notice('warn', 'The preview was cancelled');
+    return job.error && notice('warn', job.state === 'unknown' ? 'The preview may still run' : 'The preview failed', h('p', sentence(job.error)));
   };
   // Escape does not hide a running job. A browser may close the dialog all the same, and then it opens again.
   const oncancel = (event) => {
@@ -110,8 +137,12 @@ export function dialog() {
   };
   return h('dialog', { 'aria-labelledby': 'dialog-title', oncancel, onclose: running ? redraw : close },
     h('h2', { id: 'dialog-title' }, sentence(action), ' from ', name(d.queue)),
-    h('small.muted.block', 'Topic ', name(d.topic.topic), ' ', d.topic.location),
-    running ? progress(job) : [result(), h('div.actions', { 'data-key': 'end' }, h('span.grow'),
+    h('small.muted.block', job.whole ? 'Whole queue' : ['Topic ', name(d.topic.topic)], ' ', d.topic.location),
+    saving ? loading('Saving…') : running ? progress(job) : [result(), h('div.actions', { 'data-key': 'end ' + action },
+      d.unsaved && h('button', { onclick: () => save(d) }, 'Save again'),
+      h('span.grow'),
       h('button', { id: 'close', onclick: close }, asking ? 'Cancel' : 'Close'),
-      asking && job.count > 0 && h('button.primary', { id: 'confirm', class: action === 'purge' && 'danger', onclick: () => confirm(d) }, `${sentence(action)} ${count(job.count)}`))]);
+      asking && job.count > 0 && h('button.primary', { id: 'confirm', class: action === 'purge' && 'danger', onclick: () => confirm(d) }, `${sentence(action)} ${count(job.count)}`)),
+    exported && d.file && d.writable && h('p', h('button.danger', { id: 'purge-exported', onclick: () => askToPurge(d) },
+      job.count === 1 ? 'Purge this message…' : `Purge these ${number(job.count)}…`))]);
 }

@@ -1,44 +1,53 @@
-// Talks to the server. The token is kept in local storage, which unlike a cookie belongs to one port.
+// Talks to the server. The token is kept in session storage, which belongs to one port and ends with the tab.
 
 let token = '';
 
-// takeToken moves the token out of the address bar.
-export function takeToken() {
-  const given = location.hash.match(/^#token=(\w+)$/)?.[1];
-  if (given) {
-    token = given;
-    history.replaceState(null, '', '#/');
-  }
+function withStorage(use) {
   try {
-    if (given) localStorage.setItem('token', given);
-    token = localStorage.getItem('token') ?? token;
+    return use(sessionStorage);
   } catch {
-    // Storage is blocked: the token lasts until the page is reloaded.
+    return null; // storage is blocked: the token lasts until the page is reloaded
   }
 }
 
-// request throws an error with the HTTP status, or without one if the server did not answer.
+// takeToken moves the token out of the address bar. It is stored only after the server has accepted it.
+export function takeToken() {
+  const given = location.hash.match(/^#token=(\w+)$/)?.[1];
+  if (given) history.replaceState(null, '', '#/');
+  token = given || token || withStorage((storage) => storage.getItem('token')) || '';
+}
+
+// request throws an error that has an HTTP status only if the server itself refused.
 export async function request(method, path, body) {
+  const sent = token;
   let response;
   try {
     response = await fetch('api/' + path, {
       method,
-      headers: { Authorization: 'Bearer ' + token },
+      headers: { Authorization: 'Bearer ' + sent },
       body: body && JSON.stringify(body),
       referrerPolicy: 'same-origin', // under no-referrer, some browsers send "Origin: null"
     });
   } catch {
     throw new Error('redeliver ui does not answer: check that it still runs in your terminal');
   }
-  if (response.ok) return response;
-  const answer = await response.json().catch(() => ({ error: response.statusText }));
+  if (response.ok) {
+    withStorage((storage) => storage.setItem('token', sent));
+    return response;
+  }
+  const answer = await response.json().catch(() => null);
+  if (!answer?.error) throw new Error(`the request failed with status ${response.status}`);
   throw Object.assign(new Error(answer.error), { status: response.status });
 }
 
 export const get = async (path) => (await request('GET', path)).json();
 export const post = async (path, body) => (await request('POST', path, body)).json();
 
-// runJob starts a job and reports each state of it until it ends. It returns the last state, and never throws.
+// maxMisses is how many polls of a job may fail in a row, a second apart.
+const maxMisses = 30;
+
+// runJob starts a job and reports each state of it until it ends. It returns the last state, and never throws. That
+// state is "refused" if the server said that the job did not start, and "unknown" if the job may still run.
 export async function runJob(path, body, report) {
   let job = { state: 'running' };
   try {
@@ -46,11 +55,14 @@ export async function runJob(path, body, report) {
     job = await post(path, body);
     while (job.state === 'running') {
       report(job);
-      await new Promise((resolve) => setTimeout(resolve, 200));
-      job = await get('jobs/' + job.id);
+      await new Promise((resolve) => setTimeout(resolve, job.misses ? 1000 : 200));
+      job = await get('jobs/' + job.id).catch((error) => {
+        if (error.status || job.misses >= maxMisses) throw error;
+        return { ...job, misses: (job.misses ?? 0) + 1 };
+      });
     }
   } catch (error) {
-    job = { ...job, state: 'failed', error: error.message, unknown: true };
+    job = { ...job, state: error.status && !job.id ? 'refused' : 'unknown', error: error.message };
   }
   report(job);
   return job;

@@ -17,7 +17,6 @@ let polls = 0;
 async function poll() {
   clearTimeout(timer);
   const mine = ++polls;
-  takeToken(); // another tab may have stored a newer one
   const [answer, error] = await get(route.id ? 'topics/' + route.id : 'overview').then((a) => [a, null], (e) => [null, e]);
   if (mine !== polls) return;
   failure = error;
@@ -50,7 +49,7 @@ function content() {
   const banner = error && notice('bad', failure ? 'Disconnected' : 'Cannot read from the broker', h('p', failure ? error : sentence(error)),
     h('p.muted', data?.at && `The numbers below are from ${clock(data.at)}. `, 'This page keeps trying.'));
   if (!data?.at) return banner || loading('Reading from the broker…');
-  const view = route.id ? [heading(data.topic), route.role ? queue(data.topic, route.role, data.writable) : topic(data.topic)] : overview(data);
+  const view = route.id ? [heading(data.topic), route.role ? queue(data.topic, route.role, data) : topic(data.topic)] : overview(data);
   return [banner, h('div.view', { 'data-key': location.hash, class: isStale() && 'stale' }, view)];
 }
 
@@ -77,10 +76,12 @@ function draw() {
     h('main', { tabindex: -1 }, content()),
     h('footer', h('kbd', '/'), ' search ', h('kbd', 'j'), h('kbd', 'k'), ' next, previous ', h('kbd', 'Enter'), ' open ', h('kbd', 'Esc'), ' back'),
     dialog()));
-  if (focused !== document.activeElement && focused.isConnected) focused.focus({ preventScroll: true });
+  if (focused !== document.activeElement) {
+    (focused.isConnected ? focused : document.getElementById(focused.id) ?? document.querySelector('main')).focus({ preventScroll: true });
+  }
   const modal = document.querySelector('dialog');
   if (modal && !modal.open) modal.showModal();
-  if (modal && !modal.contains(document.activeElement)) modal.querySelector('button').focus();
+  if (modal && !modal.contains(document.activeElement)) modal.querySelector('button')?.focus();
   const problems = data?.topics?.filter((t) => t.problems.length > 0).length;
   document.title = plain((problems ? `(${problems}) ` : '') + (data?.topic ? data.topic.topic + ' · ' : '') + 'redeliver');
 }
@@ -97,7 +98,9 @@ function onKey(event) {
   } else if (event.key === 'Enter' && typing) {
     rows[0]?.click();
   } else if (event.key === '/' && !typing) {
-    document.querySelector('[type=search]')?.select();
+    const search = document.querySelector('[type=search]');
+    search?.focus();
+    search?.select();
   } else if (event.key === 'Escape' && route.id) {
     location.hash = route.role ? '#/topics/' + route.id : '#/';
   } else {

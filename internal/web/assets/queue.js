@@ -1,6 +1,6 @@
 // A dead-letter or parked queue: its groups, its messages and the selection. Only a click on a button starts a scan.
 
-import { outcome, preview, progress } from './action.js';
+import { outcome, preview, progress, track } from './action.js';
 import { runJob } from './api.js';
 import { h, redraw } from './dom.js';
 import { message } from './message.js';
@@ -10,7 +10,7 @@ import { ago, clock, count, empty, name, notes, notice, number, panel, sentence,
 const states = new Map();
 const blank = () => ({ scan: null, summary: null, list: null, group: null, opened: 0, groups: new Set(), keys: new Set() });
 
-export function queue(t, role, writable) {
+export function queue(t, role, { writable, accept_loss: acceptLoss }) {
   const q = t.queues.find((other) => other.role === role);
   if (!q) return empty('This topic has no such queue');
   const key = `${t.id}/${role}`;
@@ -24,11 +24,13 @@ export function queue(t, role, writable) {
     s.summary ? 'Scan again' : 'Scan the queue');
   return [
     h('div.actions', h('span', name(q.name), ' ', h('span.muted', q.missing ? 'is missing' : q.messages != null && `has ${count(q.messages)}`)),
-      s.summary && scanButton, h('span.grow'), s.summary?.groups && actions(t, q, s, writable, running)),
+      scope(t, role, s, running), s.summary && scanButton, h('span.grow'), s.summary?.groups && actions(t, q, s, writable, running)),
     running && h('div.notice', progress(running)),
     job && job.state !== 'running' && !s.summary && outcome(job),
-    s.scan?.state === 'failed' && notice('bad', 'The scan failed', h('p', sentence(s.scan.error))),
-    s.scan?.state === 'cancelled' && notice('warn', 'The scan was cancelled', h('p', 'All messages are still in the queue.')),
+    ['failed', 'refused'].includes(s.scan?.state) && notice('bad', 'The scan failed', h('p', sentence(s.scan.error))),
+    s.scan?.state === 'unknown' && notice('bad', 'The scan may still run', h('p', sentence(s.scan.error))),
+    s.scan?.state === 'cancelled' && notice('warn', 'The scan was cancelled',
+      h('p', acceptLoss ? 'With --accept-loss, the broker may have dropped messages that were read.' : 'All messages are still in the queue.')),
     s.summary ? groups(s, running) : h('section.panel', empty(
       q.messages === 0 ? 'The queue is empty' : 'Messages are read only when you ask',
       h('p', 'A scan reads the messages, groups them by cause and puts them back. On some queues that counts as a delivery.'),
@@ -37,10 +39,21 @@ export function queue(t, role, writable) {
   ];
 }
 
+// scope chooses between the topic's messages and all messages of the queue.
+function scope(t, role, s, running) {
+  const onchange = () => {
+    Object.assign(s, blank(), { target: { ...s.target, whole: !s.target.whole } });
+    redraw();
+  };
+  return t.discovered && h('label', { title: 'Include the messages of other topics and of unknown origin' },
+    h('input', { id: 'whole', type: 'checkbox', checked: Boolean(t.whole[role] || s.target.whole), disabled: Boolean(running) || t.whole[role], onchange }),
+    ' Whole queue');
+}
+
 async function scan(s, request) {
   const job = await runJob('jobs', { ...s.target, ...request }, (state) => {
     s.scan = state;
-    s.own.add(state.id);
+    track(s.own, state);
     redraw();
   });
   return job.state === 'done' && job;
@@ -74,7 +87,7 @@ function actions(t, q, s, writable, running) {
     disabled: Boolean(running) || (!writable && action !== 'export'),
     onclick: () => preview({
       request: { ...s.target, action, groups: [...s.groups], keys: [...s.keys] },
-      topic: t, queue: q.name, labels, own: s.own,
+      topic: t, queue: q.name, labels, writable, own: s.own,
       changed: () => Object.assign(s, blank()),
     }),
   }, sentence(action), chosen ? '…' : ' all…');
@@ -118,7 +131,7 @@ function messages(s) {
     redraw();
   };
   return panel('Messages', [`${number(all.length)} of ${number(Math.max(all.length, s.group.count))}: `, h('bdi', label(s.group))],
-    all.length === 0 ? empty('These messages are no longer in the queue') : h('div.split',
+    all.length === 0 ? empty(s.list.count > 0 ? 'This list has expired: peek again' : 'These messages are no longer in the queue') : h('div.split',
       table('messages', ['', 'Message ID', '>Attempts', '>Failed'], all.map((m, i) => h('tr', { class: i === s.opened && 'current' },
         checkbox(s.keys, s.groups, m.key, m.id || 'message'),
         h('td.wide', h('button.link', { 'data-row': true, onclick: open(i), 'aria-current': i === s.opened && 'true' }, name(m.id || '(no ID)'))),
