@@ -112,9 +112,12 @@ linters:
               desc: topology knows no broker client
         tlsconfig:
           files: ["${config-path}/internal/tlsconfig/**", "!$test"]
+          list-mode: lax
+          allow:
+            - github.com/redeliver/terraform-provider-redeliver/internal/topology
           deny:
             - pkg: github.com/redeliver/terraform-provider-redeliver
-              desc: every client may load certificates, so what loads them imports nothing
+              desc: every client may load certificates, so what loads them imports no client
         brokertest:
           files: ["${config-path}/internal/brokertest/*.go"]
           deny:

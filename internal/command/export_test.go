@@ -111,7 +111,7 @@ func TestImportEditedMessages(t *testing.T) {
 	b.runWith(strings.ReplaceAll(file, `"orders"`, `"billing"`), "dlq", "import", "orders.json", "-", "--replay").exits(2).says(`not part of topic "orders"`)
 	b.runWith(file, "dlq", "import", "orders-dlq", "-", "--vhost", b.vhost, "--replay", "--dry-run").exits(0).says("queue orders:", "1 would be imported")
 	b.run("dlq", "export", "orders.json", "-", "--group", "000000000000").exits(1).says("no message matches")
-	b.run("dlq", "sumary", "orders", "--vhost", b.vhost).exits(2).says("did you mean summary")
+	b.run("dlq", "summarz", "orders", "--vhost", b.vhost).exits(2).says("did you mean summary")
 	b.runWith(file, "dlq", "import", "orders", "-", "--vhost", b.vhost, "--replay").exits(0)
 	got := brokertest.Drain(t, b.broker, b.vhost, "orders")
 	if len(got) != 1 || !bytes.Contains(got[0].Body, []byte(`"us"`)) || got[0].Headers["x-redeliver-retry-count"] != nil || got[0].Headers["x-death"] != nil {

@@ -101,7 +101,7 @@ func (t discovered) replay(ctx context.Context, role topology.Role, o MoveOption
 	if err != nil {
 		return NotMoved(), err
 	}
-	r := &originReplay{o: o, queue: queue, open: t.open, origins: newOrigins(t.m.Discovery.Topics, queue.Name), total: NotMoved(), selected: map[*topology.Manifest]keyCounts{}}
+	r := &originReplay{o: o, queue: queue, open: t.open, origins: newOrigins(t.m.Discovery.Topics, queue.Name), total: NotMoved(), selected: map[*topology.Manifest]KeyCounts{}}
 	if sole := r.origins.sole; sole != nil {
 		err = r.pass(ctx, sole, true)
 	} else {
@@ -135,7 +135,7 @@ type originReplay struct {
 	origins origins
 	// pending are the topics that the first scan found, and selected has the messages of each.
 	pending  []*topology.Manifest
-	selected map[*topology.Manifest]keyCounts
+	selected map[*topology.Manifest]KeyCounts
 	total    Moved
 }
 
@@ -151,7 +151,7 @@ func (r *originReplay) firstScan(topic *topology.Manifest) Filter {
 			return true
 		default:
 			if r.selected[origin] == nil {
-				r.pending, r.selected[origin] = append(r.pending, origin), keyCounts{}
+				r.pending, r.selected[origin] = append(r.pending, origin), KeyCounts{}
 			}
 			r.selected[origin].add(msg)
 		}
@@ -182,7 +182,7 @@ func (r *originReplay) pass(ctx context.Context, of *topology.Manifest, first bo
 		return err
 	}
 	o, total := r.o, &r.total
-	o.Filter, o.OtherTopics = r.selected[of].take, true
+	o.Filter, o.OtherTopics = r.selected[of].Take, true
 	if first {
 		o.Filter = r.firstScan(of)
 	}

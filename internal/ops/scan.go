@@ -45,7 +45,7 @@ func (o PurgeOptions) PurgeMatching(scan func(o PeekOptions, discard bool) (Peek
 	}
 	var counted Peeked
 	if o.Confirm != nil {
-		confirmed := keyCounts{}
+		confirmed := KeyCounts{}
 		options.Filter = func(msg *Message) bool { return o.Filter(msg) && confirmed.add(msg) }
 		var err error
 		if counted, err = scan(options, false); err != nil || counted.Matched == 0 {
@@ -54,7 +54,7 @@ func (o PurgeOptions) PurgeMatching(scan func(o PeekOptions, discard bool) (Peek
 		if err := o.Confirm(Purged{Messages: counted.Matched, Unacked: counted.Unacked, Missed: counted.Missed, Notes: counted.Notes}); err != nil {
 			return Purged{}, err
 		}
-		options.Filter, options.Limit = confirmed.take, counted.Matched
+		options.Filter, options.Limit = confirmed.Take, counted.Matched
 	}
 	got, err := scan(options, true)
 	if counted.Missed > got.Missed {
@@ -63,20 +63,28 @@ func (o PurgeOptions) PurgeMatching(scan func(o PeekOptions, discard bool) (Peek
 	return Purged{Messages: got.Matched, Unacked: got.Unacked, Missed: got.Missed, Notes: got.Notes}, err
 }
 
-// keyCounts remembers the messages that one scan selected, for a later one. Exact duplicates have the same key.
-type keyCounts map[string]int
+// KeyCounts remembers the messages that one scan selected, for a later one. Exact duplicates have the same key.
+type KeyCounts map[string]int
 
-func (k keyCounts) add(msg *Message) bool {
+func (k KeyCounts) add(msg *Message) bool {
 	k[msg.Key()]++
 	return true
 }
 
-// take selects a message as often as it was added.
-func (k keyCounts) take(msg *Message) bool {
+// Take selects a message as often as it was added.
+func (k KeyCounts) Take(msg *Message) bool {
 	key := msg.Key()
 	if k[key] == 0 {
 		return false
 	}
 	k[key]--
 	return true
+}
+
+// Size is the number of messages.
+func (k KeyCounts) Size() (n int) {
+	for _, copies := range k {
+		n += copies
+	}
+	return n
 }

@@ -80,30 +80,10 @@ func (s *Server) startJob(r *http.Request) (jobView, *refusal) {
 	return s.start(t, view, run)
 }
 
-// keySet counts messages by their key. Exact duplicates share a key.
-type keySet map[string]int
-
-// take is a filter that matches each counted message once.
-func (k keySet) take(msg *ops.Message) bool {
-	key := msg.Key()
-	if k[key] == 0 {
-		return false
-	}
-	k[key]--
-	return true
-}
-
-func (k keySet) size() (n int) {
-	for _, copies := range k {
-		n += copies
-	}
-	return n
-}
-
 // preview records the selected messages. The action later touches only those, whatever has arrived since.
 func (s *Server) preview(t target, a action, filter ops.Filter) work {
 	return func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (r result, err error) {
-		selected := keySet{}
+		selected := ops.KeyCounts{}
 		o := s.peekOptions(func(msg *ops.Message) bool {
 			wanted := filter == nil || filter(msg)
 			if wanted {
@@ -172,10 +152,10 @@ func (s *Server) purgeExported(r *http.Request) (jobView, *refusal) {
 // act starts an action on the selection of a job, and uses that selection up. The caller holds s.jobs.mu.
 func (s *Server) act(j *job, a action) (jobView, *refusal) {
 	selected := j.view.selected
-	total := selected.size() // with those that a dry run refused, which count towards a limit too
+	total := selected.Size() // with those that a dry run refused, which count towards a limit too
 	view, refused := s.start(j.target, jobView{Action: a, Total: total, confirmed: true},
 		func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
-			o := s.peekOptions(maps.Clone(selected).take, progress)
+			o := s.peekOptions(maps.Clone(selected).Take, progress)
 			o.Limit = total
 			switch a {
 			case actionReplay:

@@ -87,8 +87,8 @@ type result struct {
 	Groups      []ops.Group   `json:"groups,omitempty"`
 	Messages    []messageView `json:"messages,omitempty"`
 
-	selected keySet // of a preview or an export, until it is used, replaced or expired
-	file     *spool // of a complete export, until it is saved
+	selected ops.KeyCounts // of a preview or an export, until it is used, replaced or expired
+	file     *spool        // of a complete export, until it is saved
 }
 
 // work is the body of a job.
