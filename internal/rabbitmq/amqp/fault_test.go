@@ -103,7 +103,7 @@ func TestStuckQueue(t *testing.T) {
 		vhost := brokertest.VHost(t, b)
 		declare(t, b, vhost, "stuck-b", quorum)
 		declare(t, b, vhost, "free", nil)
-		f := publish(t, Options{Dial: dialer(t, b, vhost)})
+		f := publish(t, Options{Dial: dialer(t, b, vhost)}, patient)
 		f.send("", "stuck-b", "first")
 		f.await(1)
 		resume := suspend(t, b, "stuck-b")
