@@ -55,7 +55,7 @@ func TestRefusals(t *testing.T) {
 		"give_up_after of zero":          {topic(good + `retry = { delays = ["5s"], give_up_after = "0s" }`), "would never retry: set retry.max_retries = 0 for that"},
 		"descending delays":              {topic(good + `retry = { delays = ["30s", "5s"] }`), "is shorter than"},
 		"a delay twice":                  {topic(good + `retry = { delays = ["5s", "5s"] }`), "5s"},
-		"a delay that is none":           {topic(good + `retry = { delays = ["5M"] }`), `Element 1 of delays: duration "5M": "M" could mean minutes or months`},
+		"a delay that is none":           {topic(good + `retry = { delays = ["5M"] }`), `"M" could mean minutes or months; write it as 500ms, 5s, 2m, 1h30m or 1d. Correct retry.delays[0].`},
 		"a delay that is null":           {topic(good + `retry = { delays = ["1s", null] }`), "Delay number 2 is null"},
 		"a delay of zero":                {topic(good + `retry = { delays = ["0s"] }`), "delay"},
 		"a delay too long in place":      {topic(good + `retry = { delays = ["25m"] }`), `RabbitMQ's consumer timeout of 30m allows only 22m30s. Shorten it, use the strategy "republish" or "hybrid"`},

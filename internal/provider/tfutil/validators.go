@@ -28,7 +28,8 @@ func (v textValidator) ValidateString(_ context.Context, req validator.StringReq
 		return
 	}
 	if err := v.check(req.ConfigValue.ValueString()); err != nil {
-		resp.Diagnostics.AddAttributeError(req.Path, v.summary, Sentence(err))
+		// Terraform cannot point into a nested attribute, so the text names it.
+		resp.Diagnostics.AddAttributeError(req.Path, v.summary, Sentence(err)+" Correct "+req.Path.String()+".")
 	}
 }
 

@@ -74,7 +74,7 @@ func Durations(ctx context.Context, list types.List) (delays []time.Duration, kn
 		}
 		delay, err := topology.ParseDuration(text.ValueString())
 		if err != nil {
-			return nil, true, fmt.Errorf("element %d of delays: %w", i+1, err)
+			return nil, true, err
 		}
 		delays = append(delays, delay)
 	}
