@@ -42,14 +42,13 @@ code=0
 compile -race <<<"$raced" || code=$?
 compile <<<"$others" || code=$?
 
-# The longest ones start first, so that no processor waits for them at the end. One more runs than there are processors,
-# because most of them wait for a broker.
+# The longest ones start first, so that no processor waits for them at the end.
 {
 	sed -n 's/./-race &/p' <<<"$raced"
 	echo "$others"
 } | awk 'NF { print (/\/internal\/provider$/ ? 0 : /\/(redeliver\/(rabbitmq|sqs)|migration|command|admin)$/ ? 1 : 2), $0 }' |
 	sort -s -k1,1 | cut -d ' ' -f 2- |
-	xargs -r -L 1 -P "$(($(getconf _NPROCESSORS_ONLN) + 1))" go test -vet=off "$@" || code=$?
+	xargs -r -L 1 -P "$(getconf _NPROCESSORS_ONLN)" go test -vet=off "$@" || code=$?
 
 if [ -z "${PACKAGES-}" ]; then
 	for mod in examples/*/go.mod; do
