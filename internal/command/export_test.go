@@ -87,6 +87,9 @@ func TestExportRoundTrip(t *testing.T) {
 	if len(got) != len(want) {
 		t.Fatalf("%d messages, want %d", len(got), len(want))
 	}
+	// RabbitMQ 4.3 delivers by priority, so only the order within one priority is kept.
+	slices.SortStableFunc(got, func(a, b amqp091.Delivery) int { return int(b.Priority) - int(a.Priority) })
+	slices.SortStableFunc(want, func(a, b amqp091.Publishing) int { return int(b.Priority) - int(a.Priority) })
 	for i, d := range got {
 		delete(d.Headers, topology.HeaderDeliveryCount)
 		back := amqp091.Publishing{
