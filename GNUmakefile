@@ -79,16 +79,16 @@ need-npm:
 test: need-npm withbroker ## unit and acceptance tests, on the installed RabbitMQ and emulators of SQS
 	bin/withbroker -- scripts/test.sh -timeout 30m $(TESTFLAGS)
 
-# The first series runs everything under the race detector. The others repeat what depends on RabbitMQ's version.
+# The first series runs everything. The others repeat what depends on RabbitMQ's version.
 RABBITMQ_PACKAGES := ./bench/... ./internal/brokertest/... ./internal/command ./internal/compat ./internal/consumer/rabbitmq \
 	./internal/ops/... ./internal/provider ./internal/rabbitmq/... ./internal/topology/rabbitmq/... ./redeliver/rabbitmq
 .PHONY: test-full
 test-full: need-npm withbroker ## all tests, also the long ones, on each supported RabbitMQ series
-	@export REDELIVER_TEST_MOTO=$$(scripts/moto.sh) REDELIVER_TEST_FULL=1 REDELIVER_TEST_RACE_ALL=1; failed= skip=; \
+	@export REDELIVER_TEST_MOTO=$$(scripts/moto.sh) REDELIVER_TEST_FULL=1; failed= skip=; \
 	for version in $(VERSIONS); do \
 		echo "=== RabbitMQ $$version"; \
 		bin/withbroker -version $$version -- scripts/test.sh -timeout 80m $$skip $(TESTFLAGS) || failed="$$failed $$version"; \
-		export PACKAGES=$${PACKAGES:-$(RABBITMQ_PACKAGES)} REDELIVER_TEST_RACE_ALL=; skip=-skip=^TestSQS; \
+		export PACKAGES=$${PACKAGES:-$(RABBITMQ_PACKAGES)}; skip=-skip=^TestSQS; \
 	done; \
 	$(MAKE) --keep-going lint-workflows test-amqp test-install || status=$$?; \
 	test -z "$$failed" || { echo "make: failed on RabbitMQ$$failed" >&2; exit 1; }; \

@@ -22,9 +22,9 @@ if [ "$(basename "$TF_ACC_TERRAFORM_PATH")" = tofu ]; then
 	export TF_ACC_PROVIDER_HOST=registry.opentofu.org TF_ACC_PROVIDER_NAMESPACE=hashicorp
 fi
 
-# The race detector watches packages whose goroutines share memory, or all if REDELIVER_TEST_RACE_ALL is set.
+# The race detector watches packages whose goroutines share memory, and in a full run all.
 race='-redeliver/(internal/(consumer|rabbitmq/(amqp|transfer)|sqs/transfer)|redeliver)(/|$)'
-[ -z "${REDELIVER_TEST_RACE_ALL-}" ] || race=.
+[ -z "${REDELIVER_TEST_FULL-}" ] || race=.
 if [ "$(go env CGO_ENABLED)" = 0 ]; then
 	race='^$'
 	echo "no C compiler: the race detector is off"

@@ -246,8 +246,7 @@ func (tr *trial) end() {
 	lost := int(s.SessionsLost) + tr.book.reconnects()
 	allowed := publishers + tr.spare + int(s.SetAsideFailed)
 	if tr.alive {
-		// A busy broker can fall behind by a whole prefetch, so only the full tier demands the usual number.
-		allowed += int(s.Dropped) + lost*testtier.Size(tr.prefetch(), acksOnTheirWay) //nolint:gosec // few
+		allowed += int(s.Dropped) + lost*acksOnTheirWay //nolint:gosec // few
 	} else {
 		allowed += lost * tr.prefetch()
 	}
