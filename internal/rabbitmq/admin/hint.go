@@ -43,7 +43,9 @@ func connectionHint(err error) string {
 		return "the server does not speak HTTP on this port: is it TLS (use https://), or the AMQP port 5672 instead of the management port 15672?"
 	case errors.As(err, &alert) || strings.Contains(err.Error(), "remote error: tls:"):
 		return "the server aborted the TLS handshake: it may require a client certificate, or a different one"
-	case errors.Is(err, amqp091.ErrClosed) || errors.Is(err, io.EOF):
+	// A TLS 1.3 server refuses a client after the handshake. The client's next write can then fail before the alert is reported.
+	case errors.Is(err, amqp091.ErrClosed) || errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) ||
+		errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET):
 		return "the server closed the connection: check the port, and whether it requires TLS or a client certificate"
 	case errors.As(err, &dns) && dns.IsNotFound:
 		return "the host name does not resolve"

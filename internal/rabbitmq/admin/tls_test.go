@@ -16,6 +16,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -176,6 +177,15 @@ func TestPlainHTTPToATLSPort(t *testing.T) {
 	c, _ = newClient(t, func(cfg *Config) { cfg.MaxRetries = -1 }, "http://"+l.Addr().String())
 	if _, err := c.Queue(t.Context(), "v", "q"); err == nil || !strings.Contains(err.Error(), "use https://") {
 		t.Error(err)
+	}
+}
+
+func TestHintForLostAlert(t *testing.T) {
+	t.Parallel()
+	for _, err := range []error{net.ErrClosed, &net.OpError{Op: "write", Err: syscall.EPIPE}, &net.OpError{Op: "write", Err: syscall.ECONNRESET}} {
+		if hint := connectionHint(err); !strings.Contains(hint, "client certificate") {
+			t.Errorf("%v: hint is %q", err, hint)
+		}
 	}
 }
 

@@ -209,7 +209,7 @@ func TestQueueDeleted(t *testing.T) {
 	vhost := brokertest.VHost(t, b)
 	declare(t, b, vhost, "orders", quorum)
 	declare(t, b, vhost, "other", quorum)
-	f := publish(t, Options{Dial: dialer(t, b, vhost), PerKey: true}, hurried)
+	f := publish(t, Options{Dial: dialer(t, b, vhost), PerKey: true})
 	stopOrders, stopOther := f.keep("", "orders", "orders", 100000), f.keep("", "other", "other", 100000)
 	f.await(500)
 	if _, err := brokertest.Channel(t, b, vhost).QueueDelete("orders", false, false, false); err != nil {
@@ -218,17 +218,7 @@ func TestQueueDeleted(t *testing.T) {
 	brokertest.WaitFor(t, func() (bool, string) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		returned := 0
-		for _, err := range f.errs {
-			if errors.Is(err, ErrUnroutable) {
-				returned++
-			}
-		}
-		kinds := map[string]int{}
-		for _, err := range f.errs {
-			kinds[fmt.Sprint(err)]++
-		}
-		return returned > 100, fmt.Sprint(kinds)
+		return f.returned > 100, fmt.Sprintf("%d of %d messages were returned", f.returned, len(f.errs))
 	})
 	declare(t, b, vhost, "orders", quorum)
 	nOrders, nOther := stopOrders(), stopOther()

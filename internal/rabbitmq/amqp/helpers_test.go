@@ -54,6 +54,8 @@ type fates struct {
 	told map[string]int
 	errs map[string]error
 	more chan struct{} // closed and replaced with every one
+	// returned counts the unroutable ones. A poll that walks errs under mu starves the publisher's callbacks.
+	returned int
 }
 
 // publish makes a publisher that ends with the test.
@@ -85,6 +87,9 @@ func (f *fates) sendMessage(exchange, key, id string, msg amqp091.Publishing) {
 		defer f.mu.Unlock()
 		f.told[id]++
 		f.errs[id] = err
+		if errors.Is(err, ErrUnroutable) {
+			f.returned++
+		}
 		close(f.more)
 		f.more = make(chan struct{})
 	})
