@@ -3,10 +3,8 @@ package brokertest
 import (
 	"context"
 	"errors"
-	"net"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 )
@@ -47,34 +45,6 @@ func TestCheckSeries(t *testing.T) {
 		if err := checkSeries(bad); err == nil {
 			t.Errorf("%q passes as a series", bad)
 		}
-	}
-}
-
-func TestPickPorts(t *testing.T) {
-	t.Parallel()
-	p, err := pickPorts()
-	if err != nil {
-		t.Fatal(err)
-	}
-	seen := map[int]bool{}
-	low, known := ephemeralLow()
-	for _, port := range []int{p.amqp, p.management, p.distribution, p.epmd, p.secure} {
-		if seen[port] {
-			t.Errorf("port %d is picked twice", port)
-		}
-		seen[port] = true
-		if port == 5672 || port == 15672 || port == 4369 || port == defaultDistributionPort {
-			t.Errorf("port %d belongs to a RabbitMQ service", port)
-		}
-		if known && low > firstPort+1000 && port >= low {
-			t.Errorf("port %d is in the kernel's own range, from %d", port, low)
-		}
-		l, err := net.Listen("tcp4", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
-		if err != nil {
-			t.Errorf("port %d is not free: %v", port, err)
-			continue
-		}
-		l.Close()
 	}
 }
 

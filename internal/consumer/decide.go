@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -172,7 +171,7 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 // retained gives a message up that the broker would delete while it waits. A plan sees to it that the schedule fits into
 // the retention, and knows neither backlogs nor the delays that handlers ask for.
 func (p *Policy) retained(f Facts, a Action) Action {
-	if p.Retention > 0 && f.AgeKnown && a.Fate.waits() && f.Age > sqstopology.WaitsUntil(p.Retention)-a.Delay {
+	if p.Retention > 0 && f.AgeKnown && a.Fate.waits() && f.Age > topology.WaitsUntil(p.Retention)-a.Delay {
 		return p.final(CauseRetention, a.Reason)
 	}
 	return a

@@ -13,7 +13,7 @@ import (
 )
 
 // ownBroker matches the files that may ask which broker they are on: those of one broker, and the type of the table of brokers.
-var ownBroker = regexp.MustCompile(`(^|/)(rabbitmq|sqs|sqstest|brokertest)/|_test\.go$|^internal/topology/(kind|manifest_decode)\.go$`)
+var ownBroker = regexp.MustCompile(`(^|/)(rabbitmq|sqs|nats|sqstest|brokertest)/|_test\.go$|^internal/topology/(kind|manifest_decode)\.go$`)
 
 // TestBrokersAreNotCompared: everything else asks a table or a capability, so that a new broker is new packages and an entry
 // in each table.
@@ -86,5 +86,5 @@ func namesBroker(e ast.Expr) bool {
 		return false
 	}
 	pkg, _ := s.X.(*ast.Ident)
-	return s.Sel.Name == "Broker" || s.Sel.Name == "Name" && pkg != nil && (pkg.Name == "rmqtopology" || pkg.Name == "sqstopology")
+	return s.Sel.Name == "Broker" || s.Sel.Name == "Name" && pkg != nil && pkg.Name != "topology" && strings.HasSuffix(pkg.Name, "topology")
 }

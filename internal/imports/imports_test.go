@@ -21,6 +21,7 @@ const (
 	rabbitHole = "github.com/michaelklishin/rabbit-hole"
 	amqp       = "github.com/rabbitmq/amqp091-go"
 	aws        = "github.com/aws/"
+	natsClient = "github.com/nats-io/"
 	otel       = "go.opentelemetry.io/"
 	cobra      = "github.com/spf13/cobra"
 )
@@ -37,21 +38,21 @@ var rules = []rule{
 	{
 		why:  "topology is pure: it knows no broker client and nothing else of this module",
 		dirs: []string{"internal/topology"},
-		deny: []string{terraform, rabbitHole, amqp, aws, module},
+		deny: []string{terraform, rabbitHole, amqp, aws, natsClient, module},
 	},
 	{
 		why:  "every client may load certificates, so what loads them links no client",
 		dirs: []string{"internal/tlsconfig"},
-		deny: []string{terraform, rabbitHole, amqp, aws},
+		deny: []string{terraform, rabbitHole, amqp, aws, natsClient},
 	},
 	{
 		why:  "brokertest is what the others are tested with",
-		dirs: []string{"internal/brokertest"},
+		dirs: []string{"internal/brokertest", "internal/testproc"},
 		deny: []string{terraform, rabbitHole, aws, module},
 	},
 	{
 		why:  "the administration of a broker knows neither Terraform nor its own users",
-		dirs: []string{"internal/rabbitmq/admin", "internal/rabbitmq/config", "internal/sqs/admin"},
+		dirs: []string{"internal/rabbitmq/admin", "internal/rabbitmq/config", "internal/sqs/admin", "internal/nats/admin", "internal/nats/config"},
 		deny: []string{terraform, module + "internal/provider", module + "internal/rabbitmq/migration", module + "internal/rabbitmq/transfer", module + "internal/consumer", module + "redeliver"},
 	},
 	{
@@ -90,7 +91,7 @@ var rules = []rule{
 	{
 		why:  "the web page reaches brokers only through ops",
 		dirs: []string{"internal/web"},
-		deny: []string{terraform, rabbitHole, amqp, aws, cobra, module + "internal/command"},
+		deny: []string{terraform, rabbitHole, amqp, aws, natsClient, cobra, module + "internal/command"},
 	},
 	{
 		why:  "the provider does not consume",
@@ -102,7 +103,7 @@ var rules = []rule{
 		dirs: []string{"redeliver", "internal/consumer"},
 		deny: []string{
 			terraform, rabbitHole, module + "internal/provider",
-			module + "internal/rabbitmq/admin", module + "internal/sqs/admin", module + "internal/brokertest",
+			module + "internal/rabbitmq/admin", module + "internal/sqs/admin", module + "internal/nats/admin", module + "internal/brokertest",
 		},
 	},
 	{
@@ -147,17 +148,28 @@ var rules = []rule{
 	{
 		why:  "brokers know nothing of each other",
 		dirs: []string{"internal/rabbitmq", "internal/topology/rabbitmq", "internal/provider/rabbitmq", "internal/ops/rabbitmq", "internal/importconfig/rabbitmq", "internal/consumer/rabbitmq"},
-		deny: []string{module + "internal/sqs/", module + "internal/provider/sqs", aws},
+		deny: []string{module + "internal/sqs/", module + "internal/provider/sqs", aws, natsClient},
 	},
 	{
 		why:  "brokers know nothing of each other",
 		dirs: []string{"internal/sqs", "internal/topology/sqs", "internal/provider/sqs", "internal/ops/sqs", "internal/importconfig/sqs", "internal/consumer/sqs"},
-		deny: []string{module + "internal/rabbitmq/", module + "internal/provider/rabbitmq", amqp},
+		deny: []string{module + "internal/rabbitmq/", module + "internal/provider/rabbitmq", amqp, natsClient},
+	},
+	{
+		why:  "brokers know nothing of each other",
+		dirs: []string{"internal/nats", "internal/topology/nats", "internal/provider/nats", "internal/ops/nats", "internal/importconfig/nats", "internal/consumer/nats"},
+		deny: []string{module + "internal/rabbitmq/", module + "internal/sqs/", amqp, aws},
+	},
+	{
+		why:    "an application that does not use NATS does not link its client",
+		dirs:   []string{"redeliver", "internal/consumer"},
+		except: []string{"nats"},
+		deny:   []string{natsClient},
 	},
 	{
 		why:  "tests bring brokertest along, programs do not",
 		dirs: []string{"cmd"},
-		deny: []string{module + "internal/brokertest"},
+		deny: []string{module + "internal/brokertest", module + "internal/testproc"},
 	},
 }
 

@@ -38,7 +38,7 @@ func (e *Error) Unwrap() error { return e.Err }
 // authorities are trusted. A certificate and its key go together. The error is an [*Error].
 func Load(ca, certificate, key string) (*tls.Config, error) {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
-	roots, err := read(CA, ca)
+	roots, err := Read(CA, ca)
 	if err != nil {
 		return nil, err
 	}
@@ -48,11 +48,11 @@ func Load(ca, certificate, key string) (*tls.Config, error) {
 			return nil, &Error{CA, errors.New("no certificate in it can be read; it must be PEM")}
 		}
 	}
-	certPEM, err := read(Certificate, certificate)
+	certPEM, err := Read(Certificate, certificate)
 	if err != nil {
 		return nil, err
 	}
-	keyPEM, err := read(Key, key)
+	keyPEM, err := Read(Key, key)
 	if err != nil {
 		return nil, err
 	}
@@ -76,8 +76,8 @@ func Load(ca, certificate, key string) (*tls.Config, error) {
 	return cfg, nil
 }
 
-// read returns PEM text that is given as such or as a file's name.
-func read(part Part, text string) ([]byte, error) {
+// Read returns PEM text that is given as such or as a file's name.
+func Read(part Part, text string) ([]byte, error) {
 	if text == "" || strings.Contains(text, "-----BEGIN") {
 		return []byte(text), nil
 	}

@@ -29,7 +29,7 @@ type PermissionSet struct {
 	Notes []string
 }
 
-// Grant is the least that a role needs on a topic, as its broker takes it: Policy, an IAM policy in JSON, or else the patterns.
+// Grant is the least that a role needs on a topic, as its broker takes it: Policy, a JSON document, or else the patterns.
 type Grant struct {
 	PermissionSet
 	Policy string

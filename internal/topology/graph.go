@@ -89,6 +89,24 @@ func (g *Graph) Edge(from, to, label string) {
 	}
 }
 
+// DrawInPlace draws the consumer of a topic whose retries wait in the work queue, and whose failed messages it publishes.
+func (g *Graph) DrawInPlace(m Manifest, work string, details []string) {
+	consumer := g.Node("consumer", "", ShapeRound, "client", details...)
+	g.Edge(work, consumer, "")
+	if m.Retry.MaxRetries > 0 && m.Discovery == nil {
+		g.Edge(consumer, work, "retry after "+JoinDurations(m.Retry.Delays)+", at most "+strconv.Itoa(m.Retry.MaxRetries)+" retries")
+	}
+	switch {
+	case m.DeadLetter != nil:
+		g.Edge(consumer, g.Node(m.DeadLetter.Name, RoleDeadLetter.Text(), ShapeQueue, "dead"), "rejected or retries spent")
+	case m.Discovery == nil:
+		g.Edge(consumer, g.Node("discarded", "", ShapeRound, "gone"), "rejected or retries spent")
+	}
+	if m.Parked != nil {
+		g.Edge(consumer, g.Node(m.Parked.Name, RoleParked.Text(), ShapeQueue, "parked"), "unreadable")
+	}
+}
+
 // graphStyles colours nodes by what they are; the colours hold on light and dark pages.
 var graphStyles = []struct{ class, fill, stroke, dashes string }{
 	{"work", "#dbeafe", "#1d4ed8", ""},

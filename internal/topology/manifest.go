@@ -22,9 +22,9 @@ const ManifestVersion = 1
 type Manifest struct {
 	// Version is the manifest's version, 1.
 	Version int `json:"version"`
-	// Broker is the kind of broker, "rabbitmq" or "sqs".
+	// Broker is the kind of broker: "rabbitmq", "sqs" or "nats".
 	Broker string `json:"broker"`
-	// VHost is the virtual host that holds the topology; absent on SQS, which has none.
+	// VHost is the virtual host that holds the topology; absent on other brokers than RabbitMQ.
 	VHost string `json:"vhost,omitempty"`
 	// Topic is the topic's name.
 	Topic string `json:"topic"`
@@ -90,7 +90,28 @@ type ManifestQueue struct {
 	// Attributes are the queue's attributes on SQS, except its access policy; absent on RabbitMQ. A dead-letter or
 	// parked queue has at most its encryption key here.
 	Attributes SQSAttributes `json:"attributes,omitempty"`
+	// JetStream is the queue's stream and consumer on NATS; absent on other brokers.
+	JetStream *JetStreamQueue `json:"jetstream,omitempty"`
 }
+
+// JetStreamQueue is a queue on NATS JetStream: a stream and a durable pull consumer of it.
+type JetStreamQueue struct {
+	// Stream is the stream's name.
+	Stream string `json:"stream"`
+	// Existing says that the stream is managed elsewhere, and only the consumer belongs to the topic.
+	Existing bool `json:"existing,omitempty"`
+	// Subjects are the subjects of the queue's messages, and can have wildcards; absent for all subjects of an existing stream.
+	Subjects []string `json:"subjects,omitempty"`
+	// Consumer is the durable consumer's name.
+	Consumer string `json:"consumer"`
+	// StreamSettings are the stream's settings; absent for an existing stream, and for a dead-letter or parked queue.
+	StreamSettings JetStreamSettings `json:"stream_settings,omitempty"`
+	// ConsumerSettings are the consumer's settings; absent for a dead-letter or parked queue.
+	ConsumerSettings JetStreamSettings `json:"consumer_settings,omitempty"`
+}
+
+// JetStreamSettings are the settings of a stream or consumer, by their names in the JetStream API. topology/nats reads them.
+type JetStreamSettings map[string]string
 
 // SQSAttributes are the attributes of a queue on Amazon SQS, by name. topology/sqs reads them.
 type SQSAttributes map[string]string

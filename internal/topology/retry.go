@@ -1,6 +1,9 @@
 package topology
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // MaxDelay is the longest delay of a hold queue, and the longest message TTL: ten years of 365 days. RabbitMQ refuses a
 // queue with a longer one (measured on 3.10 and 4.3).
@@ -130,4 +133,64 @@ func (r RetryPolicy) HoldFromOrDefault() time.Duration {
 		return DefaultHoldFrom
 	}
 	return r.HoldFrom
+}
+
+// ValidateInPlace refuses a policy that does not suit a broker which delays a requeued message by itself.
+func (r RetryPolicy) ValidateInPlace(topic, broker string) error {
+	switch {
+	case r.StrategyOrDefault() != InPlace:
+		return fmt.Errorf("retry.strategy %q: on %s a message waits invisible in the queue itself; use %q, or leave it out", r.Strategy, broker, InPlace)
+	case r.DelayMin != 0 || r.DelayMax != 0 || r.HoldFrom != 0 || r.LastDelayRepeats:
+		return fmt.Errorf("retry.delay_min, delay_max, hold_from and last_delay_repeats of topic %q: "+
+			"they do not apply to %s; leave them out", topic, broker)
+	case r.MaxRetries < 0:
+		return fmt.Errorf("retry.max_retries %d: use 0 (never retry) or more", r.MaxRetries)
+	case r.MaxRetries > 0 && len(r.Delays) == 0:
+		return fmt.Errorf("topic %q retries %d times but has no delays; set retry.delays, or set retry.max_retries = 0", topic, r.MaxRetries)
+	case !(r.Jitter >= 0 && r.Jitter < 1):
+		return fmt.Errorf("retry.jitter %v is out of range: use a fraction from 0 to below 1, such as 0.2 for 20%%", r.Jitter)
+	case r.GiveUpAfter < 0 || r.GiveUpAfter%time.Millisecond != 0:
+		return fmt.Errorf("retry.give_up_after %s: use a positive duration in whole milliseconds, or leave it out to never give up by age", r.GiveUpAfter)
+	}
+	return nil
+}
+
+// InPlaceManifest is the manifest's form of a policy that [RetryPolicy.ValidateInPlace] accepts.
+func (r RetryPolicy) InPlaceManifest(consumerTimeout time.Duration) ManifestRetry {
+	out := ManifestRetry{
+		Strategy: InPlace, MaxRetries: r.MaxRetries, Delays: []Duration{}, GiveUpAfter: Duration(r.GiveUpAfter),
+		Jitter: r.Jitter, ConsumerTimeout: Duration(consumerTimeout),
+	}
+	for _, delay := range r.Delays {
+		out.Delays = append(out.Delays, Duration(delay))
+	}
+	return out
+}
+
+// LongestLife is how old a message can become before its retries are spent, in nanoseconds: the wait before its first
+// delivery, each attempt's handler and all delays with jitter. It does not fit a [time.Duration] for every policy.
+func (r ManifestRetry) LongestLife(first, handlerTimeout time.Duration) float64 {
+	handler := float64(handlerTimeout)
+	total, last := float64(first)+handler, 0.0
+	for tier, delay := range r.Delays {
+		if tier >= r.MaxRetries {
+			break
+		}
+		times := 1.0
+		if tier == len(r.Delays)-1 {
+			times = float64(r.MaxRetries - tier)
+		}
+		last = float64(delay) * (1 + r.Jitter)
+		total += times * (last + handler)
+	}
+	if r.GiveUpAfter > 0 {
+		return min(total, float64(r.GiveUpAfter)+last+handler)
+	}
+	return total
+}
+
+// WaitsUntil is the age until which a message may wait in a queue of this retention. The rest, five minutes or a tenth of a
+// short one, is for being received, handled and dead-lettered.
+func WaitsUntil(retention time.Duration) time.Duration {
+	return retention - min(5*time.Minute, retention/10)
 }

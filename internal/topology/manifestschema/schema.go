@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
@@ -46,7 +47,7 @@ func Generate(sourceDir string) ([]byte, error) {
 	if err := constrain(schema); err != nil {
 		return nil, err
 	}
-	schema.If, schema.Then, schema.Else = byBroker()
+	schema.AllOf = byBroker()
 	schema.Schema = "https://json-schema.org/draft/2020-12/schema"
 	schema.ID = ID
 	schema.Title = "Manifest of a redeliver topic"
@@ -174,33 +175,42 @@ func constrain(root *jsonschema.Schema) error {
 	return nil
 }
 
-// byBroker are the fields that depend on the kind of broker: what a manifest has on RabbitMQ, and what on SQS.
-func byBroker() (condition, rabbitMQ, sqs *jsonschema.Schema) {
+// byBroker are the fields that depend on the kind of broker.
+func byBroker() []*jsonschema.Schema {
 	properties := func(p map[string]*jsonschema.Schema) *jsonschema.Schema { return &jsonschema.Schema{Properties: p} }
-	queue := func(types []any, required, absent []string) *jsonschema.Schema {
-		s := properties(map[string]*jsonschema.Schema{"type": {Enum: types}})
-		s.Required = required
-		for _, name := range absent {
-			s.Properties[name] = never()
+	// queue requires some of the brokers' fields, allows the optional ones and forbids the rest.
+	queue := func(types []any, required []string, optional ...string) *jsonschema.Schema {
+		s := properties(map[string]*jsonschema.Schema{"type": never()})
+		if s.Required = required; types != nil {
+			s.Properties["type"] = &jsonschema.Schema{Enum: types}
+		}
+		for _, name := range []string{"arguments", "url", "arn", "attributes", "jetstream"} {
+			if !slices.Contains(required, name) && !slices.Contains(optional, name) {
+				s.Properties[name] = never()
+			}
 		}
 		return s
 	}
-	queues := func(q, target *jsonschema.Schema) *jsonschema.Schema {
-		return properties(map[string]*jsonschema.Schema{
+	on := func(broker string, vhost bool, q, target *jsonschema.Schema) *jsonschema.Schema {
+		then := properties(map[string]*jsonschema.Schema{
 			"work_queue": q, "dead_letter": target, "parked": target, "hold_queues": {Items: q},
 			"sequence": properties(map[string]*jsonschema.Schema{"shards": {Items: q}}),
 		})
+		if vhost {
+			then.Required = []string{"vhost"}
+		} else {
+			then.Properties["vhost"] = never()
+		}
+		return &jsonschema.Schema{If: properties(map[string]*jsonschema.Schema{"broker": {Const: constant(broker)}}), Then: then}
 	}
-	onRabbitMQ := queue(values(rmqtopology.Classic, rmqtopology.Quorum), []string{"arguments"}, []string{"url", "arn", "attributes"})
-	rabbitMQ = queues(onRabbitMQ, onRabbitMQ)
-	rabbitMQ.Required = []string{"vhost"}
+	rabbitMQ := queue(values(rmqtopology.Classic, rmqtopology.Quorum), []string{"arguments"})
 	types := values(sqstopology.Standard, sqstopology.FIFO)
-	sqs = queues(
-		queue(types, []string{"url", "arn", "attributes"}, []string{"arguments"}),
-		queue(types, []string{"url", "arn"}, []string{"arguments"}),
-	)
-	sqs.Properties["vhost"] = never()
-	return properties(map[string]*jsonschema.Schema{"broker": {Const: constant(rmqtopology.Name)}}), rabbitMQ, sqs
+	nats := queue(nil, []string{"jetstream"})
+	return []*jsonschema.Schema{
+		on(rmqtopology.Name, true, rabbitMQ, rabbitMQ),
+		on(sqstopology.Name, false, queue(types, []string{"url", "arn", "attributes"}), queue(types, []string{"url", "arn"}, "attributes")),
+		on(natstopology.Name, false, nats, nats),
+	}
 }
 
 // never allows nothing: a field of this schema is absent.

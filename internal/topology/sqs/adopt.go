@@ -29,7 +29,7 @@ func SpecOf(id Identity, live Attributes) Spec {
 
 // retriesInRetention is how many visibility timeouts fit into the retention, or on a FIFO queue into one receive.
 func (a Attributes) retriesInRetention(jitter float64) int {
-	life := WaitsUntil(a.Retention()) - a.Delay() - time.Second
+	life := topology.WaitsUntil(a.Retention()) - a.Delay() - time.Second
 	if a.FIFO() {
 		life = min(life, HoldBound)
 	}

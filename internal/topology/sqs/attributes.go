@@ -259,7 +259,7 @@ func (a Attributes) IdleWait(retries int, jitter float64) time.Duration {
 	if !a.FIFO() {
 		longest *= float64(retries)
 	}
-	longest = min(longest, float64(WaitsUntil(a.Retention())-a.Delay()-time.Second))
+	longest = min(longest, float64(topology.WaitsUntil(a.Retention())-a.Delay()-time.Second))
 	fits := time.Duration(longest/(float64(retries)*(1+jitter))) / time.Second * time.Second
 	return max(time.Second, min(fits, max(a.VisibilityTimeout(), DefaultVisibilityTimeout)))
 }

@@ -22,19 +22,13 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 	m := topology.Manifest{
 		Version: topology.ManifestVersion, Broker: Name, Topic: s.Topic, Convention: s.Convention.OrDefault(), ConsumerGroup: s.ConsumerGroup,
 		WorkQueue: s.manifestQueue(s.WorkQueueName()), HoldQueues: []topology.ManifestHoldQueue{}, Bindings: []topology.ManifestBinding{},
-		Retry: topology.ManifestRetry{
-			Strategy: topology.InPlace, MaxRetries: s.Retry.MaxRetries, Delays: []topology.Duration{}, GiveUpAfter: topology.Duration(s.Retry.GiveUpAfter),
-			Jitter: s.Retry.Jitter, ConsumerTimeout: topology.Duration(MaxVisibility),
-		},
+		Retry: s.Retry.InPlaceManifest(MaxVisibility),
 		Final: topology.FinalBroker, Park: s.parkMode(), Headers: s.Convention.Headers(),
 	}
 	m.WorkQueue.Attributes = topology.SQSAttributes(attributes.Set())
 	delete(m.WorkQueue.Attributes, AttrPolicy) // says who may use the queue, which is no consumer's business
 	if s.FIFO {
 		m.Sequence = &topology.ManifestSequence{Shards: []topology.ManifestQueue{}}
-	}
-	for _, delay := range s.Retry.Delays {
-		m.Retry.Delays = append(m.Retry.Delays, topology.Duration(delay))
 	}
 	if s.DeadLetterQueue != "" {
 		m.DeadLetter = s.manifestTarget(s.DeadLetterQueue, s.DeadLetterKMSKey)

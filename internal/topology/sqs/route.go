@@ -31,7 +31,7 @@ func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, e
 			r.DeduplicationID = p.ID
 		}
 	}
-	if longest := min(MaxQueueDelay, WaitsUntil(attributes.Retention())).Truncate(time.Second); p.Delay > longest {
+	if longest := min(MaxQueueDelay, topology.WaitsUntil(attributes.Retention())).Truncate(time.Second); p.Delay > longest {
 		return r, fmt.Errorf("%w of %s: SQS delays a message by at most %s, and only within the queue's retention; use at most %s",
 			topology.ErrUnsupportedDelay, p.Delay, MaxQueueDelay, longest)
 	}

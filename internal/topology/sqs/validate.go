@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -144,21 +143,10 @@ func (s Spec) validateHandlerTimeout() error {
 
 func (s Spec) validateRetry() error {
 	r := s.Retry
-	switch {
-	case r.StrategyOrDefault() != topology.InPlace:
-		return fmt.Errorf("retry.strategy %q: on SQS a message waits invisible in the queue itself; use %q, or leave it out", r.Strategy, topology.InPlace)
-	case r.DelayMin != 0 || r.DelayMax != 0 || r.HoldFrom != 0 || r.LastDelayRepeats:
-		return fmt.Errorf("retry.delay_min, delay_max, hold_from and last_delay_repeats of topic %q: "+
-			"they do not apply to SQS; leave them out", s.Topic)
-	case r.MaxRetries < 0:
-		return fmt.Errorf("retry.max_retries %d: use 0 (never retry) or more", r.MaxRetries)
-	case r.MaxRetries > 0 && len(r.Delays) == 0:
-		return fmt.Errorf("topic %q retries %d times but has no delays; set retry.delays, or set retry.max_retries = 0", s.Topic, r.MaxRetries)
-	case !(r.Jitter >= 0 && r.Jitter < 1):
-		return fmt.Errorf("retry.jitter %v is out of range: use a fraction from 0 to below 1, such as 0.2 for 20%%", r.Jitter)
-	case r.GiveUpAfter < 0 || r.GiveUpAfter%time.Millisecond != 0:
-		return fmt.Errorf("retry.give_up_after %s: use a positive duration in whole milliseconds, or leave it out to never give up by age", r.GiveUpAfter)
-	case r.GiveUpAfter >= s.retention():
+	if err := r.ValidateInPlace(s.Topic, "SQS"); err != nil {
+		return err
+	}
+	if r.GiveUpAfter >= s.retention() {
 		return fmt.Errorf("retry.give_up_after %s of topic %q is not below the retention of %s: "+
 			"SQS would silently delete the message before it is dead-lettered; raise retention (up to %s), or lower give_up_after", topology.FormatDuration(r.GiveUpAfter), s.Topic, topology.FormatDuration(s.retention()), topology.FormatDuration(MaxRetention))
 	}
@@ -243,11 +231,11 @@ func (s Spec) validateDeadLetterRetention() error {
 // validateRetention refuses schedules that outlive the message.
 func (s Spec) validateRetention() error {
 	longest := s.longestLife()
-	if longest < float64(WaitsUntil(s.retention())) {
+	if longest < float64(topology.WaitsUntil(s.retention())) {
 		return nil
 	}
 	way := "even the maximum retention is too short"
-	if longest < float64(WaitsUntil(MaxRetention)) {
+	if longest < float64(topology.WaitsUntil(MaxRetention)) {
 		way = fmt.Sprintf("raise retention to %s or more", topology.FormatDuration(retentionFor(longest)))
 	}
 	return fmt.Errorf("topic %q: its retries take up to %s with jitter%s, but the queue keeps a message for %s. "+
@@ -278,40 +266,15 @@ func (s Spec) andHandlers() string {
 // retentionFor is the least retention, in whole minutes, in which a message can wait so long, in nanoseconds.
 func retentionFor(ns float64) time.Duration {
 	retention := time.Duration(ns).Truncate(time.Minute)
-	for float64(WaitsUntil(retention)) <= ns {
+	for float64(topology.WaitsUntil(retention)) <= ns {
 		retention += time.Minute
 	}
 	return retention
 }
 
-// WaitsUntil is the age until which a message may wait in a queue of this retention. The rest, five minutes or a tenth of a
-// short one, is for being received, handled and dead-lettered.
-func WaitsUntil(retention time.Duration) time.Duration {
-	return retention - min(5*time.Minute, retention/10)
-}
-
-// longestLife is how old a message can become before its retries are spent, in nanoseconds: its delay before the first
-// receive, every handler's timeout where it is stated, and all delays with jitter. Where it is given up by age, it is
-// no older than that, one delay and one handler. It does not fit a [time.Duration] for every budget.
+// longestLife is how old a message can become before its retries are spent, in nanoseconds.
 func (s Spec) longestLife() float64 {
-	stretched := func(delay time.Duration) float64 { return float64(delay) * (1 + s.Retry.Jitter) }
-	handler := float64(s.HandlerTimeout)
-	total, last := float64(s.Delay)+handler, 0.0
-	for tier, delay := range s.Retry.Delays {
-		if tier >= s.Retry.MaxRetries {
-			break
-		}
-		times := 1.0
-		if tier == len(s.Retry.Delays)-1 {
-			times = float64(s.Retry.MaxRetries - tier)
-		}
-		last = stretched(delay)
-		total += times * (last + handler)
-	}
-	if s.Retry.GiveUpAfter > 0 {
-		return math.Min(total, float64(s.Retry.GiveUpAfter)+last+handler)
-	}
-	return total
+	return s.Retry.InPlaceManifest(MaxVisibility).LongestLife(s.Delay, s.HandlerTimeout)
 }
 
 // validate refuses settings that SQS does not take for a queue of this type.

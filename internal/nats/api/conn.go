@@ -1,0 +1,191 @@
+// Package api is a connection to NATS for consumers, publishers and administration. It keeps secrets out of errors, and
+// reports a missing permission at once: the server itself lets such a request time out.
+package api
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-version"
+	"github.com/nats-io/nats.go"
+
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+)
+
+// RequestTimeout bounds a request whose context has no earlier deadline.
+const RequestTimeout = 15 * time.Second
+
+// Config says how to connect.
+type Config struct {
+	// URL is one or more servers, separated by commas. It may hold credentials.
+	URL string
+	// TLS, if set, makes TLS mandatory.
+	TLS *tls.Config
+	// Name is what the server's monitoring shows, and Inbox is the prefix of reply subjects.
+	Name, Inbox string
+	// Options come last, and override everything else.
+	Options []nats.Option
+}
+
+// Conn is a connection. It is safe for concurrent use.
+type Conn struct {
+	*nats.Conn
+
+	mu      sync.Mutex
+	watches map[*watch]struct{}
+}
+
+type watch struct {
+	subject string
+	denied  func(error)
+}
+
+// PermissionError says that the user may not publish or subscribe to a subject.
+type PermissionError struct {
+	Subject   string
+	Subscribe bool
+}
+
+func (e *PermissionError) Error() string {
+	verb := "publish"
+	if e.Subscribe {
+		verb = "subscribe"
+	}
+	return fmt.Sprintf("the NATS user may not %s to %q; allow it in the user's permissions (see `redeliver permissions`)", verb, e.Subject)
+}
+
+// Hosts lists the servers of a URL without credentials. Its error quotes nothing, because any part may be a password.
+func Hosts(urls string) (string, error) {
+	var hosts []string
+	for text := range strings.SplitSeq(urls, ",") {
+		if text = strings.TrimSpace(text); !strings.Contains(text, "://") {
+			text = "nats://" + text
+		}
+		u, err := url.Parse(text)
+		if err != nil || u.Hostname() == "" || !schemes.MatchString(u.Scheme) || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") ||
+			u.User == nil && len(hosts) == 0 && strings.Contains(urls, "@") {
+			return "", errors.New("the NATS URL is empty or invalid: use nats://HOST:4222, and percent-encode special characters in a user or password")
+		}
+		hosts = append(hosts, u.Host)
+	}
+	return strings.Join(hosts, ", "), nil
+}
+
+var schemes = regexp.MustCompile(`^(nats|tls|wss?)$`)
+
+// Dial connects, and refuses a server that is too old.
+func Dial(ctx context.Context, cfg Config) (*Conn, error) {
+	hosts, err := Hosts(cfg.URL)
+	if err != nil {
+		return nil, err
+	}
+	c := &Conn{watches: map[*watch]struct{}{}}
+	options := []nats.Option{nats.Name(cfg.Name), nats.Timeout(10 * time.Second), nats.MaxReconnects(-1), nats.ReconnectWait(250 * time.Millisecond)}
+	if cfg.Inbox != "" {
+		options = append(options, nats.CustomInboxPrefix(cfg.Inbox))
+	}
+	if cfg.TLS != nil {
+		options = append(options, nats.Secure(cfg.TLS.Clone()))
+	}
+	options = append(append(options, cfg.Options...), c.chainErrorHandler)
+	done := make(chan error)
+	go func() {
+		conn, err := nats.Connect(cfg.URL, options...)
+		c.Conn = conn
+		select {
+		case done <- err:
+		case <-ctx.Done():
+			conn.Close() // nil is allowed
+		}
+	}()
+	select {
+	case err = <-done:
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot connect to NATS at %s: %w%s", hosts, err, hint(err))
+	}
+	if have, err := version.NewVersion(c.ConnectedServerVersion()); err == nil && have.Core().LessThan(version.Must(version.NewVersion(natstopology.MinServerVersion))) {
+		c.Close()
+		return nil, fmt.Errorf("the NATS server at %s has version %s: upgrade it to %s or later", hosts, have, natstopology.MinServerVersion)
+	}
+	return c, nil
+}
+
+func hint(err error) string {
+	switch text := strings.ToLower(err.Error()); {
+	case strings.Contains(text, "authorization violation"):
+		return "; check the user and password, token, NKey or credentials file"
+	case strings.Contains(text, "unknown authority"):
+		return "; provide the server's CA certificate"
+	case strings.Contains(text, "certificate required"):
+		return "; provide a client certificate"
+	case errors.Is(err, nats.ErrNoServers):
+		return "; check the host and port"
+	}
+	return ""
+}
+
+var violation = regexp.MustCompile(`(?i)permissions violation for (publish|subscription) to ("(?:[^"\\]|\\.)*")`)
+
+// chainErrorHandler passes permission violations to the watches, and every error to the application's handler.
+func (c *Conn) chainErrorHandler(o *nats.Options) error {
+	theirs := o.AsyncErrorCB
+	o.AsyncErrorCB = func(conn *nats.Conn, sub *nats.Subscription, err error) {
+		if match := violation.FindStringSubmatch(err.Error()); match != nil {
+			subject, _ := strconv.Unquote(match[2])
+			c.deny(&PermissionError{Subject: subject, Subscribe: !strings.EqualFold(match[1], "publish")})
+		}
+		if theirs != nil {
+			theirs(conn, sub, err)
+		}
+	}
+	return nil
+}
+
+func (c *Conn) deny(err *PermissionError) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for w := range c.watches {
+		if err.Subscribe || natstopology.Overlap(w.subject, err.Subject) {
+			w.denied(err)
+		}
+	}
+}
+
+// OnDenied calls denied with a [*PermissionError] when the server refuses a publish that matches subject, or any
+// subscription. denied must not block or use the connection.
+func (c *Conn) OnDenied(subject string, denied func(error)) (stop func()) {
+	w := &watch{subject, denied}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.watches[w] = struct{}{}
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.watches, w)
+	}
+}
+
+// Send sends a request and waits for its reply.
+func (c *Conn) Send(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, RequestTimeout, fmt.Errorf("NATS did not answer a request to %q within %s: %w", msg.Subject, RequestTimeout, nats.ErrTimeout))
+	defer cancel()
+	ctx, deny := context.WithCancelCause(ctx)
+	defer deny(nil)
+	defer c.OnDenied(msg.Subject, deny)()
+	reply, err := c.RequestMsgWithContext(ctx, msg)
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	return reply, err
+}

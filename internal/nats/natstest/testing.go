@@ -1,0 +1,84 @@
+package natstest
+
+import (
+	"context"
+	"crypto/rand"
+	"testing"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+)
+
+// New starts a server that ends with the test. It skips the test under -short.
+func New(t testing.TB, opts Options) *Server {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("needs a NATS server")
+	}
+	s, err := Start(t.Context(), opts)
+	must(t, err)
+	t.Cleanup(s.Close)
+	return s
+}
+
+// Connect connects as the administrator until the test ends.
+func (s *Server) Connect(t testing.TB) (*api.Conn, jetstream.JetStream) {
+	t.Helper()
+	conn, err := api.Dial(t.Context(), api.Config{URL: s.URL()})
+	must(t, err)
+	t.Cleanup(conn.Close)
+	js, err := jetstream.New(conn.Conn, jetstream.WithDefaultTimeout(api.RequestTimeout))
+	must(t, err)
+	return conn, js
+}
+
+// Apply creates a topic with its dead-letter and parked queues, as the provider would.
+func (s *Server) Apply(ctx context.Context, spec natstopology.Spec) (topology.Manifest, error) {
+	m, err := spec.Manifest()
+	if err != nil {
+		return m, err
+	}
+	conn, err := api.Dial(ctx, api.Config{URL: s.URL()})
+	if err != nil {
+		return m, err
+	}
+	defer conn.Close()
+	for _, name := range []string{spec.DeadLetterQueue, spec.ParkedQueue} {
+		if name != "" && err == nil {
+			err = admin.Apply(ctx, conn, natstopology.FailureQueue{Name: name, StreamOptions: natstopology.StreamOptions{Replicas: spec.Replicas}}.Queue())
+		}
+	}
+	if err == nil {
+		err = admin.Apply(ctx, conn, spec.Queue())
+	}
+	return m, err
+}
+
+// Provision is [Server.Apply] for a test.
+func (s *Server) Provision(t testing.TB, spec natstopology.Spec) topology.Manifest {
+	t.Helper()
+	m, err := s.Apply(t.Context(), spec)
+	must(t, err)
+	return m
+}
+
+// As returns the URL of a new user who has exactly the computed permissions of a role.
+func (s *Server) As(t testing.TB, m topology.Manifest, role topology.AccessRole) string {
+	t.Helper()
+	grant, err := natstopology.Broker.Grant(m, role)
+	must(t, err)
+	url, err := s.SetUser(t.Context(), string(role)+"-"+rand.Text(), grant.Policy)
+	must(t, err)
+	return url
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,97 @@
+package testproc
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"time"
+)
+
+// patience bounds every wait. Only a failure uses it up.
+const patience = 90 * time.Second
+
+// Process is a running server.
+type Process struct {
+	cmd   *exec.Cmd
+	log   string
+	ended chan struct{}
+}
+
+// Start runs a program and appends its output to the file log. On Linux it dies with this process.
+func Start(log, program string, args ...string) (*Process, error) {
+	out, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	defer out.Close()
+	p := &Process{cmd: exec.CommandContext(context.Background(), program, args...), log: log, ended: make(chan struct{})}
+	p.cmd.Stdout, p.cmd.Stderr, p.cmd.SysProcAttr = out, out, dieWithParent()
+	started := make(chan error)
+	go func() {
+		defer close(p.ended)
+		runtime.LockOSThread() // the child dies with this thread
+		err := p.cmd.Start()
+		if started <- err; err == nil {
+			_ = p.cmd.Wait()
+		}
+	}()
+	return p, <-started
+}
+
+// Signal sends a signal to the process.
+func (p *Process) Signal(s os.Signal) error { return p.cmd.Process.Signal(s) }
+
+// Stop sends a signal and waits for the process to end. A process that has ended ignores it.
+func (p *Process) Stop(s os.Signal) {
+	_ = p.Signal(s)
+	select {
+	case <-p.ended:
+	case <-time.After(patience):
+		p.Stop(os.Kill)
+	}
+}
+
+// Log returns what the process has printed.
+func (p *Process) Log() string {
+	text, _ := os.ReadFile(p.log)
+	return string(text)
+}
+
+// Await polls until ready returns nil. It fails with the end of the log if the process ends or takes too long.
+func (p *Process) Await(ctx context.Context, ready func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for {
+		err := ready()
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-time.After(10 * time.Millisecond):
+			continue
+		case <-p.ended:
+		case <-ctx.Done():
+		}
+		log := p.Log()
+		return fmt.Errorf("%s is not ready: %w\n%s", p.cmd.Path, err, log[max(0, len(log)-2000):])
+	}
+}
+
+// Script runs one of the repository's scripts and returns what it prints. Its progress goes to standard error.
+func Script(ctx context.Context, name string, args ...string) (string, error) {
+	gomod, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
+	if err != nil {
+		return "", fmt.Errorf("finding the repository: %w", err)
+	}
+	cmd := exec.CommandContext(ctx, filepath.Join(filepath.Dir(strings.TrimSpace(string(gomod))), "scripts", name), args...)
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("scripts/%s: %w", name, err)
+	}
+	return strings.TrimSpace(string(out)), nil
+}

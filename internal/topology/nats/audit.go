@@ -1,0 +1,71 @@
+package nats
+
+import (
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// The audit rules of NATS.
+const (
+	RuleMemoryStorage   topology.AuditRule = "nats-no-persistence"
+	RuleMaxAge          topology.AuditRule = "nats-max-age"
+	RuleDiscardOld      topology.AuditRule = "nats-discard-old"
+	RuleNoInterest      topology.AuditRule = "nats-interest-without-consumer"
+	RuleMaxDeliver      topology.AuditRule = "nats-max-deliver"
+	RuleBackOff         topology.AuditRule = "nats-backoff"
+	RuleAckPolicy       topology.AuditRule = "nats-ack-policy"
+	RuleConsumerExpires topology.AuditRule = "nats-consumer-expires"
+)
+
+// AuditRules lists the audit rules of NATS.
+func AuditRules() []topology.AuditRule {
+	return []topology.AuditRule{RuleMemoryStorage, RuleMaxAge, RuleDiscardOld, RuleNoInterest, RuleMaxDeliver, RuleBackOff, RuleAckPolicy, RuleConsumerExpires}
+}
+
+type findings struct {
+	object string
+	list   []topology.Finding
+}
+
+func (f *findings) add(applies bool, rule topology.AuditRule, severity topology.Severity, consequence, fix string) {
+	if applies {
+		f.list = append(f.list, topology.Finding{Rule: rule, Severity: severity, Object: f.object, Consequence: consequence, Fix: fix})
+	}
+}
+
+// AuditStream reports the settings by which a stream with so many consumers loses messages. The findings have no scope.
+func AuditStream(name string, s topology.JetStreamSettings, consumers int) []topology.Finding {
+	f := findings{object: name}
+	f.add(s[Storage] == StorageMemory || s[PersistMode] != "", RuleMemoryStorage, topology.SeverityWarning,
+		fmt.Sprintf("Stream %q confirms messages that are only in memory, so a crash can lose them.", name),
+		"Recreate the stream with file storage and the default persist_mode.")
+	f.add(s[MaxAge] != "", RuleMaxAge, topology.SeverityWarning,
+		fmt.Sprintf("Stream %q deletes messages after %s, even if they are unread or wait for a retry.", name, s[MaxAge]),
+		"Remove max_age, or keep it above the longest backlog plus all retry delays.")
+	f.add(s[Discard] != "new" && s[MaxMessages]+s[MaxBytes] != "" || s[MaxPerSubject] != "", RuleDiscardOld, topology.SeverityWarning,
+		fmt.Sprintf("Stream %q deletes its oldest messages at a limit, even if they are unread or wait for a retry.", name),
+		`Set discard to "new", and remove max_msgs_per_subject.`)
+	f.add(s[Retention] == RetentionInterest && consumers == 0, RuleNoInterest, topology.SeverityError,
+		fmt.Sprintf("Stream %q confirms and drops every message, because it has interest retention and no consumer.", name),
+		"Create a durable consumer.")
+	return f.list
+}
+
+// AuditConsumer reports the settings of a durable consumer that undermine retries. The findings have no scope.
+func AuditConsumer(stream, name string, c topology.JetStreamSettings) []topology.Finding {
+	f := findings{object: stream + "/" + name}
+	subject := fmt.Sprintf("Consumer %q of stream %q", name, stream)
+	f.add(c[MaxDeliver] != "", RuleMaxDeliver, topology.SeverityError,
+		fmt.Sprintf("%s gives a message up after %s deliveries, and NATS moves it to no dead-letter queue.", subject, c[MaxDeliver]),
+		"Remove max_deliver, and let the application dead-letter the message.")
+	f.add(c[BackOff] != "", RuleBackOff, topology.SeverityWarning,
+		subject+" has a backoff, which lengthens the delay of each delayed nak and replaces ack_wait.", "Remove backoff.")
+	f.add(c[AckPolicy] != "explicit", RuleAckPolicy, topology.SeverityWarning,
+		fmt.Sprintf("%s has ack_policy %q, so a message that failed can count as acked.", subject, c[AckPolicy]),
+		`Recreate the consumer with ack_policy "explicit".`)
+	f.add(c[InactiveTimeout] != "" || c[MemoryConsumer] != "", RuleConsumerExpires, topology.SeverityWarning,
+		subject+" is deleted when it is idle or the server restarts, and loses its position and retry counts.",
+		"Remove inactive_threshold and mem_storage.")
+	return f.list
+}

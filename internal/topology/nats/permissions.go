@@ -1,0 +1,84 @@
+package nats
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// InboxPrefix is where a role's connections get their replies. Roles and topics have their own, so that no user can read
+// another one's messages. An operator's connection serves all topics.
+func InboxPrefix(topic string, role topology.AccessRole) string {
+	if role == topology.AccessOperator {
+		return "_INBOX.redeliver.operator"
+	}
+	return "_INBOX.redeliver." + string(role) + "." + topic
+}
+
+// permissions has the form of a user's permissions in the server's configuration.
+type permissions struct {
+	Publish   allowed `json:"publish"`
+	Subscribe allowed `json:"subscribe"`
+}
+
+type allowed struct {
+	Allow []string `json:"allow"`
+}
+
+func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
+	var (
+		g       topology.Grant
+		publish []string
+		failure []*topology.JetStreamQueue
+	)
+	for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked} {
+		if q := QueueOf(m, role); q != nil {
+			failure = append(failure, q)
+		}
+	}
+	work := m.WorkQueue.JetStream
+	switch role {
+	case topology.AccessConsumer:
+		publish = consuming(work)
+		for _, q := range failure {
+			publish = append(publish, q.Stream, streamAPI("INFO", q))
+		}
+	case topology.AccessPublisher:
+		publish = append([]string{streamAPI("INFO", work)}, work.Subjects...)
+	case topology.AccessOperator:
+		publish = append([]string{streamAPI("INFO", work), consumerAPI("INFO", work), "$JS.API.CONSUMER.LIST." + work.Stream}, work.Subjects...)
+		for _, q := range failure {
+			publish = append(publish, q.Stream, streamAPI("MSG.GET", q), streamAPI("MSG.DELETE", q), streamAPI("PURGE", q))
+			publish = append(publish, consuming(q)...)
+		}
+		g.Notes = append(g.Notes, "To find topics without a manifest and to audit, also allow $JS.API.STREAM.LIST and $JS.API.CONSUMER.LIST.*.")
+	default:
+		return g, fmt.Errorf("role %q does not exist on NATS, where topic %q cannot delay a new message; use %q", role, m.Topic, topology.AccessPublisher)
+	}
+	if len(work.Subjects) == 0 && role != topology.AccessConsumer {
+		g.Notes = append(g.Notes, fmt.Sprintf("Also allow publishing to the subjects of stream %q, which the topic does not name.", work.Stream))
+	}
+	var text strings.Builder
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false) // ">" is a wildcard
+	encoder.SetIndent("", "  ")
+	err := encoder.Encode(permissions{allowed{publish}, allowed{[]string{InboxPrefix(m.Topic, role) + ".>"}}})
+	g.Policy = strings.TrimSpace(text.String())
+	return g, err
+}
+
+// consuming lists what a consumer of a queue publishes to. Acks have a longer subject in the format that 2.14 added.
+func consuming(q *topology.JetStreamQueue) []string {
+	ack := q.Stream + "." + q.Consumer + ".>"
+	return []string{streamAPI("INFO", q), consumerAPI("INFO", q), consumerAPI("MSG.NEXT", q), "$JS.ACK." + ack, "$JS.ACK.*.*." + ack}
+}
+
+func streamAPI(verb string, q *topology.JetStreamQueue) string {
+	return "$JS.API.STREAM." + verb + "." + q.Stream
+}
+
+func consumerAPI(verb string, q *topology.JetStreamQueue) string {
+	return "$JS.API.CONSUMER." + verb + "." + q.Stream + "." + q.Consumer
+}

@@ -1,0 +1,268 @@
+package nats
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// The settings that other packages read, by their names in the JetStream API.
+const (
+	Subjects         = "subjects"
+	Retention        = "retention"
+	Storage          = "storage"
+	Discard          = "discard"
+	Replicas         = "num_replicas"
+	MaxAge           = "max_age"
+	MaxMessages      = "max_msgs"
+	MaxBytes         = "max_bytes"
+	MaxMessageSize   = "max_msg_size"
+	MaxPerSubject    = "max_msgs_per_subject"
+	DuplicateWindow  = "duplicate_window"
+	PersistMode      = "persist_mode"
+	AckPolicy        = "ack_policy"
+	AckWait          = "ack_wait"
+	MaxAckPending    = "max_ack_pending"
+	DeliverPolicy    = "deliver_policy"
+	ReplayPolicy     = "replay_policy"
+	FilterSubjects   = "filter_subjects"
+	MaxDeliver       = "max_deliver"
+	BackOff          = "backoff"
+	InactiveTimeout  = "inactive_threshold"
+	DeliverSubject   = "deliver_subject"
+	HeadersOnly      = "headers_only"
+	MemoryConsumer   = "mem_storage"
+	filterSubjectOld = "filter_subject"
+)
+
+// Config is a stream's or consumer's configuration as the JetStream API has it, with fields that this package does not know.
+type Config map[string]json.RawMessage
+
+// Object is a kind of JetStream object with the settings that affect messages. Its other fields are left alone.
+type Object map[string]setting
+
+type setting struct {
+	kind kind
+	// fixed: the server cannot change the setting, or cannot unset it.
+	fixed       bool
+	consequence string
+}
+
+type kind uint8
+
+const (
+	text kind = iota
+	flag
+	limit
+	duration
+	list
+	durations
+	document
+)
+
+// Stream is the settings of streams.
+var Stream = Object{
+	Subjects:            {list, false, "The stream stores messages of other subjects, and publishes to a missing subject fail."},
+	Retention:           {text, true, "Retention decides whether an acked message is deleted, and whether one without a consumer is kept."},
+	Storage:             {text, true, "A stream in memory loses its messages when the server restarts."},
+	Discard:             {text, false, "With \"old\", a full stream deletes its oldest messages, also unacked ones, instead of refusing new ones."},
+	Replicas:            {limit, false, "The number of replicas decides how many servers can fail without an outage or a loss."},
+	MaxAge:              {duration, false, "The server deletes older messages, also those that wait for a retry."},
+	MaxMessages:         {limit, false, "The stream is full at another number of messages."},
+	MaxBytes:            {limit, false, "The stream is full at another size."},
+	MaxMessageSize:      {limit, false, "The stream refuses larger messages, headers included."},
+	MaxPerSubject:       {limit, false, "The server deletes the oldest messages of a subject beyond this number, also unacked ones."},
+	DuplicateWindow:     {duration, false, "A message that is published again after this time is stored twice."},
+	PersistMode:         {text, true, "With \"async\", the server confirms messages before it writes them, and a crash loses them."},
+	"no_ack":            {flag, false, "The server confirms no message, so every publish times out."},
+	"sealed":            {flag, true, "A sealed stream takes no new messages."},
+	"deny_delete":       {flag, true, "Single messages cannot be deleted, so a replay cannot remove them."},
+	"deny_purge":        {flag, true, "The stream cannot be purged."},
+	"allow_rollup_hdrs": {flag, false, "One message with a rollup header deletes all earlier messages."},
+	"allow_msg_ttl":     {flag, true, "A message with a TTL header expires, also while it waits for a retry."},
+	"subject_transform": {document, false, "Messages are stored under other subjects than they were published to."},
+	"mirror":            {document, true, "A mirror takes no published messages."},
+}
+
+// Consumer is the settings of consumers.
+var Consumer = Object{
+	AckPolicy:         {text, true, "Without explicit acks, the server drops messages that failed or still wait for a retry."},
+	AckWait:           {duration, false, "Messages of a crashed consumer come back after another time, and waiting retries shift by the difference."},
+	MaxAckPending:     {limit, false, "Deliveries stop when this many messages are unacked or wait for a retry."},
+	DeliverPolicy:     {text, true, "The consumer started at another place in the stream."},
+	ReplayPolicy:      {text, true, "With \"original\", a backlog is delivered only as fast as it was published."},
+	FilterSubjects:    {list, false, "The consumer receives other subjects, and skips messages outside its filter."},
+	MaxDeliver:        {limit, false, "After this many deliveries a message is stuck: it is neither redelivered nor dead-lettered."},
+	BackOff:           {durations, false, "BackOff is added to the delay of each retry, and replaces ack_wait."},
+	InactiveTimeout:   {duration, false, "The server deletes the idle consumer with its retry counts."},
+	DeliverSubject:    {text, true, "A push consumer cannot be pulled from."},
+	HeadersOnly:       {flag, false, "Handlers and dead letters get no message bodies."},
+	MemoryConsumer:    {flag, true, "A restart loses the consumer with its retry counts and delays."},
+	"max_batch":       {limit, false, "The server refuses pull requests for more messages."},
+	"max_expires":     {duration, false, "The server refuses pull requests that wait longer."},
+	MaxBytes:          {limit, false, "The server refuses pull requests for more bytes."},
+	"priority_groups": {list, false, "The server refuses pull requests that name no priority group."},
+}
+
+// Fixed reports whether only recreating the object repairs a setting.
+func (o Object) Fixed(name string) bool { return o[name].fixed }
+
+// Read returns the settings of a configuration in canonical form. Unset ones are absent, however the server spells them.
+func (o Object) Read(config Config) topology.JetStreamSettings {
+	out := topology.JetStreamSettings{}
+	for name, s := range o {
+		out[name] = s.kind.read(config[name])
+	}
+	if _, filters := o[FilterSubjects]; filters {
+		out[FilterSubjects] = cmp.Or(out[FilterSubjects], text.read(config[filterSubjectOld]))
+	}
+	if out[PersistMode] == "default" {
+		delete(out, PersistMode)
+	}
+	return withoutUnset(out)
+}
+
+// Write returns base with the settings in it. An update resets omitted fields, so base is the live configuration, if any.
+func (o Object) Write(base Config, settings topology.JetStreamSettings) Config {
+	out := Config{}
+	maps.Copy(out, base)
+	for name, s := range o {
+		if delete(out, name); settings[name] != "" {
+			out[name] = s.kind.write(settings[name])
+		}
+	}
+	if _, filters := o[FilterSubjects]; filters {
+		delete(out, filterSubjectOld)
+		out[MaxAckPending] = limit.write(cmp.Or(settings[MaxAckPending], "-1")) // omitted is 1,000
+	}
+	return out
+}
+
+// Diff lists the settings in which live differs from want, by name.
+func (o Object) Diff(want, live topology.JetStreamSettings) []topology.Difference {
+	var out []topology.Difference
+	for _, name := range slices.Sorted(maps.Keys(o)) {
+		if want[name] != live[name] {
+			out = append(out, topology.Difference{
+				Key: name, Want: want[name], Live: live[name], Meaning: topology.ChangesBehaviour, Explanation: o[name].consequence,
+			})
+		}
+	}
+	return out
+}
+
+// validate refuses a setting that is unknown or not in canonical form.
+func (o Object) validate(settings topology.JetStreamSettings) error {
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		s, known := o[name]
+		if value := settings[name]; !known || value == "" || s.kind.read(s.kind.write(value)) != value {
+			return fmt.Errorf("setting %q is unknown or has the invalid value %q; export the manifest from Terraform again", name, value)
+		}
+	}
+	return nil
+}
+
+func (k kind) read(raw json.RawMessage) string {
+	switch k {
+	case text:
+		return decode[string](raw)
+	case flag:
+		if decode[bool](raw) {
+			return "true"
+		}
+	case limit:
+		return limitText(decode[int64](raw))
+	case duration:
+		return durationText(decode[time.Duration](raw))
+	case list:
+		return listText(decode[[]string](raw))
+	case durations:
+		return topology.JoinDurations(toDurations(decode[[]time.Duration](raw)))
+	case document:
+		if string(raw) != "null" {
+			return string(raw)
+		}
+	}
+	return ""
+}
+
+// write encodes a value. No spec sets one of the kinds durations and document.
+func (k kind) write(value string) json.RawMessage {
+	switch k {
+	case flag:
+		return encode(value == "true")
+	case limit:
+		n, _ := strconv.ParseInt(value, 10, 64)
+		return encode(n)
+	case duration:
+		d, _ := topology.ParseDuration(value)
+		return encode(d)
+	case list:
+		return encode(strings.Fields(value))
+	default:
+		return encode(value)
+	}
+}
+
+// decode returns the zero value for an absent field.
+func decode[T string | bool | int64 | time.Duration | []string | []time.Duration](raw json.RawMessage) (value T) {
+	_ = json.Unmarshal(raw, &value)
+	return value
+}
+
+func encode[T string | bool | int64 | time.Duration | []string](value T) json.RawMessage {
+	raw, _ := json.Marshal(value) // these types always encode
+	return raw
+}
+
+func toDurations(in []time.Duration) []topology.Duration {
+	out := make([]topology.Duration, len(in))
+	for i, d := range in {
+		out[i] = topology.Duration(d)
+	}
+	return out
+}
+
+func limitText(n int64) string {
+	if n <= 0 {
+		return ""
+	}
+	return strconv.FormatInt(n, 10)
+}
+
+func durationText(d time.Duration) string {
+	if d <= 0 {
+		return ""
+	}
+	return topology.FormatDuration(d)
+}
+
+// listText joins with spaces, which no subject contains.
+func listText(items []string) string { return strings.Join(slices.Sorted(slices.Values(items)), " ") }
+
+func withoutUnset(s topology.JetStreamSettings) topology.JetStreamSettings {
+	maps.DeleteFunc(s, func(_, value string) bool { return value == "" })
+	return s
+}
+
+// DurationOf returns a setting that is a duration; 0 if it is unset.
+func DurationOf(s topology.JetStreamSettings, name string) time.Duration {
+	d, _ := topology.ParseDuration(s[name])
+	return d
+}
+
+// LimitOf returns a setting that is a number; 0 if there is no limit.
+func LimitOf(s topology.JetStreamSettings, name string) int64 {
+	n, _ := strconv.ParseInt(s[name], 10, 64)
+	return n
+}
+
+// ListOf returns a setting that is a list of subjects.
+func ListOf(s topology.JetStreamSettings, name string) []string { return strings.Fields(s[name]) }

@@ -1,0 +1,152 @@
+package nats
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Validate refuses a topic that NATS cannot carry, or that would lose messages.
+func (s Spec) Validate() error {
+	if err := validateNames(s.Names); err != nil {
+		return err
+	}
+	if err := errors.Join(s.validateStream(), s.validateConsumer(), s.validateFailureQueues(), s.validateRetry()); err != nil {
+		return err
+	}
+	return CheckMaxAge(s.Topic, s.MaxAge, s.Retry.InPlaceManifest(MaxDelay))
+}
+
+// Validate refuses a dead-letter or parked queue that NATS or the convention cannot have.
+func (q FailureQueue) Validate() error {
+	if err := validateNames(q.Names); err != nil {
+		return err
+	}
+	if q.Role == topology.RoleParked && !q.Convention.HasParkedQueue() {
+		return fmt.Errorf("the %s convention has no parked queue: remove this resource, and unreadable messages go to the dead-letter queue", q.Convention)
+	}
+	return errors.Join(validateFailureName(q.Names, q.Role, q.QueueName()), q.validate())
+}
+
+// CheckMaxAge refuses a max_age at which the server deletes a message before its retries are spent.
+func CheckMaxAge(topic string, maxAge time.Duration, retry topology.ManifestRetry) error {
+	if life := retry.LongestLife(0, 0); maxAge > 0 && life > float64(topology.WaitsUntil(maxAge)) {
+		return fmt.Errorf("max_age %s is too short for topic %q: its retries take up to %s, and NATS deletes a waiting retry at max_age; "+
+			"raise max_age, or shorten the retries", topology.FormatDuration(maxAge), topic, topology.FormatWait(life))
+	}
+	return nil
+}
+
+func validateNames(n topology.Names) error {
+	if !slices.Contains(Conventions(), n.Convention.OrDefault()) {
+		return fmt.Errorf("convention %q does not exist on NATS: use one of %s", n.Convention, topology.QuotedList(Conventions()))
+	}
+	if n.ConsumerGroup != "" {
+		return fmt.Errorf("consumer_group %q does not apply to NATS: bind one topic for each group to an existing stream", n.ConsumerGroup)
+	}
+	if _, ending := n.Convention.Reserved(n.Topic); ending != "" {
+		return fmt.Errorf("topic %q: the %s convention reserves names that end in %q; rename the topic", n.Topic, n.Convention.OrDefault(), ending)
+	}
+	return ValidateName("topic", n.Topic)
+}
+
+func validateFailureName(n topology.Names, role topology.Role, name string) error {
+	return cmp.Or(ValidateName(role.Text(), name), ValidateName("consumer", ConsumerName(name)), n.ValidateSetAside(role, name))
+}
+
+func (o StreamOptions) validate() error {
+	switch {
+	case o.Replicas < 0 || o.Replicas > 5:
+		return fmt.Errorf("replicas %d is out of range: use 1 to 5", o.Replicas)
+	case o.Storage != "" && o.Storage != StorageFile && o.Storage != StorageMemory:
+		return fmt.Errorf("storage %q is unknown: use %q or %q", o.Storage, StorageFile, StorageMemory)
+	case o.MaxMessages < 0 || o.MaxBytes < 0 || o.MaxMessageSize < 0 || o.MaxMessageSize > math.MaxInt32:
+		return errors.New("max_messages, max_bytes or max_message_size is out of range: use a positive number, or leave it out for no limit")
+	case o.MaxAge != 0 && o.MaxAge < time.Second, o.DuplicateWindow != 0 && o.DuplicateWindow < time.Second:
+		return errors.New("max_age or duplicate_window is too short: use at least 1s, or leave it out")
+	case o.MaxAge > 0 && o.DuplicateWindow > o.MaxAge:
+		return fmt.Errorf("duplicate_window %s is longer than max_age %s, which NATS refuses; shorten it",
+			topology.FormatDuration(o.DuplicateWindow), topology.FormatDuration(o.MaxAge))
+	}
+	return nil
+}
+
+func (s Spec) validateStream() error {
+	for i, subject := range s.Subjects {
+		if err := ValidateSubject(subject); err != nil {
+			return err
+		}
+		if OverlapsAny(s.Subjects[:i], subject) {
+			return fmt.Errorf("subject %q overlaps another of the topic's subjects, which NATS refuses; remove one", subject)
+		}
+	}
+	if s.ExistingStream != "" {
+		if s.StreamOptions != (StreamOptions{}) {
+			return fmt.Errorf("topic %q does not manage existing_stream %q: remove replicas, storage, duplicate_window and the stream's limits", s.Topic, s.ExistingStream)
+		}
+		return ValidateName("existing_stream", s.ExistingStream)
+	}
+	for _, subject := range s.Queue().Subjects {
+		if slices.ContainsFunc([]string{"$JS.>", "$JSC.>", "$NRG.>", "$SYS.>", "_INBOX.>"}, func(own string) bool { return Overlap(own, subject) }) {
+			return fmt.Errorf("subject %q also matches the server's own requests and replies: start it with a word of your own, such as %q", subject, "orders.>")
+		}
+	}
+	return s.validate()
+}
+
+func (s Spec) validateConsumer() error {
+	switch {
+	case s.AckWait != 0 && s.AckWait < MinAckWait:
+		return fmt.Errorf("ack_wait %s is too short: use at least %s", s.AckWait, MinAckWait)
+	case s.MaxAckPending < -1:
+		return fmt.Errorf("max_ack_pending %d is out of range: use a positive number, or -1 for no limit", s.MaxAckPending)
+	case s.DeliverPolicy != "" && s.DeliverPolicy != DeliverAll && s.DeliverPolicy != DeliverNew:
+		return fmt.Errorf("deliver_policy %q is not supported: use %q or %q", s.DeliverPolicy, DeliverAll, DeliverNew)
+	case s.DeliverPolicy == DeliverNew && s.ExistingStream == "":
+		return fmt.Errorf("deliver_policy %q needs existing_stream, because a work-queue stream delivers all its messages; leave it out", s.DeliverPolicy)
+	}
+	return ValidateName("consumer", s.Queue().Consumer)
+}
+
+func (s Spec) validateFailureQueues() error {
+	switch {
+	case s.DeadLetterQueue == "" && !s.AllowMessageLoss:
+		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue "+
+			"(%q is its name under this convention), or accept the loss with allow_message_loss = true", s.Topic, s.Names.DeadLetterQueue())
+	case s.ParkedQueue != "" && !s.Convention.HasParkedQueue():
+		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, and unreadable messages go to the dead-letter queue", s.ParkedQueue, s.Convention)
+	case s.DeadLetterQueue != "" && s.DeadLetterQueue == s.ParkedQueue:
+		return fmt.Errorf("topic %q: %q is both the dead-letter queue and the parked queue; leave parked_queue out to have unreadable messages dead-lettered", s.Topic, s.ParkedQueue)
+	}
+	work := s.Queue()
+	check := func(role topology.Role, name string) error {
+		switch {
+		case name == "":
+			return nil
+		case name == work.Stream || OverlapsAny(work.Subjects, name):
+			return fmt.Errorf("%s %q is the stream or a subject of topic %q, so failed messages would come back; choose another name", role.Text(), name, s.Topic)
+		}
+		return validateFailureName(s.Names, role, name)
+	}
+	return errors.Join(check(topology.RoleDeadLetter, s.DeadLetterQueue), check(topology.RoleParked, s.ParkedQueue))
+}
+
+func (s Spec) validateRetry() error {
+	if err := s.Retry.ValidateInPlace(s.Topic, "NATS"); err != nil {
+		return err
+	}
+	if err := s.Convention.ValidateDelays(s.Retry.Delays); err != nil {
+		return fmt.Errorf("retry.delays: %w", err)
+	}
+	for _, delay := range s.Retry.Delays {
+		if float64(delay)*(1+s.Retry.Jitter) > float64(MaxDelay) {
+			return fmt.Errorf("retry.delays: delay %s with its jitter is longer than %s; shorten it", topology.FormatDuration(delay), topology.FormatDuration(MaxDelay))
+		}
+	}
+	return nil
+}
