@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect" //nolint:depguard // a schema of Go types is read off the types; only the generator and tests get here
+	"slices"
 	"strings"
 
 	"github.com/google/jsonschema-go/jsonschema"
