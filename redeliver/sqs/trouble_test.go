@@ -2,6 +2,7 @@ package sqs_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -341,4 +342,32 @@ func TestCopiesInSmallBatches(t *testing.T) {
 		}
 		l.mustStop()
 	}, sending)
+}
+
+// TestStopAwaitsSlowReceive: a receive from a backlog is answered late. Cancelling it would spend a delivery of messages
+// that no handler has seen.
+func TestStopAwaitsSlowReceive(t *testing.T) {
+	inFake(t, func(w *world) {
+		w.publish(ids(40)...)
+		w.between = func(r *http.Request, next send) (*http.Response, error) {
+			answer, err := next(r)
+			if err == nil && asks(r, "ReceiveMessage") {
+				select {
+				case <-time.After(2 * time.Second):
+				case <-r.Context().Done():
+					return nil, errors.Join(r.Context().Err(), answer.Body.Close())
+				}
+			}
+			return answer, err
+		}
+		l := w.consume(redeliver.Config{}, func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() })
+		l.until(func() bool { return len(l.of(redeliver.EventAcked)) >= 10 }, "the first batch")
+		pass(100 * time.Millisecond)
+		l.mustStop()
+		for _, m := range w.fake.Messages(w.doc.WorkQueue.Name) {
+			if m.Receives > 0 {
+				w.t.Errorf("message %s was received and not handled", m.Body)
+			}
+		}
+	}, func(s *sqstopology.Spec) { s.Retry.MaxRetries, s.Retry.Delays = 0, nil })
 }

@@ -17,6 +17,8 @@ const (
 	// pollGrace is how long a poll that has just begun may go on after Stop: what the service answers to one that is
 	// cancelled is lost for a visibility timeout.
 	pollGrace = 500 * time.Millisecond
+	// backlogGrace replaces it after a full answer, because the next answer probably has messages too.
+	backlogGrace = 3 * time.Second
 	// mostPollers bounds the polls at a time.
 	mostPollers = 16
 	// linger is how long a poll waits for room for a full batch, where there is room for less.
@@ -26,6 +28,7 @@ const (
 // poll is a request for messages that is on its way.
 type poll struct {
 	begun  time.Time
+	grace  time.Duration
 	cancel context.CancelFunc
 }
 
@@ -37,7 +40,7 @@ func (s *session) cease(now bool) {
 	s.stopPausing()
 	s.room.Broadcast()
 	for p := range s.polls {
-		if left := pollGrace - time.Since(p.begun); left > 0 && !now {
+		if left := p.grace - time.Since(p.begun); left > 0 && !now {
 			time.AfterFunc(left, p.cancel)
 		} else {
 			p.cancel()
@@ -152,12 +155,15 @@ func (s *session) free() int {
 
 func (s *session) begin() (context.Context, *poll) {
 	ctx, cancel := context.WithTimeout(s.polling, sqstopology.MaxReceiveWait+sqsapi.Timeout)
-	p := &poll{begun: time.Now(), cancel: cancel}
+	p := &poll{begun: time.Now(), grace: pollGrace, cancel: cancel}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.polls[p] = true
+	if s.backlog {
+		p.grace = backlogGrace
+	}
 	if s.stopped {
-		time.AfterFunc(pollGrace, cancel)
+		time.AfterFunc(p.grace, cancel)
 	}
 	return ctx, p
 }
@@ -189,6 +195,7 @@ func (s *session) arrived(n int, messages []types.Message) (more bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reserved -= n
+	s.backlog = len(messages) == n
 	fresh := s.admit(messages)
 	for _, l := range fresh {
 		s.inbox <- l // there is room: it holds prefetch

@@ -47,6 +47,7 @@ type session struct {
 	// renewals are the requests to extend leases that are on their way.
 	renewals int
 	stopped  bool
+	backlog  bool // the last answer was full
 	closed   bool
 	lost     error
 }

@@ -1,0 +1,133 @@
+package nats_test
+
+import (
+	"bytes"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+)
+
+func orders(change ...func(*nats.Spec)) nats.Spec {
+	s := nats.Spec{
+		Names: topology.Names{Topic: "orders"}, DeadLetterQueue: "orders-dlq", ParkedQueue: "orders-parked",
+		Retry: topology.RetryPolicy{MaxRetries: 3, Delays: []time.Duration{time.Second, time.Minute}, Jitter: 0.2},
+	}
+	for _, c := range change {
+		c(&s)
+	}
+	return s
+}
+
+func manifest(t testing.TB, s nats.Spec) topology.Manifest {
+	t.Helper()
+	m, err := s.Manifest()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func TestManifestRoundTrip(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(*nats.Spec){
+		"default":  func(*nats.Spec) {},
+		"shove":    func(s *nats.Spec) { s.Convention, s.ParkedQueue = topology.Shove, "" },
+		"existing": func(s *nats.Spec) { s.ExistingStream, s.Subjects = "EVENTS", []string{"b.>", "a.*"} },
+		"no DLQ":   func(s *nats.Spec) { s.DeadLetterQueue, s.ParkedQueue, s.AllowMessageLoss = "", "", true },
+		"limits":   func(s *nats.Spec) { s.MaxAge, s.MaxBytes, s.MaxAckPending, s.Replicas = time.Hour, 1<<40, -1, 3 },
+	} {
+		written := manifest(t, orders(change)).Encode()
+		read, err := brokers.All.Decode(written)
+		if err != nil || !bytes.Equal(read.Encode(), written) {
+			t.Errorf("%s: %v\n%s", name, err, written)
+		}
+	}
+}
+
+func TestManifestRefused(t *testing.T) {
+	t.Parallel()
+	for want, change := range map[string]func(*topology.Manifest){
+		"cannot keep order":      func(m *topology.Manifest) { m.Sequence = &topology.ManifestSequence{} },
+		"does not dead-letter":   func(m *topology.Manifest) { m.Final = topology.FinalBroker },
+		"the field jetstream":    func(m *topology.Manifest) { m.DeadLetter.JetStream = nil },
+		"a name on NATS":         func(m *topology.Manifest) { m.WorkQueue.JetStream.Consumer = "c.>" },
+		`setting "ack_wait"`:     func(m *topology.Manifest) { m.WorkQueue.JetStream.ConsumerSettings[nats.AckWait] = "soon" },
+		"do not route to its st": func(m *topology.Manifest) { m.DeadLetter.RoutingKey = "orders" },
+	} {
+		m := manifest(t, orders())
+		change(&m)
+		m.Fingerprint = m.Digest()
+		if _, err := brokers.All.Decode(m.Encode()); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("want %q, got %v", want, err)
+		}
+	}
+}
+
+func TestSpecRefused(t *testing.T) {
+	t.Parallel()
+	for want, change := range map[string]func(*nats.Spec){
+		"use - or _":                func(s *nats.Spec) { s.Topic = "orders.eu" },
+		"reserves names":            func(s *nats.Spec) { s.Topic = "x-dlq" },
+		"does not exist on NATS":    func(s *nats.Spec) { s.Convention = topology.AceMQ },
+		"allow_message_loss":        func(s *nats.Spec) { s.DeadLetterQueue = "" },
+		"max_age 2m is too short":   func(s *nats.Spec) { s.MaxAge = 2 * time.Minute },
+		"would come back":           func(s *nats.Spec) { s.ExistingStream, s.Subjects = "all", []string{"*"} },
+		"server's own requests":     func(s *nats.Spec) { s.Subjects = []string{"*.a"} },
+		"overlaps another":          func(s *nats.Spec) { s.Subjects = []string{"a.*", "a.b"} },
+		"does not manage existing_": func(s *nats.Spec) { s.ExistingStream, s.Replicas = "all", 3 },
+		"needs existing_stream":     func(s *nats.Spec) { s.DeliverPolicy = nats.DeliverNew },
+		"longer than 30d":           func(s *nats.Spec) { s.Retry.Delays = []time.Duration{nats.MaxDelay} },
+	} {
+		if err := orders(change).Validate(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("want %q, got %v", want, err)
+		}
+	}
+}
+
+func TestRoute(t *testing.T) {
+	t.Parallel()
+	plain := manifest(t, orders())
+	wild := manifest(t, orders(func(s *nats.Spec) { s.Subjects = []string{"orders.*"} }))
+	for _, c := range []struct {
+		m       *topology.Manifest
+		p       topology.Publishing
+		subject string
+		err     error
+	}{
+		{&plain, topology.Publishing{}, "orders", nil},
+		{&wild, topology.Publishing{RoutingKey: "orders.eu"}, "orders.eu", nil},
+		{&wild, topology.Publishing{}, "", topology.ErrUnroutable},
+		{&wild, topology.Publishing{RoutingKey: "orders.*"}, "", topology.ErrUnroutable},
+		{&wild, topology.Publishing{RoutingKey: "orders.e u"}, "", topology.ErrUnroutable},
+		{&plain, topology.Publishing{RoutingKey: "orders-dlq"}, "", topology.ErrUnroutable},
+		{&plain, topology.Publishing{Delay: time.Second}, "", topology.ErrUnsupportedDelay},
+	} {
+		c.p.Headers = map[string]any{}
+		if to, err := nats.Broker.Route(c.m, c.p); !errors.Is(err, c.err) || err == nil && to.RoutingKey != c.subject {
+			t.Errorf("%+v: got %+v, %v", c.p, to, err)
+		}
+	}
+}
+
+func FuzzOverlap(f *testing.F) {
+	for _, pair := range [][2]string{{"a.*", "*.b"}, {"a.>", "a"}, {"a.>", "*.b.c"}, {"a", "b"}, {"*", "a.b"}} {
+		f.Add(pair[0], pair[1])
+	}
+	f.Fuzz(func(t *testing.T, a, b string) {
+		if nats.ValidateSubject(a) != nil || nats.ValidateSubject(b) != nil {
+			return
+		}
+		got := nats.Overlap(a, b)
+		if got != nats.Overlap(b, a) || !nats.Overlap(a, a) || !nats.Overlap(">", a) || nats.IsLiteral(a) && nats.IsLiteral(b) && got != (a == b) {
+			t.Errorf("Overlap(%q, %q) = %v", a, b, got)
+		}
+		if nats.IsLiteral(a) && nats.Overlap(a+".>", a) {
+			t.Errorf("%q matches its own prefix", a+".>")
+		}
+	})
+}
