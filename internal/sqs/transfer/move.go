@@ -387,7 +387,7 @@ func (r *run) remove(ctx context.Context, messages []types.Message) error {
 
 func (r *run) tell(last bool) {
 	now := time.Now()
-	if r.Progress != nil && (last || now.Sub(r.told) >= progressEvery) {
+	if r.Progress != nil && (last || now.Sub(r.told) >= transfer.ProgressEvery) {
 		r.told = now
 		r.Progress(r.Report)
 	}

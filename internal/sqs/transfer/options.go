@@ -2,9 +2,6 @@ package transfer
 
 import (
 	"errors"
-	"fmt"
-	"math"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
@@ -48,21 +45,10 @@ func (o Options) Native() bool {
 	return o.Limit == 0 && o.Filter == nil && !o.DryRun && (o.Rate == 0 || o.Rate >= 1 && o.Rate <= maxTaskRate && o.Rate == float64(int(o.Rate)))
 }
 
-// slowest is the lowest rate, a message a day: the pauses of lower ones have no end that a clock can tell.
-const slowest = 1.0 / (24 * 60 * 60)
-
 func (o Options) validate() error {
-	switch {
-	case math.IsNaN(o.Rate), o.Rate > 0 && o.Rate < slowest:
-		return fmt.Errorf("invalid rate %v: use at least %g messages per second (one a day), or 0 for no limit", o.Rate, slowest)
-	case o.Limit < 0, o.Rate < 0:
-		return fmt.Errorf("limit %d, rate %v: they must not be negative", o.Limit, o.Rate)
-	case !o.Discard && o.Source == o.Target:
+	err := transfer.ValidatePace(o.Limit, o.Rate)
+	if err == nil && !o.Discard && o.Source == o.Target {
 		return errors.New("the target is the source queue")
-	default:
-		return nil
 	}
+	return err
 }
-
-// progressEvery is how often progress is told.
-const progressEvery = 250 * time.Millisecond

@@ -43,7 +43,7 @@ func AuditStream(name string, s topology.JetStreamSettings, consumers int) []top
 	f.add(s[MaxAge] != "", RuleMaxAge, topology.SeverityWarning,
 		fmt.Sprintf("Stream %q deletes messages after %s, even if they are unread or wait for a retry.", name, s[MaxAge]),
 		"Remove max_age, or keep it above the longest backlog plus all retry delays.")
-	f.add(s[Discard] != "new" && s[MaxMessages]+s[MaxBytes] != "" || s[MaxPerSubject] != "", RuleDiscardOld, topology.SeverityWarning,
+	f.add(s[Discard] != DiscardNew && s[MaxMessages]+s[MaxBytes] != "" || s[MaxPerSubject] != "", RuleDiscardOld, topology.SeverityWarning,
 		fmt.Sprintf("Stream %q deletes its oldest messages at a limit, even if they are unread or wait for a retry.", name),
 		`Set discard to "new", and remove max_msgs_per_subject.`)
 	f.add(s[Retention] == RetentionInterest && consumers == 0, RuleNoInterest, topology.SeverityError,

@@ -27,3 +27,6 @@ func Headers(c topology.Convention) topology.Headers {
 	}
 	return c.Headers()
 }
+
+// HeaderUnreadable holds, as a quoted string, the header block of a stored message that is malformed.
+const HeaderUnreadable = "x-redeliver-unreadable-headers"

@@ -27,6 +27,9 @@ const (
 	MaxPerSubject    = "max_msgs_per_subject"
 	DuplicateWindow  = "duplicate_window"
 	PersistMode      = "persist_mode"
+	NoAck            = "no_ack"
+	DenyDelete       = "deny_delete"
+	SubjectTransform = "subject_transform"
 	AckPolicy        = "ack_policy"
 	AckWait          = "ack_wait"
 	MaxAckPending    = "max_ack_pending"
@@ -81,13 +84,13 @@ var Stream = Object{
 	MaxPerSubject:       {limit, false, "The server deletes the oldest messages of a subject beyond this number, also unacked ones."},
 	DuplicateWindow:     {duration, false, "A message that is published again after this time is stored twice."},
 	PersistMode:         {text, true, "With \"async\", the server confirms messages before it writes them, and a crash loses them."},
-	"no_ack":            {flag, false, "The server confirms no message, so every publish times out."},
+	NoAck:               {flag, false, "The server confirms no message, so every publish times out."},
 	"sealed":            {flag, true, "A sealed stream takes no new messages."},
-	"deny_delete":       {flag, true, "Single messages cannot be deleted, so a replay cannot remove them."},
+	DenyDelete:          {flag, true, "Single messages cannot be deleted, so a replay cannot remove them."},
 	"deny_purge":        {flag, true, "The stream cannot be purged."},
 	"allow_rollup_hdrs": {flag, false, "One message with a rollup header deletes all earlier messages."},
 	"allow_msg_ttl":     {flag, true, "A message with a TTL header expires, also while it waits for a retry."},
-	"subject_transform": {document, false, "Messages are stored under other subjects than they were published to."},
+	SubjectTransform:    {document, false, "Messages are stored under other subjects than they were published to."},
 	"mirror":            {document, true, "A mirror takes no published messages."},
 }
 

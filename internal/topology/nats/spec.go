@@ -26,7 +26,7 @@ const (
 	MaxDelay = 30 * topology.Day
 )
 
-// The values of storage, retention and deliver_policy.
+// The values of storage, retention, discard and deliver_policy.
 const (
 	StorageFile   = "file"
 	StorageMemory = "memory"
@@ -34,6 +34,8 @@ const (
 	RetentionWorkQueue = "workqueue"
 	RetentionLimits    = "limits"
 	RetentionInterest  = "interest"
+
+	DiscardNew = "new"
 
 	DeliverAll = "all"
 	DeliverNew = "new"
@@ -136,7 +138,7 @@ func (o StreamOptions) settings(subjects []string) topology.JetStreamSettings {
 		window = min(window, o.MaxAge)
 	}
 	return withoutUnset(topology.JetStreamSettings{
-		Subjects: listText(subjects), Retention: RetentionWorkQueue, Storage: cmp.Or(o.Storage, StorageFile), Discard: "new",
+		Subjects: listText(subjects), Retention: RetentionWorkQueue, Storage: cmp.Or(o.Storage, StorageFile), Discard: DiscardNew,
 		Replicas: strconv.Itoa(max(1, o.Replicas)), MaxAge: durationText(o.MaxAge), MaxMessages: limitText(o.MaxMessages),
 		MaxBytes: limitText(o.MaxBytes), MaxMessageSize: limitText(o.MaxMessageSize), DuplicateWindow: durationText(cmp.Or(o.DuplicateWindow, window)),
 	})

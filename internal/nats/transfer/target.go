@@ -1,0 +1,221 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+)
+
+// Target is where copies go.
+type Target struct {
+	Stream string
+	// Consumer must receive every copy. Set it for a replay to a topic. Without it, a message whose original subject is not
+	// the stream's goes to the stream's only subject.
+	Consumer string
+	// Subject replaces the original subject of each message.
+	Subject string
+	// Without names the headers that a copy does not have.
+	Without []string
+	// AcceptLoss skips the checks that the stream keeps every message and that a consumer receives each copy.
+	AcceptLoss bool
+}
+
+// Load is the most that a target will receive.
+type Load struct{ Messages, Bytes uint64 }
+
+// Route is a target that passed its checks.
+type Route struct {
+	Target
+	conn     *api.Conn
+	settings topology.JetStreamSettings
+	// filters has the filter of each consumer that is known to read the stream.
+	filters map[string][]string
+	// unlisted is why the stream's other consumers are unknown.
+	unlisted error
+	// reached has the other consumers that a routed subject reaches.
+	reached []string
+}
+
+// Open refuses a target that would drop the load, or drop other messages for it.
+func Open(ctx context.Context, conn *api.Conn, t Target, load Load) (*Route, error) {
+	if err := natstopology.ValidateName("stream", t.Stream); err != nil {
+		return nil, err
+	}
+	stream, err := conn.Stream(ctx, t.Stream)
+	if err != nil {
+		return nil, err
+	}
+	r := &Route{Target: t, conn: conn, settings: stream.Settings(), filters: map[string][]string{}}
+	if r.settings[natstopology.NoAck] != "" {
+		return nil, fmt.Errorf("stream %q confirms no message: unset its %s", t.Stream, natstopology.NoAck)
+	}
+	if err := r.readConsumers(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.loss(stream, load); err != nil && !t.AcceptLoss {
+		return nil, fmt.Errorf("%w, or accept the loss (--accept-loss)", err)
+	}
+	if t.Subject != "" {
+		if _, err := r.SubjectOf(&Message{}); err != nil {
+			return nil, err
+		}
+	}
+	return r, nil
+}
+
+func (r *Route) readConsumers(ctx context.Context) error {
+	var consumers []api.Consumer
+	if r.settings[natstopology.Retention] != natstopology.RetentionWorkQueue { // there, a subject has at most one consumer
+		consumers, r.unlisted = r.conn.Consumers(ctx, r.Stream)
+	}
+	if r.Consumer != "" {
+		switch own, err := r.conn.Consumer(ctx, r.Stream, r.Consumer); {
+		case err == nil:
+			consumers = append(consumers, own)
+		case !api.IsMissing(err):
+			return err
+		}
+	}
+	for _, c := range consumers {
+		r.filters[c.Name] = natstopology.ListOf(c.Settings(), natstopology.FilterSubjects)
+	}
+	return nil
+}
+
+// copyOverhead bounds how many more bytes a copy takes than its original: for its id, stream and subject.
+const copyOverhead = 1024
+
+func (r *Route) loss(stream api.Stream, load Load) error {
+	exceeds := func(setting string, total uint64) bool {
+		limit := natstopology.LimitOf(r.settings, setting)
+		return limit > 0 && total > uint64(limit) && r.settings[natstopology.Discard] != natstopology.DiscardNew
+	}
+	filter, exists := r.filters[r.Consumer]
+	switch {
+	case r.Consumer != "" && !exists:
+		return fmt.Errorf("stream %q has no consumer %q, so the messages may never be delivered: run terraform apply", r.Stream, r.Consumer)
+	case r.Consumer == "" && r.interest() && r.unlisted != nil:
+		return fmt.Errorf("stream %q drops messages that no consumer wants, and its consumers are unknown: %w", r.Stream, r.unlisted)
+	case r.interest() && len(r.filters) == 0:
+		return fmt.Errorf("stream %q drops every message, because it has interest retention and no consumer: create a consumer", r.Stream)
+	case r.settings[natstopology.SubjectTransform] != "" && (len(filter) > 0 || r.Consumer == "" && r.interest()):
+		return fmt.Errorf("stream %q changes subjects, so its consumer's filter may miss the messages: remove the transform", r.Stream)
+	case r.settings[natstopology.MaxPerSubject] != "":
+		return fmt.Errorf("stream %q deletes the oldest messages of a subject beyond %s: remove its %s",
+			r.Stream, r.settings[natstopology.MaxPerSubject], natstopology.MaxPerSubject)
+	case load.Messages > 0 && (exceeds(natstopology.MaxMessages, stream.State.Msgs+load.Messages) ||
+		exceeds(natstopology.MaxBytes, stream.State.Bytes+load.Bytes+load.Messages*copyOverhead)):
+		return fmt.Errorf("stream %q deletes its oldest messages when it is full, and %d more may not fit: raise its limit, move fewer messages",
+			r.Stream, load.Messages)
+	}
+	return nil
+}
+
+func (r *Route) interest() bool {
+	return r.settings[natstopology.Retention] == natstopology.RetentionInterest
+}
+
+// SubjectOf returns the subject of a message's copy. It refuses one that the stream would not store or deliver.
+func (r *Route) SubjectOf(m *Message) (string, error) {
+	subjects := natstopology.ListOf(r.settings, natstopology.Subjects)
+	subject := cmp.Or(r.Subject, m.OriginalSubject())
+	if subject == "" || r.Subject+r.Consumer == "" && !natstopology.OverlapsAny(subjects, subject) {
+		only := subjects
+		if filter := r.filters[r.Consumer]; len(filter) > 0 {
+			only = filter
+		}
+		if len(only) != 1 || !natstopology.IsLiteral(only[0]) {
+			return "", fmt.Errorf("the message records no subject of stream %q, which has several: name a subject as the routing key", r.Stream)
+		}
+		subject = only[0]
+	}
+	if natstopology.ValidateSubject(subject) != nil || !natstopology.IsLiteral(subject) || !natstopology.OverlapsAny(subjects, subject) {
+		return "", &subjectError{subject, fmt.Sprintf("stream %q does not store it", r.Stream)}
+	}
+	var readers []string
+	for name, filter := range r.filters {
+		if len(filter) == 0 || natstopology.OverlapsAny(filter, subject) {
+			readers = append(readers, name)
+		}
+	}
+	switch {
+	case r.AcceptLoss:
+	case r.Consumer != "" && !slices.Contains(readers, r.Consumer):
+		return "", &subjectError{subject, fmt.Sprintf("it is outside the filter of consumer %q", r.Consumer)}
+	case r.interest() && len(readers) == 0:
+		return "", &subjectError{subject, fmt.Sprintf("stream %q has no consumer for it, and would drop the message", r.Stream)}
+	}
+	for _, name := range readers {
+		if r.Consumer != "" && name != r.Consumer && !slices.Contains(r.reached, name) {
+			r.reached = append(r.reached, name)
+		}
+	}
+	return subject, nil
+}
+
+type subjectError struct{ subject, reason string }
+
+func (e *subjectError) Error() string {
+	return fmt.Sprintf("cannot publish to subject %q: %s; name another subject as the routing key", e.subject, e.reason)
+}
+
+// SameReason reports whether two messages failed for one reason. Subjects are ignored, because each may have its own.
+func SameReason(a, b error) bool {
+	x, okX := errors.AsType[*subjectError](a)
+	y, okY := errors.AsType[*subjectError](b)
+	return okX && okY && x.reason == y.reason || a.Error() == b.Error()
+}
+
+// Warnings name the other consumers that receive the messages routed so far.
+func (r *Route) Warnings() []string {
+	switch {
+	case r.Consumer != "" && r.unlisted != nil:
+		return []string{fmt.Sprintf("other consumers of stream %q may receive these messages again; they cannot be listed: %v.", r.Stream, r.unlisted)}
+	case len(r.reached) > 0:
+		return []string{fmt.Sprintf("other consumers of stream %q also receive these messages: %s.", r.Stream, topology.QuotedList(slices.Sorted(slices.Values(r.reached))))}
+	}
+	return nil
+}
+
+// Copy returns the copy of a message, with the id by which the stream drops duplicates.
+func (r *Route) Copy(m *Message, id string) (*nats.Msg, error) {
+	subject, err := r.SubjectOf(m)
+	if err != nil {
+		return nil, err
+	}
+	out := &nats.Msg{Subject: subject, Header: m.copyHeader(r.Without), Data: m.Data}
+	out.Header.Set(natstopology.HeaderMessageID, id)
+	out.Header.Set(natstopology.HeaderExpectedStream, r.Stream)
+	if size, limit := out.Size()-len(subject), r.conn.MaxPayload(); int64(size) > limit {
+		return nil, fmt.Errorf("the message with its headers exceeds the server's limit of %d bytes: raise max_payload", limit)
+	}
+	return out, nil
+}
+
+// Publish sends up to [Window] copies in order, and returns nil for each that the stream has stored.
+func (r *Route) Publish(copies []*nats.Msg) []error {
+	errs := make([]error, len(copies))
+	for i, a := range pipeline(r.conn, copies) {
+		if a.err == nil && (a.Stream != r.Stream || a.Sequence == 0) { // a cluster can report a duplicate that it has not stored
+			a.err = errors.New("the stream did not store the message; try again after its duplicate window")
+		}
+		if a.err != nil {
+			errs[i] = fmt.Errorf("publishing to stream %q: %w", r.Stream, a.err)
+		}
+	}
+	return errs
+}
+
+// Fatal reports whether an error of [Route.Publish] would also hit the next messages.
+func Fatal(err error) bool {
+	_, denied := errors.AsType[*api.PermissionError](err)
+	return denied || errors.Is(err, ErrUnconfirmed) || errors.Is(err, nats.ErrConnectionClosed)
+}
