@@ -235,34 +235,19 @@ func (m *partModel) settings(ctx context.Context, diags *diag.Diagnostics) (q sq
 	if m.custom() || m.Convention.IsUnknown() {
 		noZero = ""
 	}
-	visibility := lengthOf(path.Root("visibility_timeout"), m.VisibilityTimeout, noZero, diags)
+	visibility := tfutil.DurationOf(path.Root("visibility_timeout"), m.VisibilityTimeout, noZero, diags)
 	return sqstopology.QueueSettings{
 		VisibilityTimeout: visibility, ZeroVisibility: visibility == 0 && !m.VisibilityTimeout.IsNull(),
-		Retention:      lengthOf(path.Root("retention"), m.Retention, "SQS keeps messages for at least a minute", diags),
-		Delay:          lengthOf(path.Root("delay"), m.Delay, "", diags),
-		ReceiveWait:    lengthOf(path.Root("receive_wait"), m.ReceiveWait, "", diags),
+		Retention:      tfutil.DurationOf(path.Root("retention"), m.Retention, "SQS keeps messages for at least a minute", diags),
+		Delay:          tfutil.DurationOf(path.Root("delay"), m.Delay, "", diags),
+		ReceiveWait:    tfutil.DurationOf(path.Root("receive_wait"), m.ReceiveWait, "", diags),
 		MaxMessageSize: int(m.MaxMessageSize.ValueInt64()),
 		SSE:            m.Encryption.ValueString(), KMSKey: m.KMSKey.ValueString(),
-		KMSDataKeyReuse:           lengthOf(path.Root("kms_data_key_reuse"), m.KMSDataKeyReuse, "SQS reuses a data key for at least a minute", diags),
+		KMSDataKeyReuse:           tfutil.DurationOf(path.Root("kms_data_key_reuse"), m.KMSDataKeyReuse, "SQS reuses a data key for at least a minute", diags),
 		ContentBasedDeduplication: m.ContentBasedDeduplication.ValueBool(),
 		DeduplicationScope:        m.DeduplicationScope.ValueString(), ThroughputLimit: m.ThroughputLimit.ValueString(),
 		Policy: m.AccessPolicy.ValueString(), Tags: tfutil.MapOf(ctx, m.TagsAll),
 	}, true
-}
-
-// lengthOf reads a duration; 0 where there is none. A zero that is written is refused for the reason noZero, unless that is "".
-func lengthOf(at path.Path, text types.String, noZero string, diags *diag.Diagnostics) time.Duration {
-	if text.IsNull() {
-		return 0
-	}
-	d, err := topology.ParseDuration(text.ValueString())
-	if err == nil && d == 0 && noZero != "" {
-		err = fmt.Errorf("%s is 0s: %s; leave it out for the default", at, noZero)
-	}
-	if err != nil {
-		diags.AddAttributeError(at, "Invalid duration", tfutil.Sentence(err))
-	}
-	return d
 }
 
 // recogniseSettings fills in the settings of a queue that is being imported: those that are not what they are by default.

@@ -304,7 +304,7 @@ func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStat
 // imported is the state of an import before its first refresh.
 func (r *topicResource) imported(q importedQueue) *topicModel {
 	m := &topicModel{
-		partModel: q.part(), Name: types.StringValue(q.Topic), Retry: types.ObjectNull(sqsRetryAttrTypes),
+		partModel: q.part(), Name: types.StringValue(q.Topic), Retry: types.ObjectNull(tfutil.RetryTypes),
 		AllowMessageLoss: types.BoolValue(false), AcknowledgeWarnings: types.SetNull(types.StringType),
 	}
 	m.ID = types.StringValue(r.importID(m))

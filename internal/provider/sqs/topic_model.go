@@ -2,19 +2,14 @@ package sqs
 
 import (
 	"context"
-	"fmt"
 
-	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
-	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
-	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
-	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -35,17 +30,6 @@ type topicModel struct {
 	AllowMessageLoss    types.Bool   `tfsdk:"allow_message_loss"`
 	AcknowledgeWarnings types.Set    `tfsdk:"acknowledge_warnings"`
 	Manifest            types.String `tfsdk:"manifest"`
-}
-
-type sqsRetryModel struct {
-	MaxRetries  types.Int64   `tfsdk:"max_retries"`
-	Delays      types.List    `tfsdk:"delays"`
-	GiveUpAfter types.String  `tfsdk:"give_up_after"`
-	Jitter      types.Float64 `tfsdk:"jitter"`
-}
-
-var sqsRetryAttrTypes = map[string]attr.Type{
-	"max_retries": types.Int64Type, "delays": types.ListType{ElemType: types.StringType}, "give_up_after": types.StringType, "jitter": types.Float64Type,
 }
 
 func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
@@ -82,32 +66,10 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 					"the consumer sends it with the reason and deletes the original; this needs `sqs:SendMessage`, " +
 					"and the redrive policy remains as a fallback for crashes.",
 			},
-			"retry": schema.SingleNestedAttribute{
-				Optional: true,
-				MarkdownDescription: "The retry policy. A message stays invisible in the queue while it waits for a " +
+			"retry": tfutil.RetryAttribute(
+				"The retry policy. A message stays invisible in the queue while it waits for a "+
 					"retry. Every receive counts as a retry, including one after Defer, a crash or an expired visibility timeout.",
-				Attributes: map[string]schema.Attribute{
-					"max_retries": schema.Int64Attribute{
-						Optional: true, Validators: []validator.Int64{int64validator.AtLeast(0)},
-						MarkdownDescription: fmt.Sprintf("The maximum number of retries. A message that always fails "+
-							"is handled `max_retries` + 1 times, then dead-lettered. Defaults to `%d`.", topology.DefaultMaxRetries),
-					},
-					"delays": schema.ListAttribute{
-						Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(tfutil.Duration)},
-						MarkdownDescription: "The delays in whole seconds, shortest first; the last one repeats. " +
-							"Their total, including jitter, must fit into `retention`.",
-					},
-					"give_up_after": schema.StringAttribute{
-						Optional: true, Validators: tfutil.DurationText(), MarkdownDescription: "The age at which a message is no longer " +
-							"retried, even if it has retries left. Defaults to no limit.",
-					},
-					"jitter": schema.Float64Attribute{
-						Optional: true,
-						MarkdownDescription: fmt.Sprintf("The fraction by which each delay randomly varies up or down, "+
-							"from 0 to below 1. Defaults to `%v`.", topology.DefaultJitter),
-					},
-				},
-			},
+				"The delays in whole seconds, shortest first; the last one repeats. Their total, including jitter, must fit into `retention`."),
 			"park": schema.StringAttribute{
 				Optional: true, Validators: tfutil.OneOf([]topology.ParkMode{topology.ParkReject, topology.ParkPublish}),
 				MarkdownDescription: "How a consumer parks a message: `reject` dead-letters it, " +
@@ -150,38 +112,9 @@ func (m *topicModel) spec(ctx context.Context, place location, diags *diag.Diagn
 		DeadLetterQueue: m.DeadLetterQueue.ValueString(), ParkedQueue: m.ParkedQueue.ValueString(),
 		DeadLetterKMSKey: m.DeadLetterKMSKey.ValueString(), ParkedKMSKey: m.ParkedKMSKey.ValueString(),
 		DeadLetterVia: sqstopology.DeadLetterVia(m.DeadLetterVia.ValueString()), AllowMessageLoss: m.AllowMessageLoss.ValueBool(),
-		Park: topology.ParkMode(m.Park.ValueString()), Retry: m.policy(ctx, diags),
-		HandlerTimeout: lengthOf(path.Root("handler_timeout"), m.HandlerTimeout, "every handler would time out", diags),
+		Park: topology.ParkMode(m.Park.ValueString()), Retry: tfutil.RetryPolicy(ctx, m.Retry, diags),
+		HandlerTimeout: tfutil.DurationOf(path.Root("handler_timeout"), m.HandlerTimeout, "every handler would time out", diags),
 	}, !diags.HasError()
-}
-
-// policy reads retry, with the provider's defaults for what it leaves out.
-func (m *topicModel) policy(ctx context.Context, diags *diag.Diagnostics) topology.RetryPolicy {
-	policy := topology.RetryPolicy{MaxRetries: topology.DefaultMaxRetries, Jitter: topology.DefaultJitter}
-	if m.Retry.IsNull() {
-		return policy
-	}
-	var r sqsRetryModel
-	if d := m.Retry.As(ctx, &r, basetypes.ObjectAsOptions{}); d.HasError() {
-		diags.Append(d...)
-		return policy
-	}
-	at := path.Root("retry")
-	if !r.MaxRetries.IsNull() {
-		policy.MaxRetries = int(r.MaxRetries.ValueInt64())
-	}
-	if !r.Jitter.IsNull() {
-		policy.Jitter = r.Jitter.ValueFloat64()
-	}
-	policy.GiveUpAfter = lengthOf(at.AtName("give_up_after"), r.GiveUpAfter, "no message would ever be retried: use retry.max_retries = 0 for that", diags)
-	if !r.Delays.IsNull() {
-		delays, _, err := tfutil.Durations(ctx, r.Delays)
-		if err != nil {
-			diags.AddAttributeError(at.AtName("delays"), "Invalid retry policy", tfutil.Sentence(err))
-		}
-		policy.Delays = delays
-	}
-	return policy
 }
 
 // workQueue is the name of the topic's queue; null while it is not known.
@@ -197,11 +130,5 @@ func (m *topicModel) recognise(live sqstopology.Attributes) {
 	spec := sqstopology.SpecOf(m.identityOf(m.Name), live)
 	m.recogniseSettings(spec.QueueSettings)
 	m.DeadLetterQueue, m.AllowMessageLoss = tfutil.OptionalText(spec.DeadLetterQueue), types.BoolValue(spec.AllowMessageLoss)
-	delays := types.ListNull(types.StringType)
-	if len(spec.Retry.Delays) > 0 {
-		delays = types.ListValueMust(types.StringType, []attr.Value{types.StringValue(topology.FormatDuration(spec.Retry.Delays[0]))})
-	}
-	m.Retry = types.ObjectValueMust(sqsRetryAttrTypes, map[string]attr.Value{
-		"max_retries": types.Int64Value(int64(spec.Retry.MaxRetries)), "delays": delays, "give_up_after": types.StringNull(), "jitter": types.Float64Null(),
-	})
+	m.Retry = tfutil.RetryValue(spec.Retry.MaxRetries, spec.Retry.Delays[:min(1, len(spec.Retry.Delays))])
 }

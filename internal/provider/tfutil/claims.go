@@ -19,6 +19,7 @@ const (
 	Leaves         // the old object of a replacement that has another name
 	Takes          // the new object of that replacement
 	Ensures        // creates the object, or uses the one that exists
+	Uses           // sends messages to the object
 )
 
 // Claims are what a plan does to objects, by [ObjectKey]. Terraform plans unrelated resources in any order, several at a time.

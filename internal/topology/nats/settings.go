@@ -269,3 +269,14 @@ func LimitOf(s topology.JetStreamSettings, name string) int64 {
 
 // ListOf returns a setting that is a list of subjects.
 func ListOf(s topology.JetStreamSettings, name string) []string { return strings.Fields(s[name]) }
+
+// TakesPublishes reports whether publishers can add messages to a stream with these settings.
+func TakesPublishes(s topology.JetStreamSettings) bool { return s[Subjects] != "" && s["sealed"] == "" }
+
+// WithSubject returns a stream's configuration with one subject instead of its own.
+func (c Config) WithSubject(subject string) Config {
+	out := maps.Clone(c)
+	out[Subjects] = list.write(subject)
+	delete(out, "subject_transform") // it must match a subject
+	return out
+}

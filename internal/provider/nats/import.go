@@ -1,0 +1,197 @@
+package nats
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+)
+
+var (
+	streamPart    = tfutil.IdentityPart{Name: "stream", Description: "The stream's name."}
+	identityParts = []tfutil.IdentityPart{tfutil.InTopic[0], {Name: "topic", Description: "The topic's name, if the other names do not follow the convention."}}
+
+	topicIdentity   = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{streamPart, {Name: "consumer", Description: "The durable consumer's name."}}, Params: identityParts}
+	failureIdentity = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{streamPart}, Params: identityParts}
+)
+
+func (r *queueResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = r.identity.Schema()
+}
+
+// ImportState sets the attributes that a configuration has. The Read that follows adds the settings.
+func (r *queueResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	id := r.identity.ImportText(ctx, req, &resp.Diagnostics)
+	resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("delete_non_empty"), false)...)
+	m := r.load(ctx, resp.State.Get, &resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	conn, err := r.rt.connect(ctx)
+	if err == nil {
+		err = m.importFrom(ctx, conn, id)
+	}
+	if err != nil {
+		tfutil.AddError(&resp.Diagnostics, "Could not import the "+r.noun, err)
+		return
+	}
+	m.resolve()
+	m.complete(ctx, true, &diag.Diagnostics{}) // the plan validates the configuration, which may correct what was imported
+	resp.Diagnostics.Append(resp.State.Set(ctx, m)...)
+	r.identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+}
+
+// importID writes an id. It names the topic unless the other names imply it.
+func (m *queueModel) importID(topic types.String, implied bool, segments ...string) types.String {
+	params := tfutil.NamesParams(m.Convention, types.StringNull())
+	if !implied {
+		params["topic"] = topic.ValueString()
+	}
+	return types.StringValue(tfutil.ImportID{Segments: segments, Params: params}.String())
+}
+
+func (m *topicModel) id() types.String {
+	consumer := m.Consumer.ValueString()
+	return m.importID(m.Name, consumer == natstopology.ConsumerName(m.Name.ValueString()), m.Stream.ValueString(), consumer)
+}
+
+func (m *failureModel) id() types.String {
+	name := m.Name.ValueString()
+	return m.importID(m.Topic, name == defaultName(m.role, m.Topic.ValueString()), name)
+}
+
+// parseID reads an import id, sets the convention, and reads the stream that the id starts with.
+func (m *queueModel) parseID(ctx context.Context, conn *api.Conn, text, form string) (tfutil.ImportID, topology.JetStreamSettings, error) {
+	id, err := tfutil.ParseImportID(text, form, "convention", "topic")
+	for _, name := range id.Segments {
+		err = cmp.Or(err, natstopology.ValidateName("name", name))
+	}
+	if err != nil {
+		return id, nil, err
+	}
+	convention := topology.Convention(id.Params["convention"]).OrDefault()
+	if !slices.Contains(natstopology.Conventions(), convention) {
+		return id, nil, fmt.Errorf("convention %q does not exist on NATS: use one of %s", convention, topology.QuotedList(natstopology.Conventions()))
+	}
+	m.Convention = types.StringValue(string(convention))
+	stream, err := conn.Stream(ctx, id.Segments[0])
+	return id, stream.Settings(), err
+}
+
+func (m *failureModel) importFrom(ctx context.Context, conn *api.Conn, text string) error {
+	id, stream, err := m.parseID(ctx, conn, text, "STREAM")
+	if err != nil {
+		return err
+	}
+	topic, conventional := strings.CutSuffix(id.Segments[0], defaultName(m.role, ""))
+	if !conventional {
+		topic = ""
+	}
+	m.Name, m.Topic = types.StringValue(id.Segments[0]), tfutil.OptionalText(cmp.Or(id.Params["topic"], topic))
+	m.importOptions(stream)
+	return nil
+}
+
+func (m *topicModel) importFrom(ctx context.Context, conn *api.Conn, text string) error {
+	form := "STREAM/CONSUMER"
+	if !strings.Contains(text, "/") {
+		form = "TOPIC"
+	}
+	id, stream, err := m.parseID(ctx, conn, text, form)
+	if err != nil {
+		return err
+	}
+	streamName, consumerName := id.Segments[0], append(id.Segments, natstopology.ConsumerName(id.Segments[0]))[1]
+	live, err := conn.Consumer(ctx, streamName, consumerName)
+	if err != nil {
+		return fmt.Errorf("%w; name a durable consumer with the id STREAM/CONSUMER", err)
+	}
+	consumer := live.Settings()
+	workQueue := stream[natstopology.Retention] == natstopology.RetentionWorkQueue && consumer[natstopology.FilterSubjects] == ""
+	topic, conventional := strings.CutSuffix(consumerName, natstopology.ConsumerName(""))
+	if !conventional && workQueue {
+		topic = streamName
+	}
+	topic = cmp.Or(id.Params["topic"], topic)
+	m.Name, m.Consumer = types.StringValue(topic), types.StringValue(consumerName)
+	subjects := natstopology.ListOf(consumer, natstopology.FilterSubjects)
+	if workQueue && topic == streamName {
+		m.importOptions(stream)
+		if stream[natstopology.Subjects] != topic {
+			subjects = natstopology.ListOf(stream, natstopology.Subjects)
+		}
+	} else {
+		m.ExistingStream = types.StringValue(streamName)
+	}
+	if len(subjects) > 0 {
+		m.Subjects = tfutil.StringSet(subjects)
+	}
+	m.importConsumer(consumer)
+	return m.importFailureQueues(ctx, conn)
+}
+
+// importOptions sets the stream's options that differ from the defaults.
+func (m *queueModel) importOptions(live topology.JetStreamSettings) {
+	defaults := natstopology.FailureQueue{StreamOptions: natstopology.StreamOptions{MaxAge: natstopology.DurationOf(live, natstopology.MaxAge)}}.Queue().StreamSettings
+	s := importedSettings{live, defaults}
+	m.Replicas, m.Storage, m.DuplicateWindow = s.limit(natstopology.Replicas), s.text(natstopology.Storage), s.text(natstopology.DuplicateWindow)
+	m.MaxMessages, m.MaxBytes, m.MaxMessageSize = s.limit(natstopology.MaxMessages), s.limit(natstopology.MaxBytes), s.limit(natstopology.MaxMessageSize)
+	m.MaxAge = tfutil.OptionalText(live[natstopology.MaxAge])
+}
+
+// importConsumer sets the consumer's options that differ from the defaults. The server does not know the retry policy,
+// so ack_wait stands in for its delays.
+func (m *topicModel) importConsumer(live topology.JetStreamSettings) {
+	s := importedSettings{live, natstopology.Spec{}.Queue().ConsumerSettings}
+	m.AckWait, m.MaxAckPending = s.text(natstopology.AckWait), s.limit(natstopology.MaxAckPending)
+	if live[natstopology.DeliverPolicy] == natstopology.DeliverNew {
+		m.DeliverPolicy = s.text(natstopology.DeliverPolicy)
+	}
+	m.Retry = tfutil.RetryValue(topology.DefaultMaxRetries, []time.Duration{natstopology.DurationOf(live, natstopology.AckWait)})
+}
+
+// importFailureQueues sets the dead-letter and parked queues that exist under the convention's names.
+func (m *topicModel) importFailureQueues(ctx context.Context, conn *api.Conn) error {
+	names := m.names(m.Name)
+	for attribute, name := range map[*types.String]string{&m.DeadLetterQueue: names.DeadLetterQueue(), &m.ParkedQueue: names.ParkedQueue()} {
+		if natstopology.ValidateName("stream", name) != nil {
+			continue
+		}
+		if _, err := conn.Stream(ctx, name); err == nil {
+			*attribute = types.StringValue(name)
+		} else if !api.IsMissing(err) {
+			return err
+		}
+	}
+	m.AllowMessageLoss = types.BoolValue(m.DeadLetterQueue.IsNull())
+	return nil
+}
+
+// importedSettings turns live settings into attributes, which are null if they have the default.
+type importedSettings struct{ live, defaults topology.JetStreamSettings }
+
+func (s importedSettings) text(name string) types.String {
+	if s.live[name] == s.defaults[name] {
+		return types.StringNull()
+	}
+	return tfutil.OptionalText(s.live[name])
+}
+
+func (s importedSettings) limit(name string) types.Int64 {
+	if s.live[name] == s.defaults[name] {
+		return types.Int64Null()
+	}
+	return types.Int64Value(cmp.Or(natstopology.LimitOf(s.live, name), -1))
+}

@@ -1,0 +1,181 @@
+package nats
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+)
+
+// priorKey is the private state that has the queue from before the plan. Terraform plans a replacement twice, and the
+// second call has no state. Only that call knows of a -replace.
+const priorKey = "prior"
+
+func (r *queueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	diags := &resp.Diagnostics
+	state := r.newModel()
+	exists := !req.State.Raw.IsNull()
+	if exists {
+		state = r.load(ctx, req.State.Get, diags)
+	}
+	before := state.shared()
+	if req.Plan.Raw.IsNull() {
+		c := change{Change: admin.Change{From: before.stored(ctx)}, model: before, accepted: before.DeleteNonEmpty.ValueBool()}
+		c.wanted.topic = state.wanted(ctx, diags).topic
+		r.checkPlan(ctx, c, diags)
+		return
+	}
+	plan := r.load(ctx, req.Config.Get, diags)
+	if diags.HasError() {
+		return
+	}
+	c := r.compute(ctx, plan, before, req.Config.Raw.IsFullyKnown(), diags)
+	if diags.HasError() {
+		return
+	}
+	diags.Append(resp.Plan.Set(ctx, plan)...)
+	tfutil.PassToDelete(ctx, resp.Private, c.model.DeleteNonEmpty, diags)
+	if !exists {
+		c.From = r.replaced(ctx, req.Private, c.To)
+		c.Replace = c.From != nil
+		r.checkPlan(ctx, c, diags)
+		return
+	}
+	c.From = before.stored(ctx)
+	prior, _ := json.Marshal(topology.JetStreamQueue{Stream: c.From.Stream, Consumer: c.From.Consumer, Existing: c.From.Existing}) // it always encodes
+	diags.Append(resp.Private.SetKey(ctx, priorKey, prior)...)
+	resp.RequiresReplace = c.forcesReplacement()
+	c.explainDrift(state.wanted(ctx, &diag.Diagnostics{}), diags)
+	tfutil.WarnOfRedeploy(ctx, req.Private, natstopology.Broker, state.manifest(), plan.manifest(), diags)
+	if len(resp.RequiresReplace) == 0 && r.rt.AsksLive(true) {
+		r.checkPlan(ctx, c, diags)
+	}
+}
+
+// compute turns a configuration into a plan.
+func (r *queueResource) compute(ctx context.Context, plan model, before *queueModel, known bool, diags *diag.Diagnostics) change {
+	m := plan.shared()
+	if m.Convention, _ = r.rt.Names(m.Convention, types.StringNull(), before.Convention, types.StringNull()); m.Convention.IsNull() {
+		m.Convention = types.StringUnknown()
+	}
+	if m.DeleteNonEmpty.IsNull() {
+		m.DeleteNonEmpty = types.BoolValue(false)
+	}
+	plan.resolve()
+	plan.complete(ctx, known && !m.Convention.IsUnknown(), diags)
+	c := r.changeTo(ctx, plan, diags)
+	m.StreamSettings, m.ConsumerSettings = types.MapUnknown(types.StringType), types.MapUnknown(types.StringType)
+	if w := c.wanted; w.known {
+		m.StreamSettings, m.ConsumerSettings = tfutil.StringMap(w.StreamSettings), tfutil.StringMap(w.ConsumerSettings)
+		if !diags.HasError() { // complete validates nothing while any attribute is unknown
+			tfutil.AddError(diags, "Invalid "+r.noun, cmp.Or(natstopology.ValidateName("stream", w.Stream), natstopology.ValidateName("consumer", w.Consumer)))
+		}
+	}
+	if c.wanted.Existing {
+		m.StreamSettings = types.MapNull(types.StringType)
+	}
+	return c
+}
+
+// replaced is the queue that a planned create replaces; nil if there is none.
+func (r *queueResource) replaced(ctx context.Context, private tfutil.PrivateState, to *topology.JetStreamQueue) *topology.JetStreamQueue {
+	var prior topology.JetStreamQueue
+	if text, _ := private.GetKey(ctx, priorKey); json.Unmarshal(text, &prior) == nil {
+		return &prior
+	}
+	if to != nil && r.rt.WasSeen(ownedKey(*to)) { // a tainted resource has no private state
+		return to
+	}
+	return nil
+}
+
+// forcesReplacement lists the attributes that no update can change. An unknown value may turn out to be such a change.
+func (c change) forcesReplacement() (paths path.Paths) {
+	switch {
+	case !c.model.Stream.Equal(types.StringValue(c.From.Stream)):
+		return path.Paths{path.Root("stream")}
+	case c.wanted.Existing:
+		return nil
+	case c.From.Existing: // an update would take over the stream
+		return path.Paths{path.Root("existing_stream")}
+	case c.model.Storage.IsUnknown():
+		return path.Paths{path.Root("storage")}
+	}
+	for _, d := range natstopology.Stream.Diff(c.wanted.StreamSettings, c.From.StreamSettings) {
+		if natstopology.Stream.Fixed(d.Key) {
+			paths = append(paths, path.Root("stream_settings").AtMapKey(d.Key))
+		}
+	}
+	return paths
+}
+
+// explainDrift gives the consequence of each setting that changed on the server and not in the configuration.
+func (c change) explainDrift(applied wanted, diags *diag.Diagnostics) {
+	if c.To == nil || c.To.Stream != c.From.Stream {
+		return
+	}
+	var lines []string
+	explain := func(what string, object natstopology.Object, was, want, live topology.JetStreamSettings) {
+		for _, d := range object.Diff(want, live) {
+			if was[d.Key] == want[d.Key] {
+				lines = append(lines, "  "+what+" "+d.String())
+			}
+		}
+	}
+	if !c.To.Existing && !c.From.Existing {
+		explain("stream", natstopology.Stream, applied.StreamSettings, c.To.StreamSettings, c.From.StreamSettings)
+	}
+	if len(c.From.ConsumerSettings) == 0 {
+		lines = append(lines, fmt.Sprintf("  consumer %q is missing: No message is delivered, and retry counts start again.", c.From.Consumer))
+	} else {
+		explain("consumer", natstopology.Consumer, applied.ConsumerSettings, c.To.ConsumerSettings, c.From.ConsumerSettings)
+	}
+	if len(lines) > 0 {
+		diags.AddWarning(fmt.Sprintf("Queue %q differs from the configuration", c.model.Name.ValueString()),
+			"The server has other settings than this configuration, and apply will repair them:\n"+strings.Join(lines, "\n"))
+	}
+}
+
+// checkPlan compares a planned change with the rest of the plan and with the server.
+func (r *queueResource) checkPlan(ctx context.Context, c change, diags *diag.Diagnostics) {
+	if !r.rt.AsksLive(false) {
+		return
+	}
+	if r.rt.claim(c, diags); diags.HasError() || r.rt.unknown {
+		return
+	}
+	conn, err := r.rt.connect(ctx)
+	if err == nil {
+		err = r.check(ctx, conn, c, diags)
+	} else if _, invalid := r.rt.settings.Read(); invalid != nil {
+		tfutil.AddError(diags, "Invalid NATS configuration", invalid)
+		return
+	}
+	if err != nil {
+		warnUnchecked(diags, err)
+		return
+	}
+	r.rt.warnOfFailureQueues(ctx, conn, c, diags)
+}
+
+// changesServer reports whether the change is more than an update of the manifest.
+func (c change) changesServer() bool {
+	return c.From == nil || c.To == nil || c.Replace || c.From.Consumer != c.To.Consumer ||
+		!maps.Equal(c.From.StreamSettings, c.To.StreamSettings) || !maps.Equal(c.From.ConsumerSettings, c.To.ConsumerSettings)
+}
+
+func warnUnchecked(diags *diag.Diagnostics, err error) {
+	diags.AddWarning("The plan was not checked against NATS", tfutil.Sentence(err)+" Apply still refuses to take over a stream or to lose messages.")
+}

@@ -1,0 +1,119 @@
+// Package nats is the provider's resources for NATS JetStream. Each is a stream and a durable consumer, so all share
+// one lifecycle.
+package nats
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"sync"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/provider/schema"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/nats-io/nats.go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+)
+
+// Service is NATS JetStream's part of the provider.
+func Service() tfutil.Service {
+	service := tfutil.Service{Name: natstopology.Name, Schema: configSchema, Configure: configure}
+	for _, kind := range []kind{topicKind, failureKind(topology.RoleDeadLetter, "dead_letter_queue"), failureKind(topology.RoleParked, "parked_queue")} {
+		service.Resources = append(service.Resources, func() resource.Resource { return &queueResource{kind: kind} })
+	}
+	return service
+}
+
+func configSchema() schema.Attribute {
+	attributes := map[string]schema.Attribute{
+		"tls_first": schema.BoolAttribute{
+			Optional:            true,
+			MarkdownDescription: "Starts with the TLS handshake, for a server that has `handshake_first`. Defaults to `" + config.EnvName("tls_first") + "`, or else `false`.",
+		},
+	}
+	for _, a := range []struct {
+		name, description string
+		secret            bool
+	}{
+		{"url", "The servers, separated by commas, such as `nats://localhost:4222` or `tls://nats.example.com`. It may contain credentials.", true},
+		{"username", "The user's name.", false},
+		{"password", "The user's password.", true},
+		{"token", "The authentication token.", true},
+		{"credentials", "A user's `.creds` file, as its content or its path.", true},
+		{"nkey_seed", "A user's NKey seed, which starts with `SU`.", true},
+		{"ca_cert", "The CA bundle that verifies the server, as PEM or a path.", false},
+		{"client_cert", "The client certificate, as PEM or a path.", false},
+		{"client_key", "The client certificate's key, as PEM or a path.", true},
+	} {
+		attributes[a.name] = schema.StringAttribute{
+			Optional: true, Sensitive: a.secret, MarkdownDescription: a.description + " Defaults to `" + config.EnvName(a.name) + "`.",
+		}
+	}
+	return schema.SingleNestedAttribute{
+		Optional: true, Attributes: attributes,
+		MarkdownDescription: "The connection to NATS. Set at most one of `username`, `token`, `credentials` and `nkey_seed`. " +
+			"A configuration without NATS resources does not need it and never contacts NATS.",
+	}
+}
+
+// runtime is what the NATS resources of one run share. The first resource that needs the server connects.
+type runtime struct {
+	*tfutil.Run
+	settings config.Settings
+	// unknown: the provider's configuration depends on a resource that is not applied yet.
+	unknown bool
+	claims  tfutil.Claims
+
+	dialing sync.Mutex
+	conn    *api.Conn
+
+	mu sync.Mutex
+	// subjects are those of the streams that this run plans, by stream.
+	subjects map[string][]string
+}
+
+func configure(_ context.Context, object types.Object, setup tfutil.Setup) (any, diag.Diagnostics) {
+	given := map[string]string{}
+	for name, value := range object.Attributes() {
+		if value.IsNull() {
+			continue
+		}
+		switch value := value.(type) {
+		case types.String:
+			given[name] = value.ValueString()
+		case types.Bool:
+			given[name] = strconv.FormatBool(value.ValueBool())
+		}
+	}
+	return &runtime{
+		Run: tfutil.NewRun(setup.Convention, setup.ConsumerGroup), settings: config.Settings{Given: given, Getenv: setup.Getenv},
+		unknown: !tfutil.FullyKnown(object), subjects: map[string][]string{},
+	}, nil
+}
+
+var errUnknown = errors.New("the provider's NATS configuration is not known yet, because it depends on a resource that has not been applied")
+
+// connect returns the run's connection, and dials again if it was lost.
+func (rt *runtime) connect(ctx context.Context) (*api.Conn, error) {
+	if rt.unknown {
+		return nil, errUnknown
+	}
+	rt.dialing.Lock()
+	defer rt.dialing.Unlock()
+	if rt.conn != nil && rt.conn.IsConnected() {
+		return rt.conn, nil
+	}
+	cfg, err := rt.settings.Read()
+	if err != nil {
+		return nil, err
+	}
+	cfg.Name, cfg.Options = "terraform-provider-redeliver", append(cfg.Options, nats.NoReconnect())
+	rt.conn, err = api.Dial(ctx, cfg)
+	return rt.conn, err
+}

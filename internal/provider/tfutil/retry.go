@@ -1,0 +1,117 @@
+package tfutil
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+type retryModel struct {
+	MaxRetries  types.Int64   `tfsdk:"max_retries"`
+	Delays      types.List    `tfsdk:"delays"`
+	GiveUpAfter types.String  `tfsdk:"give_up_after"`
+	Jitter      types.Float64 `tfsdk:"jitter"`
+}
+
+// RetryTypes are the types of [RetryAttribute].
+var RetryTypes = map[string]attr.Type{
+	"max_retries": types.Int64Type, "delays": types.ListType{ElemType: types.StringType}, "give_up_after": types.StringType, "jitter": types.Float64Type,
+}
+
+// RetryAttribute is the retry policy of a topic whose broker delays messages in place.
+func RetryAttribute(description, delaysDescription string) schema.Attribute {
+	return schema.SingleNestedAttribute{
+		Optional: true, MarkdownDescription: description,
+		Attributes: map[string]schema.Attribute{
+			"max_retries": schema.Int64Attribute{
+				Optional: true, Validators: []validator.Int64{int64validator.AtLeast(0)},
+				MarkdownDescription: fmt.Sprintf("The maximum number of retries. A message that always fails "+
+					"is handled `max_retries` + 1 times, then dead-lettered. Defaults to `%d`.", topology.DefaultMaxRetries),
+			},
+			"delays": schema.ListAttribute{
+				Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(Duration)},
+				MarkdownDescription: delaysDescription,
+			},
+			"give_up_after": schema.StringAttribute{
+				Optional: true, Validators: DurationText(), MarkdownDescription: "The age at which a message is no longer " +
+					"retried, even if it has retries left. Defaults to no limit.",
+			},
+			"jitter": schema.Float64Attribute{
+				Optional: true,
+				MarkdownDescription: fmt.Sprintf("The fraction by which each delay randomly varies up or down, "+
+					"from 0 to below 1. Defaults to `%v`.", topology.DefaultJitter),
+			},
+		},
+	}
+}
+
+// RetryPolicy reads a known [RetryAttribute], with defaults for what it leaves out.
+func RetryPolicy(ctx context.Context, retry types.Object, diags *diag.Diagnostics) topology.RetryPolicy {
+	policy := topology.RetryPolicy{MaxRetries: topology.DefaultMaxRetries, Jitter: topology.DefaultJitter}
+	if retry.IsNull() {
+		return policy
+	}
+	var r retryModel
+	if d := retry.As(ctx, &r, basetypes.ObjectAsOptions{}); d.HasError() {
+		diags.Append(d...)
+		return policy
+	}
+	at := path.Root("retry")
+	if !r.MaxRetries.IsNull() {
+		policy.MaxRetries = int(r.MaxRetries.ValueInt64())
+	}
+	if !r.Jitter.IsNull() {
+		policy.Jitter = r.Jitter.ValueFloat64()
+	}
+	policy.GiveUpAfter = DurationOf(at.AtName("give_up_after"), r.GiveUpAfter, "no message would ever be retried: use retry.max_retries = 0 for that", diags)
+	if !r.Delays.IsNull() {
+		delays, _, err := Durations(ctx, r.Delays)
+		if err != nil {
+			diags.AddAttributeError(at.AtName("delays"), "Invalid retry policy", Sentence(err))
+		}
+		policy.Delays = delays
+	}
+	return policy
+}
+
+// RetryValue is the [RetryAttribute] of an imported topic.
+func RetryValue(maxRetries int, delays []time.Duration) types.Object {
+	list := types.ListNull(types.StringType)
+	if len(delays) > 0 {
+		texts := make([]attr.Value, len(delays))
+		for i, delay := range delays {
+			texts[i] = types.StringValue(topology.FormatDuration(delay))
+		}
+		list = types.ListValueMust(types.StringType, texts)
+	}
+	return types.ObjectValueMust(RetryTypes, map[string]attr.Value{
+		"max_retries": types.Int64Value(int64(maxRetries)), "delays": list, "give_up_after": types.StringNull(), "jitter": types.Float64Null(),
+	})
+}
+
+// DurationOf reads a duration; 0 if it is null or unknown. If noZero gives a reason, "0s" is refused.
+func DurationOf(at path.Path, text types.String, noZero string, diags *diag.Diagnostics) time.Duration {
+	if text.IsNull() || text.IsUnknown() {
+		return 0
+	}
+	d, err := topology.ParseDuration(text.ValueString())
+	if err == nil && d == 0 && noZero != "" {
+		err = fmt.Errorf("%s is 0s: %s; leave it out for the default", at, noZero)
+	}
+	if err != nil {
+		diags.AddAttributeError(at, "Invalid duration", Sentence(err))
+	}
+	return d
+}
