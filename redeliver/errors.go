@@ -32,7 +32,8 @@ var ErrDeferCounts = errors.New("the message was deferred, and on this broker ev
 
 // ErrLeaseLost is the cause (see context.Cause) with which a handler's context is cancelled if another consumer may
 // have received the message. On Amazon SQS this happens if the visibility timeout was not extended in time, or 12 hours
-// after the receive. The handler's outcome is dropped, and the message is redelivered.
+// after the receive. On NATS it happens if the server confirmed no heartbeat within ack_wait. The handler's outcome is
+// dropped, and the message is redelivered.
 var ErrLeaseLost = errors.New("the lease of the message was lost: another consumer may have it")
 
 // Permanent marks err as not retryable: [FromError] converts it to [Reject], and a [Retry] with it is treated as
@@ -173,6 +174,8 @@ type BindError struct {
 	VHost, User string
 	// ARN is the queue's ARN on Amazon SQS. Action is the missing IAM action, if any.
 	ARN, Action string
+	// Stream is the queue's stream on a broker that has streams.
+	Stream string
 	// Address is the broker's address, or several, separated by commas.
 	Address string
 	// Advice says what to do.
@@ -193,6 +196,9 @@ func (e *BindError) Error() string {
 		if e.Action != "" {
 			s += " (" + e.Action + ")"
 		}
+	}
+	if e.Stream != "" {
+		s = fmt.Sprintf("topic %q: binding to %s (stream %q) at %s: %v", e.Topic, object, e.Stream, e.Address, e.Kind)
 	}
 	if e.Err != nil {
 		s += ": " + e.Err.Error()

@@ -10,7 +10,7 @@ import (
 )
 
 // Publisher publishes messages to the topic of one manifest. It declares nothing and is safe for concurrent use.
-// OpenPublisher in the packages rabbitmq and sqs returns one, and so does Broker.Publisher in redelivertest.
+// OpenPublisher in the packages rabbitmq, sqs and nats returns one, and so does Broker.Publisher in redelivertest.
 type Publisher interface {
 	// Publish sends the messages and returns nil once the broker has all of them. Otherwise it returns a *[PublishError]
 	// that lists the failed messages; the others were published.
@@ -34,11 +34,11 @@ type Outgoing struct {
 
 	// Headers takes the types of [Message].Headers, and int. Headers that record earlier deliveries, such as x-death and the
 	// retry count, are dropped, and so are CC, BCC and the headers that the publisher sets. Amazon SQS allows ten, including
-	// the id and the trace context.
+	// the id and the trace context. NATS sends every value as one line of text, and names that start with "Nats-" are dropped.
 	Headers map[string]any
 
 	// ID identifies the message. Amazon SQS assigns its own [Message].ID, so there it arrives in [MessageIDHeader]. A FIFO
-	// queue drops a message whose ID it has seen in the last five minutes.
+	// queue drops a message whose ID it has seen in the last five minutes, and a NATS stream one within its duplicate window.
 	//
 	// Defaults to a random id.
 	ID string
@@ -55,12 +55,12 @@ type Outgoing struct {
 
 	// RoutingKey must match one of the topic's bindings. The message is published to that binding's exchange, so other
 	// queues that are bound there receive it too, unless it is delayed. Exchange chooses among bindings that match the same
-	// key. A topic without bindings ignores both.
+	// key. A topic without bindings ignores both. On NATS, RoutingKey is the subject, and Exchange must be empty.
 	//
 	// RoutingKey defaults to the key of the topic's only binding, and Exchange to that of the first binding that matches.
 	RoutingKey, Exchange string
 
-	// These are AMQP properties: see [Message]. Amazon SQS ignores them.
+	// These are AMQP properties: see [Message]. Amazon SQS and NATS ignore them.
 	Type, ContentType, ContentEncoding, CorrelationID, ReplyTo string
 	Priority                                                   uint8
 }

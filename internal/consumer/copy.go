@@ -19,7 +19,7 @@ const maxReason = 1024
 
 // copyOf is the copy of a task's message that carries out an action.
 func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
-	made := Copy{Message: &t.Message, Set: make(map[string]any), Target: a.Target}
+	made := Copy{Message: &t.Message, Receipt: t.Receipt, Set: make(map[string]any), Target: a.Target}
 	h := c.policy.Headers
 	if c.policy.republishes() {
 		c.setHistory(&made, t, a, now)

@@ -1,7 +1,9 @@
 package consumer
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -19,6 +21,8 @@ type Facts struct {
 	// Age is how old the message is, where AgeKnown.
 	Age      time.Duration
 	AgeKnown bool
+	// Retention is the queue's live retention, which replaces the manifest's; 0 if the session knows of none.
+	Retention time.Duration
 	// Random, in [0, 1), places a tier's delay within the jitter.
 	Random float64
 }
@@ -92,6 +96,8 @@ const (
 	CauseUnreadable   Cause = "unreadable"
 	// CauseRetention: the broker would delete the message while it waits.
 	CauseRetention Cause = "would outlive the queue's retention"
+	// CauseDeliveryLimit: the message was delivered time and again without an outcome.
+	CauseDeliveryLimit Cause = "delivery limit reached"
 	// CauseUnpublishable: the copy that was to wait in a hold queue cannot be made.
 	CauseUnpublishable Cause = "copy cannot be published"
 )
@@ -109,7 +115,7 @@ const (
 //	                    hybrid: as in_place below hold_from, as republish from there on
 //	                    dead_letter_loop: rejected, and the hold queue sends it back.
 //	                    If the broker can delay a requeued message, it is requeued at once with the delay; a deferred one
-//	                    too, and that counts there. If the wait would outlast the queue's retention, it is given up
+//	                    as Capabilities.Defers says. If the wait would outlast the queue's retention, it is given up
 //	Retry, budget       given up: the queue's dead-letter exchange carries it; published where the manifest says so;
 //	spent, too old or   discarded where there is no dead-letter queue
 //	a permanent error
@@ -148,7 +154,7 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 		switch {
 		case p.Sequenced:
 			o = redeliver.RetryAfter(o.Delay(), redeliver.ErrSequencedDefer)
-		case p.Counts == topology.CountsDeliveries && f.RetryCount >= p.MaxRetries: // its next delivery would be one too many
+		case p.DeferCounts() && f.RetryCount >= p.MaxRetries: // its next delivery would be one too many
 			return p.final(CauseExhausted, redeliver.ErrDeferCounts)
 		default:
 			return p.retained(f, p.wait(f, o, Action{Fate: FateDeferred, RetryCount: f.RetryCount}, 0))
@@ -171,10 +177,33 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 // retained gives a message up that the broker would delete while it waits. A plan sees to it that the schedule fits into
 // the retention, and knows neither backlogs nor the delays that handlers ask for.
 func (p *Policy) retained(f Facts, a Action) Action {
-	if p.Retention > 0 && f.AgeKnown && a.Fate.waits() && f.Age > topology.WaitsUntil(p.Retention)-a.Delay {
+	retention := cmp.Or(f.Retention, p.Retention)
+	if retention > 0 && f.AgeKnown && a.Fate.waits() && f.Age > topology.WaitsUntil(retention)-a.Delay {
 		return p.final(CauseRetention, a.Reason)
 	}
 	return a
+}
+
+// A message is suspect in its last suspectWithin deliveries, and waits up to suspectSpread before each.
+const (
+	suspectWithin = topology.DeliveryHeadroom * 2 / 3
+	suspectSpread = 5 * time.Second
+)
+
+// CrashLoop says what becomes of a message that keeps coming back without an outcome; ok is false for all others. Past the
+// delivery limit, no handler sees it. Close to the limit it waits a random time first, so that the messages that were
+// prefetched with it get their turn before it ends the process again.
+func (p *Policy) CrashLoop(f Facts, deliveries int64) (a Action, ok bool) {
+	switch {
+	case p.DeliveryLimit == 0 || p.DeliveryLimit-deliveries >= suspectWithin:
+		return a, false
+	case deliveries > p.DeliveryLimit:
+		return p.final(CauseDeliveryLimit, fmt.Errorf("the message was delivered %d times without a final outcome; "+
+			"check whether it crashes the consumer", deliveries)), true
+	default:
+		wait := time.Duration(f.Random * float64(suspectSpread))
+		return Action{Fate: FateHopped, Verb: VerbAgain, Hold: wait, Delay: wait, RetryCount: f.RetryCount}, true
+	}
 }
 
 // Hop says what becomes of a message that comes out of a hold queue and has
@@ -235,6 +264,7 @@ func (p *Policy) remainingHold(f Facts) time.Duration { return max(0, p.MaxUnack
 func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action {
 	remaining := p.remainingHold(f)
 	asked := o.Delay()
+	inBroker := p.delaysRequeue() && (a.Fate != FateDeferred || p.Defers != topology.DefersInConsumer)
 	switch {
 	case asked > 0 && len(p.Holds) > 0 && (asked >= p.HoldFrom || asked > remaining):
 		return p.asked(asked, a)
@@ -244,7 +274,7 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 		return a
 	case asked > remaining:
 		return p.final(CauseDelayTooLong, &redeliver.DelayError{Asked: asked, Possible: remaining, Err: o.Err()})
-	case asked > 0 && p.delaysRequeue():
+	case asked > 0 && inBroker:
 		return p.requeueWithDelay(f, a, asked)
 	case asked > 0 && p.Strategy == topology.BrokerDelayed && a.Fate == FateRetried:
 		// The broker's own delay follows on the wait here: together they are no shorter than what was asked for.
@@ -262,7 +292,7 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 		return a
 	}
 	delay := p.delay(count, f.Random)
-	if p.delaysRequeue() {
+	if inBroker {
 		return p.requeueWithDelay(f, a, delay)
 	}
 	if shard, ok := p.holdShard(count, f.MessageID, delay > remaining); ok {
@@ -280,6 +310,9 @@ func (p *Policy) delaysRequeue() bool { return p.DelayStep > 0 && !p.Sequenced }
 // was asked for unless there is no time left for more.
 func (p *Policy) requeueWithDelay(f Facts, a Action, delay time.Duration) Action {
 	a.Verb = VerbRequeue
+	if a.Fate == FateDeferred && p.Defers == topology.DefersByHandBack {
+		a.Verb = VerbHandBack
+	}
 	a.After = min(topology.RoundUp(delay, p.DelayStep), p.remainingHold(f).Truncate(p.DelayStep))
 	a.Delay = a.After
 	return a

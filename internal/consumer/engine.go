@@ -143,7 +143,7 @@ func New(o Options) (*Consumer, error) {
 	}
 	c.holds = newHolds(c.clock, c.cfg.MaxHeld)
 	c.ready.activity, c.holds.activity = c.activity, c.activity
-	if policy.Counts == topology.CountsDeliveries && !o.Dead {
+	if policy.Counts == topology.CountsDeliveries && policy.DeliveryLimit == 0 && !o.Dead {
 		c.ready.keeps = func(t *task) bool { return t.retries() >= manifest.Retry.MaxRetries } // the next receive is one too many
 	}
 	var err error
@@ -163,7 +163,7 @@ func New(o Options) (*Consumer, error) {
 // nothing needs to be prefetched for a message that waits, and a lost
 // connection delays every prefetched message.
 func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
-	if p.delaysRequeue() && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
+	if p.delaysRequeue() && p.ReceiveBatch > 0 && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
 		// Nothing is held for long, and what waits for a worker costs requests: two full receives are enough.
 		cfg.Workers = cmp.Or(cfg.Workers, redeliver.DefaultWorkers)
 		cfg.Prefetch = cfg.Workers + 2*p.ReceiveBatch

@@ -197,6 +197,9 @@ func (c *Consumer) Health() redeliver.Health {
 	}
 	full, inHand := c.holds.full()
 	switch {
+	case c.full() && c.policy.delaysRequeue():
+		degraded("%d deferred messages wait in the consumer, which is the limit: new messages are delivered only as these finish; "+
+			"use RetryAfter, which waits in the broker, or Reject messages that wait too long", inHand)
 	case c.full():
 		waiting, _ := c.holds.size()
 		degraded("%d messages wait for a retry, which is the limit (%d deferred): "+

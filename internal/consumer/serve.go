@@ -66,6 +66,9 @@ func (c *Consumer) admit(t *task) {
 	c.counters.delivered.Add(1)
 	c.complete(&t.Message)
 	t.setRetries(c.policy.RetryCount(&t.Delivery))
+	if t.Message.Redelivered && c.stopCrashLoop(t) {
+		return
+	}
 	if t.Message.Redelivered && c.policy.trustsBroker() {
 		if remaining := c.checkRedelivery(t); remaining > 0 {
 			c.hold(t, c.policy.hold(c.facts(t), Action{Fate: FateHopped, Verb: VerbAgain, RetryCount: t.retries()}, remaining), true)
@@ -90,6 +93,22 @@ func (c *Consumer) admit(t *task) {
 		}
 	}
 	c.ready.push(t)
+}
+
+// stopCrashLoop carries out [Policy.CrashLoop], and reports whether that took the task.
+func (c *Consumer) stopCrashLoop(t *task) bool {
+	if c.policy.DeliveryLimit == 0 {
+		return false
+	}
+	a, ok := c.policy.CrashLoop(c.facts(t), t.Count+1)
+	switch {
+	case !ok:
+	case a.Hold > 0:
+		c.hold(t, a, true)
+	default:
+		c.finish(t, a)
+	}
+	return ok
 }
 
 // serve keeps a session in service until ctx is done. It returns an error only

@@ -173,7 +173,7 @@ func (c *Consumer) noteSettled(t *task, a Action) {
 
 func (c *Consumer) noteCause(a Action) {
 	switch a.Cause {
-	case CauseExhausted:
+	case CauseExhausted, CauseDeliveryLimit:
 		c.counters.exhausted.Add(1)
 	case CauseTooOld, CauseRetention:
 		c.counters.tooOld.Add(1)

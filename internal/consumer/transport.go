@@ -74,6 +74,12 @@ type Leaser interface {
 	Lost(d *Delivery) bool
 }
 
+// Retainer is a session that knows the live retention of its queue, which the manifest may not state.
+type Retainer interface {
+	// Retention is the age at which the broker deletes a message; 0 is never.
+	Retention() time.Duration
+}
+
 // Monitor is a transport that knows more about its service than what becomes of
 // messages.
 type Monitor interface {
@@ -126,6 +132,8 @@ type Delivery struct {
 	Count int64
 	// Tag identifies the delivery within its session.
 	Tag uint64
+	// Receipt is the broker's own name for the delivery, if a copy needs it.
+	Receipt string
 	// Received is when the client took it off the wire, as far as it can tell.
 	Received time.Time
 
@@ -138,6 +146,8 @@ type Delivery struct {
 type Copy struct {
 	// Message is the message that is copied: body, properties and headers.
 	Message *redeliver.Message
+	// Receipt is that of the message's delivery.
+	Receipt string
 	// Set are headers that are added or replaced, and Unset those that are left out. Set is the publisher's to change and to keep.
 	Set   map[string]any
 	Unset []string
@@ -204,6 +214,8 @@ const (
 	LostDetached LostReason = "queue deleted and recreated"
 	// LostAccess: the broker does not let the consumer receive any more.
 	LostAccess LostReason = "access denied"
+	// LostSettings: the queue was given settings under which messages would be lost or stuck.
+	LostSettings LostReason = "unsafe settings"
 	// LostCancelled: the broker cancelled the consumer and it is not known why.
 	LostCancelled LostReason = "consumer cancelled by the broker"
 	// LostRenewed: the consumer ended it, because the consumer timeout was near for a message of a sequenced topic.

@@ -226,6 +226,9 @@ func (c *Consumer) facts(t *task) Facts {
 	now := c.clock.Now()
 	f := Facts{RetryCount: t.retries(), MessageID: t.Message.ID, Held: now.Sub(t.Received), Random: c.random()}
 	f.Age, f.AgeKnown = t.Message.Age(now)
+	if s, ok := t.session.Session.(Retainer); ok {
+		f.Retention = s.Retention()
+	}
 	return f
 }
 

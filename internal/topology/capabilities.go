@@ -9,17 +9,22 @@ type Capabilities struct {
 	Counts CountMode
 	// DelayStep is the unit of the delay that a consumer can requeue a message with; 0 if it can ask for none.
 	DelayStep time.Duration
+	// Defers says where a deferred message waits.
+	Defers DeferMode
+	// DeliveryLimit is the number of deliveries after which the consumer dead-letters a message unhandled, because the broker
+	// would redeliver it forever. It is 0 if the broker ends a crash loop by itself.
+	DeliveryLimit int64
 	// NativeDeadLetter: the broker moves a rejected message to the dead-letter queue by itself.
 	NativeDeadLetter bool
 	// DiscardByAck: without a dead-letter queue the broker drops no rejected message, so a consumer discards it by an ack.
 	DiscardByAck bool
-	// Routes: a message has an exchange and a routing key, and a copy gets new ones.
+	// Routes: a message has a routing key and perhaps an exchange, and a copy gets new ones.
 	Routes bool
 	// NativeOrderKey: a message's routing key says which messages of a sequenced topic belong together.
 	NativeOrderKey bool
 	// StopKeepsOrder: after a consumer has stopped receiving, no other one gets the successors of what it still has.
 	StopKeepsOrder bool
-	// ReceiveBatch is how many messages one request returns at most; 0 if the broker sends them unasked.
+	// ReceiveBatch is how many messages one request returns at most; 0 if the broker fills a prefetch of any size.
 	ReceiveBatch int
 	// MaxPriority is the highest priority that the queue tells apart; 0 if none.
 	MaxPriority uint8
@@ -41,3 +46,21 @@ const (
 	// CountsDeliveries: every delivery counts, whatever becomes of it.
 	CountsDeliveries
 )
+
+// DeferMode says where a deferred message waits.
+type DeferMode uint8
+
+// The defer modes.
+const (
+	// DefersLikeRetry: it waits where a retry would. That spends a retry if every delivery counts.
+	DefersLikeRetry DeferMode = iota
+	// DefersInConsumer: it waits in the consumer, because the broker would count its redelivery.
+	DefersInConsumer
+	// DefersByHandBack: it waits in the broker, which can delay a message that is handed back and does not count that.
+	DefersByHandBack
+)
+
+// DeferCounts reports whether a deferral spends a retry.
+func (c Capabilities) DeferCounts() bool {
+	return c.Counts == CountsDeliveries && c.Defers == DefersLikeRetry
+}

@@ -41,6 +41,9 @@
 // requeue order, and lost connections. A conformance suite runs on this broker and on real ones, and compares every
 // handled, dead-lettered and parked message, header by header.
 //
+// For NATS, it emulates delivery counts, delayed retries, ack_wait and max_age, and the same suite compares it with a real
+// server. It drops no duplicates and has no max_ack_pending.
+//
 // For Amazon SQS, it emulates standard and FIFO queues: visibility timeouts, receive counts, the redrive policy,
 // retention, message groups, and receives of up to ten messages. The same suite compares it with an SQS emulator. The
 // manifest selects the broker.

@@ -2,6 +2,7 @@ package redelivertest
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -17,7 +19,7 @@ import (
 // Topic describes a topic for tests that have no real manifest. Each zero value is the default of Terraform's topic
 // resource, except that the topic has delays and a dead-letter queue.
 type Topic struct {
-	// Broker is "rabbitmq" or "sqs". Defaults to "rabbitmq".
+	// Broker is "rabbitmq", "sqs" or "nats". Defaults to "rabbitmq".
 	Broker string
 	// Name is the topic's name. Defaults to "orders".
 	Name string
@@ -56,12 +58,13 @@ type Topic struct {
 	// "redrive" or "send" on Amazon SQS. Defaults to the first.
 	DeadLetterVia string
 
-	// The remaining fields apply to Amazon SQS, which ignores QueueType, MaxPriority and Shards and accepts only the
-	// strategy "in_place".
+	// The remaining fields apply to Amazon SQS and NATS, which ignore QueueType, MaxPriority and Shards and accept only
+	// the strategy "in_place". NATS also ignores DeadLetterVia, and refuses Sequenced.
 
-	// VisibilityTimeout is how long a message stays invisible after its consumer has stopped. Defaults to 30s.
+	// VisibilityTimeout is how long a message stays invisible after its consumer has stopped: ack_wait on NATS.
+	// Defaults to 30s.
 	VisibilityTimeout time.Duration
-	// Retention is how long the work queue keeps a message. Defaults to four days.
+	// Retention is how long the work queue keeps a message. Defaults to four days, and to no limit on NATS.
 	Retention time.Duration
 }
 
@@ -81,8 +84,9 @@ func Manifest(t testing.TB, topic Topic) redeliver.Manifest {
 
 // manifests make a topic's manifest, by the kind of broker.
 var manifests = map[string]func(Topic) (topology.Manifest, error){
-	rmqtopology.Name: func(topic Topic) (topology.Manifest, error) { return topic.spec().Manifest() },
-	sqstopology.Name: func(topic Topic) (topology.Manifest, error) { return topic.onSQS(topic.spec()).Manifest() },
+	rmqtopology.Name:  func(topic Topic) (topology.Manifest, error) { return topic.spec().Manifest() },
+	sqstopology.Name:  func(topic Topic) (topology.Manifest, error) { return topic.onSQS(topic.spec()).Manifest() },
+	natstopology.Name: Topic.onNATS,
 }
 
 func (topic Topic) manifest() (topology.Manifest, error) {
@@ -111,6 +115,20 @@ func (topic Topic) onSQS(spec rmqtopology.Spec) sqstopology.Spec {
 		s.ParkedQueue = cmp.Or(s.ParkedQueueName(), spec.ParkedQueue)
 	}
 	return s
+}
+
+// onNATS is the same topic on NATS JetStream.
+func (topic Topic) onNATS() (topology.Manifest, error) {
+	if topic.Sequenced {
+		return topology.Manifest{}, errors.New("a topic on NATS cannot keep order: leave Sequenced unset")
+	}
+	spec := topic.spec()
+	spec.Retry.LastDelayRepeats = false // it always does on NATS
+	return natstopology.Spec{
+		Names: topology.Names{Topic: spec.Topic, Convention: spec.Convention}, StreamOptions: natstopology.StreamOptions{MaxAge: topic.Retention},
+		AckWait: topic.VisibilityTimeout, DeadLetterQueue: spec.DeadLetterQueue, ParkedQueue: spec.ParkedQueue,
+		AllowMessageLoss: spec.AllowMessageLoss, Retry: spec.Retry,
+	}.Manifest()
 }
 
 func (topic Topic) spec() rmqtopology.Spec {

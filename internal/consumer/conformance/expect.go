@@ -71,7 +71,7 @@ func expect(v variant, doc topology.Manifest, cfg redeliver.Config, s story) end
 				count++
 				break
 			}
-			if v.can.Counts == topology.CountsDeliveries {
+			if v.can.DeferCounts() {
 				if count >= budget {
 					e.stats.Exhausted++
 					finally()

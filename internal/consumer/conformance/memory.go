@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -28,6 +29,13 @@ func InMemory(version string) Open {
 
 // SQSInMemory opens brokers in memory that emulate Amazon SQS.
 func SQSInMemory(t *testing.T, spec sqstopology.Spec) Broker {
+	t.Helper()
+	doc, err := spec.Manifest()
+	return newMemory(t, doc, err)
+}
+
+// NATSInMemory opens brokers in memory that emulate NATS JetStream.
+func NATSInMemory(t *testing.T, spec natstopology.Spec) Broker {
 	t.Helper()
 	doc, err := spec.Manifest()
 	return newMemory(t, doc, err)

@@ -20,3 +20,8 @@ func TestSQSInMemory(t *testing.T) {
 	t.Parallel()
 	conformance.RunSQS(t, conformance.SQSInMemory, nil)
 }
+
+func TestNATSInMemory(t *testing.T) {
+	t.Parallel()
+	conformance.RunNATS(t, conformance.NATSInMemory, nil)
+}

@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -41,11 +43,11 @@ type Consumer interface {
 	Close() error
 }
 
-// Open makes a broker with the queues of a topic of RabbitMQ, and OpenSQS one
-// with those of a topic of Amazon SQS.
+// Open makes a broker with the queues of a topic of RabbitMQ. OpenSQS and OpenNATS do so for their brokers.
 type (
-	Open    func(t *testing.T, spec rmqtopology.Spec) Broker
-	OpenSQS func(t *testing.T, spec sqstopology.Spec) Broker
+	Open     func(t *testing.T, spec rmqtopology.Spec) Broker
+	OpenSQS  func(t *testing.T, spec sqstopology.Spec) Broker
+	OpenNATS func(t *testing.T, spec natstopology.Spec) Broker
 )
 
 // Run runs the suite on the brokers that open makes. Where those are real, twin
@@ -77,6 +79,23 @@ func RunSQS(t *testing.T, open, twin OpenSQS) {
 		v.run(t, slices.Concat(outcomes(), production(), causes(), ordered()), func(t *testing.T, common rmqtopology.Spec) stage {
 			t.Helper()
 			spec := v.sqsSpec(common)
+			doc, err := spec.Manifest()
+			return newStage(t, spec, doc, err, open, twin)
+		})
+	}
+}
+
+// RunNATS is Run for NATS JetStream. The quick tier runs only the default topic on a real server.
+func RunNATS(t *testing.T, open, twin OpenNATS) {
+	all := natsVariants()
+	if twin != nil && !testtier.IsFull() {
+		all = all[:1]
+	}
+	for _, v := range all {
+		v.own = textHeaders
+		v.run(t, slices.Concat(outcomes(), production(), causes(), streams()), func(t *testing.T, common rmqtopology.Spec) stage {
+			t.Helper()
+			spec := v.natsSpec(common)
 			doc, err := spec.Manifest()
 			return newStage(t, spec, doc, err, open, twin)
 		})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
@@ -22,6 +23,8 @@ type variant struct {
 	// via is how what failed for good reaches the dead-letter queue on Amazon SQS. fifo: its queues are FIFO queues.
 	via  sqstopology.DeadLetterVia
 	fifo bool
+	// existing: the topic is bound to a stream that is managed elsewhere.
+	existing bool
 	// own are stories that only this kind of broker can tell. newIDs: it gives messages ids of its own.
 	own    func(doc topology.Manifest) []story
 	newIDs bool
@@ -57,6 +60,14 @@ func sqsVariants() []variant {
 		{name: "standard/shove", via: sqstopology.ViaRedrive, unit: second, convention: topology.Shove},
 		{name: "fifo/redrive", via: sqstopology.ViaRedrive, unit: second, fifo: true},
 		{name: "fifo/send", via: sqstopology.ViaSend, unit: second, fifo: true},
+	}
+}
+
+func natsVariants() []variant {
+	return []variant{
+		{name: "own stream", unit: 2 * milliseconds},
+		{name: "existing stream", unit: 2 * milliseconds, existing: true},
+		{name: "shove", unit: 500 * time.Millisecond, convention: topology.Shove},
 	}
 }
 
@@ -119,6 +130,19 @@ func (v variant) sqsSpec(common rmqtopology.Spec) sqstopology.Spec {
 	return s
 }
 
+// natsSpec is a topic on NATS JetStream.
+func (v variant) natsSpec(common rmqtopology.Spec) natstopology.Spec {
+	s := natstopology.Spec{
+		Names: topology.Names{Topic: common.Topic, Convention: v.convention}, AckWait: 5 * time.Minute, // no lease ends in a scene
+		DeadLetterQueue: common.DeadLetterQueue, ParkedQueue: common.ParkedQueue, AllowMessageLoss: common.AllowMessageLoss, Retry: common.Retry,
+	}
+	s.Retry.LastDelayRepeats = false
+	if v.existing {
+		s.ExistingStream, s.Subjects = "events", []string{"events.orders"}
+	}
+	return s
+}
+
 // holds says that the topic has hold queues.
 func (v variant) holds() bool {
 	return v.strategy == topology.Republish || v.strategy == topology.Hybrid
@@ -169,7 +193,7 @@ func (v variant) retryWait(count int, asked time.Duration) wait {
 
 // deferWait is the wait after a deferral.
 func (v variant) deferWait(count int, asked time.Duration) wait {
-	if v.can.Counts == topology.CountsDeliveries {
+	if v.can.DeferCounts() || v.can.Defers == topology.DefersByHandBack {
 		return v.wait(requeued, v.delays()[0], asked)
 	}
 	if v.strategy == topology.BrokerDelayed {

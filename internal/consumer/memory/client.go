@@ -42,7 +42,7 @@ func (c *Client) Leave() { c.share.leave() }
 
 func (c *Client) connect(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget) (consumer.Transport, consumer.Publisher, error) {
 	var t consumer.Transport = &transport{client: c, topic: m.Topic, vhost: m.VHost, queue: queue.Name}
-	if brokers.All.Capabilities(m, topology.RoleWork).ReceiveBatch == 0 { // the broker pushes messages, up to a prefetch
+	if brokers.All.Capabilities(m, topology.RoleWork).ReceiveBatch == 0 { // the broker fills a prefetch
 		t = wideTransport{t}
 	}
 	if len(targets) == 0 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -55,8 +56,9 @@ type model interface {
 
 // models make the model of a queue, by the kind of broker.
 var models = map[string]func(*queue, topology.ManifestQueue) model{
-	rmqtopology.Name: newRabbitMQ,
-	sqstopology.Name: newSQS,
+	rmqtopology.Name:  newRabbitMQ,
+	sqstopology.Name:  newSQS,
+	natstopology.Name: newNATS,
 }
 
 func newQueue(b *Broker, kind string, from topology.ManifestQueue) *queue {
@@ -77,6 +79,19 @@ func (q *queue) at(due time.Time, m *message, do func()) {
 		delete(q.waiting, m)
 		delete(q.stuck, m)
 		do()
+	})
+}
+
+// hide lets a message be received after a while. The caller dispatches.
+func (q *queue) hide(m *message, while time.Duration) {
+	if while <= 0 {
+		q.insert(m)
+		return
+	}
+	q.waiting[m] = true
+	q.at(q.broker.clock.Now().Add(while), m, func() {
+		q.insert(m)
+		q.dispatch()
 	})
 }
 

@@ -53,19 +53,6 @@ func (q *sqs) arrive(m *message) {
 	q.dispatch()
 }
 
-// hide lets a message be received after a while. The caller dispatches.
-func (q *sqs) hide(m *message, while time.Duration) {
-	if while <= 0 {
-		q.insert(m)
-		return
-	}
-	q.waiting[m] = true
-	q.at(q.broker.clock.Now().Add(while), m, func() {
-		q.insert(m)
-		q.dispatch()
-	})
-}
-
 // dispatch has consumers receive that have room.
 func (q *sqs) dispatch() {
 	q.expire()

@@ -16,7 +16,13 @@ var Broker = topology.Broker{
 }
 
 func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {
-	c := topology.Capabilities{Counts: topology.CountsDeliveries, DelayStep: time.Millisecond, DiscardByAck: true, MaxUnacked: MaxDelay}
+	c := topology.Capabilities{
+		Counts: topology.CountsDeliveries, DelayStep: time.Millisecond, Defers: topology.DefersInConsumer, DiscardByAck: true, Routes: true,
+		MaxUnacked: MaxDelay,
+	}
+	if role == topology.RoleWork {
+		c.DeliveryLimit = int64(m.Retry.MaxRetries) + topology.DeliveryHeadroom
+	}
 	if q := QueueOf(m, role); q != nil {
 		c.Retention = DurationOf(q.StreamSettings, MaxAge)
 	}

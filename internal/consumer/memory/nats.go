@@ -1,0 +1,85 @@
+package memory
+
+import (
+	"bytes"
+	"cmp"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// nats is the model of a stream with its durable consumer on NATS JetStream.
+type nats struct {
+	*queue
+	subject string
+	ackWait time.Duration
+}
+
+func newNATS(q *queue, from topology.ManifestQueue) model {
+	js := from.JetStream
+	q.retention = natstopology.DurationOf(js.StreamSettings, natstopology.MaxAge)
+	n := &nats{queue: q, subject: js.Stream, ackWait: cmp.Or(natstopology.DurationOf(js.ConsumerSettings, natstopology.AckWait), natstopology.DefaultAckWait)}
+	if len(js.Subjects) > 0 {
+		n.subject = js.Subjects[0]
+	}
+	return n
+}
+
+func (q *nats) accept(m redeliver.Message) (*message, error) {
+	wire, err := natstopology.EncodeHeaders(m.ID, m.Headers)
+	if err != nil {
+		return nil, err
+	}
+	stored := redeliver.Message{Body: bytes.Clone(m.Body), RoutingKey: cmp.Or(m.RoutingKey, q.subject)}
+	stored.ID, stored.Headers = natstopology.DecodeHeaders(wire)
+	return &message{Message: stored}, nil
+}
+
+func (q *nats) copied(c consumer.Copy) redeliver.Message {
+	m := c.Message
+	return redeliver.Message{Body: m.Body, Headers: natstopology.CopyHeaders(m.ID, m.Topic, m.Headers, c.Set, c.Unset)}
+}
+
+func (q *nats) arrive(m *message) {
+	m.Timestamp = q.broker.clock.Now()
+	m.due = m.Timestamp.Add(q.retention)
+	q.insert(m)
+	q.dispatch()
+}
+
+func (q *nats) dispatch() {
+	q.expire()
+	for q.head() != nil {
+		s := q.receiver()
+		if s == nil {
+			return
+		}
+		m := q.pop()
+		m.count++
+		s.deliver(m)
+	}
+}
+
+func (q *nats) settle(_ *session, m *message, verb consumer.Verb, after time.Duration) {
+	if verb != consumer.VerbAck {
+		q.hide(m, after)
+	}
+}
+
+// lose has a message come back after ack_wait, as after a crash.
+func (q *nats) lose(m *message) { q.hide(m, q.ackWait) }
+
+func (q *nats) show(m *message) redeliver.Message {
+	shown := m.Message
+	shown.Redelivered = m.count > 0
+	return shown
+}
+
+func (q *nats) received(m *message) consumer.Delivery {
+	shown := m.Message
+	shown.Redelivered = m.count > 1
+	return consumer.Delivery{Message: shown, Count: m.count - 1}
+}

@@ -1,0 +1,166 @@
+package nats
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+)
+
+// Config says how to reach a topic.
+type Config struct {
+	Connection api.Config
+	Manifest   topology.Manifest
+}
+
+// dial opens a connection that ends at its first failure. The caller dials again, so nothing is sent late from a buffer.
+func (cfg Config) dial(ctx context.Context) (*api.Conn, error) {
+	once := func(o *nats.Options) error {
+		o.AllowReconnect, o.RetryOnFailedConnect = false, false
+		return nil
+	}
+	c := cfg.Connection
+	c.Options = slices.Concat([]nats.Option{nats.PingInterval(15 * time.Second)}, c.Options, []nats.Option{once})
+	return api.Dial(ctx, c)
+}
+
+// Broker is one queue: a stream and its durable consumer.
+type Broker struct {
+	cfg     Config
+	queue   topology.ManifestQueue
+	workers int
+
+	// live is what the server said last about the queue.
+	live atomic.Pointer[live]
+	// orphans are the naks that the last session could not send.
+	orphans atomic.Pointer[[]settlement]
+	// refusal is why the last pull was refused; nil after one that was not.
+	refusal      atomic.Pointer[string]
+	inFlight     atomic.Int64
+	lost, failed atomic.Uint64
+}
+
+var (
+	_ consumer.Transport = (*Broker)(nil)
+	_ consumer.Widener   = (*Broker)(nil)
+	_ consumer.Monitor   = (*Broker)(nil)
+)
+
+// NewBroker connects to nothing. workers is how many messages the engine handles at a time.
+func NewBroker(cfg Config, queue topology.ManifestQueue, workers int) *Broker {
+	return &Broker{cfg: cfg, queue: queue, workers: workers}
+}
+
+// live is the state of a queue on the server.
+type live struct {
+	created                     time.Time
+	ackWait, maxAge, maxExpires time.Duration
+	maxBatch                    int
+	degraded                    []string
+}
+
+// harmful are the consumer's settings under which retries or dead letters would go wrong.
+var harmful = []string{
+	natstopology.AckPolicy, natstopology.BackOff, natstopology.MaxDeliver, natstopology.DeliverSubject, natstopology.HeadersOnly,
+	natstopology.PriorityGroups,
+}
+
+// inspect reads the queue's live state, and refuses harmful settings.
+func (b *Broker) inspect(ctx context.Context, conn *api.Conn) (*live, error) {
+	q := b.queue.JetStream
+	stream, err := conn.Stream(ctx, q.Stream)
+	if err != nil {
+		return nil, err
+	}
+	durable, err := conn.Consumer(ctx, q.Stream, q.Consumer)
+	if err != nil {
+		return nil, err
+	}
+	settings := durable.Settings()
+	var problems settingsError
+	for _, d := range natstopology.Consumer.Diff(topology.JetStreamSettings{natstopology.AckPolicy: natstopology.AckExplicit}, settings) {
+		if slices.Contains(harmful, d.Key) {
+			problems = append(problems, fmt.Sprintf("consumer %q has %s = %s (%s)", q.Consumer, d.Key, d.Live, d.Explanation))
+		}
+	}
+	if problems != nil {
+		return nil, problems
+	}
+	l := &live{
+		created: durable.Created, ackWait: natstopology.DurationOf(settings, natstopology.AckWait),
+		maxAge:     natstopology.DurationOf(stream.Settings(), natstopology.MaxAge),
+		maxExpires: natstopology.DurationOf(settings, natstopology.MaxExpires), maxBatch: int(natstopology.LimitOf(settings, natstopology.MaxBatch)),
+	}
+	if limit := natstopology.LimitOf(settings, natstopology.MaxAckPending); limit > 0 && int64(durable.NumAckPending) >= limit {
+		l.degraded = append(l.degraded, fmt.Sprintf("consumer %q has %d messages that are unacked or wait for a retry, which is its %s, so NATS delivers "+
+			"no new ones; raise it, shorten the delays, or Reject messages that keep failing", q.Consumer, durable.NumAckPending, natstopology.MaxAckPending))
+	}
+	if m := b.cfg.Manifest; l.maxAge > 0 && b.queue.Name == m.WorkQueue.Name && m.Retry.LongestLife(0, 0) > float64(topology.WaitsUntil(l.maxAge)) {
+		l.degraded = append(l.degraded, fmt.Sprintf("stream %q deletes messages after %s, so they are dead-lettered before their retries are spent; "+
+			"raise its %s, or shorten the delays", q.Stream, topology.FormatDuration(l.maxAge), natstopology.MaxAge))
+	}
+	return l, nil
+}
+
+// Subscribe implements consumer.Transport.
+func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session, error) {
+	conn, err := b.cfg.dial(ctx)
+	if err != nil {
+		return nil, b.cfg.bindError(b.queue, err)
+	}
+	s, err := b.subscribe(ctx, conn, prefetch)
+	if err != nil {
+		conn.Close()
+		return nil, b.cfg.bindError(b.queue, err)
+	}
+	return s, nil
+}
+
+func (b *Broker) subscribe(ctx context.Context, conn *api.Conn, prefetch int) (*session, error) {
+	state, err := b.inspect(ctx, conn)
+	if err != nil {
+		return nil, err
+	}
+	// These requests test the permissions and change nothing: a malformed pull, and a heartbeat for no message.
+	q := b.queue.JetStream
+	for _, probe := range []*nats.Msg{
+		{Subject: b.pullSubject(), Data: []byte("{")},
+		{Subject: fmt.Sprintf("%s%s.%s.1.%d.1.0.0", ackPrefix, q.Stream, q.Consumer, int64(math.MaxInt64/2)), Data: inProgress},
+	} {
+		if _, err := conn.Send(ctx, probe); err != nil && !errors.Is(err, nats.ErrNoResponders) {
+			return nil, err
+		}
+	}
+	b.live.Store(state)
+	b.refusal.Store(nil)
+	return openSession(b, conn, prefetch)
+}
+
+func (b *Broker) pullSubject() string {
+	return "$JS.API.CONSUMER.MSG.NEXT." + b.queue.JetStream.Stream + "." + b.queue.JetStream.Consumer
+}
+
+// Widen implements consumer.Widener.
+func (b *Broker) Widen(s consumer.Session, least, prefetch int) { s.(*session).widen(least, prefetch) }
+
+// Monitor implements consumer.Monitor.
+func (b *Broker) Monitor() consumer.Monitored {
+	m := consumer.Monitored{InFlight: int(b.inFlight.Load()), LeasesLost: b.lost.Load(), RequestsFailed: b.failed.Load()}
+	if l := b.live.Load(); l != nil {
+		m.Degraded = slices.Clone(l.degraded)
+	}
+	if why := b.refusal.Load(); why != nil {
+		m.Degraded = append(m.Degraded, fmt.Sprintf("NATS refuses pull requests for queue %q (%s); check the consumer and its leader", b.queue.Name, *why))
+	}
+	return m
+}

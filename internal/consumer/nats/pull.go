@@ -1,0 +1,106 @@
+package nats
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+)
+
+// pullExpires is how long a pull request waits on the server. One that is not answered within twice that time is lost.
+const pullExpires = 5 * time.Second
+
+// window bounds the unsettled deliveries.
+type window struct {
+	size int
+	// before is the last tag that does not count, because the window was widened after it. used counts the unsettled
+	// deliveries after it, and held those of them that wait in the engine.
+	before     uint64
+	used, held int
+	// asked is how many messages the open pull requests may still deliver, and pulled is when the last one was sent.
+	asked  int
+	pulled time.Time
+	// paused: the server refused a pull request, so the next one waits for the session's clock.
+	paused bool
+}
+
+// pull asks for the free places, once half of those that no worker needs are free. s.mu is held.
+func (s *session) pull() {
+	free := s.size - s.used - s.asked
+	if s.stopped || s.paused || free < max(1, (s.size-s.held-s.b.workers)/2) || len(s.unconfirmed) >= maxUnconfirmed {
+		return
+	}
+	limits := s.b.live.Load()
+	expires := min(pullExpires, cmp.Or(limits.maxExpires, pullExpires))
+	batch := min(free, cmp.Or(limits.maxBatch, free))
+	s.asked, s.pulled = s.asked+batch, time.Now()
+	s.send(s.b.pullSubject(), s.inbox+kindPull+strconv.Itoa(batch), fmt.Appendf(nil, `{"batch":%d,"expires":%d}`, batch, expires))
+}
+
+// pullAgain replaces pull requests that were refused or lost. s.mu is held.
+func (s *session) pullAgain(now time.Time) {
+	if now.Sub(s.pulled) > 2*pullExpires {
+		s.asked = 0
+	}
+	s.paused = false
+	s.pull()
+}
+
+// onPulled takes a delivery, or the status with which a pull request ended.
+func (s *session) onPulled(m *nats.Msg) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.alive.Err() != nil {
+		return
+	}
+	if s.b.refusal.Load() != nil {
+		s.b.refusal.Store(nil)
+	}
+	if r, ok := parseReceipt(m.Reply); ok {
+		s.asked = max(0, s.asked-1)
+		s.admit(m, r)
+		s.changed.Broadcast()
+		return
+	}
+	status, description := m.Header.Get(natstopology.HeaderStatus), m.Header.Get(natstopology.HeaderDescription)
+	unserved, _ := strconv.Atoi(cmp.Or(m.Header.Get(natstopology.HeaderPendingMessages), strings.TrimPrefix(m.Subject, s.inbox+kindPull)))
+	s.asked = max(0, s.asked-unserved)
+	switch {
+	case status == "408", description == "Batch Completed":
+		s.pull()
+	case description == "Consumer Deleted":
+		s.kill(&consumer.LostError{Reason: consumer.LostQueueDeleted, Err: errors.New("the durable consumer was deleted")})
+	default: // such as a leader change, or no leader
+		s.paused = true
+		s.b.failed.Add(1)
+		s.b.refusal.Store(new(status + " " + cmp.Or(description, "No Responders")))
+	}
+}
+
+// Hold implements consumer.Holder.
+func (s *session) Hold(d *consumer.Delivery) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if l := s.leases[d.Tag]; l != nil && !l.held && l.tag > s.before {
+		l.held = true
+		s.held++
+		s.pull()
+	}
+}
+
+// widen opens a new window of the size prefetch, unless the current one has least places beside the held messages.
+func (s *session) widen(least, prefetch int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.size-s.held < least {
+		s.size, s.before, s.used, s.held = prefetch, s.tags, 0, 0
+		s.pull()
+	}
+}

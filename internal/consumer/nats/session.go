@@ -1,0 +1,240 @@
+package nats
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// inspectEvery is how often a session reads the live state of its queue.
+const inspectEvery = 5 * time.Second
+
+// session is one subscription on a connection of its own. It sends under mu, so no heartbeat follows a message's nak: that
+// would replace the delay with ack_wait.
+type session struct {
+	b     *Broker
+	conn  *api.Conn
+	inbox string
+	pulls *nats.Subscription
+	// alive ends with the session, and its cause says why.
+	alive context.Context //nolint:containedctx // it is the session's lifetime
+	kill  context.CancelCauseFunc
+
+	mu sync.Mutex
+	// changed tells of a delivery, of the last confirmation, and of the end.
+	changed sync.Cond
+	window
+	// arrived are the leases that Receive has not returned yet.
+	arrived []*lease
+	// leases are the unsettled deliveries by tag, and bySequence by their place in the stream.
+	leases     map[uint64]*lease
+	bySequence map[int64]*lease
+	tags       uint64
+	// unconfirmed are the settlements that the server has not answered, by tag. unsent counts the acks that it never did.
+	unconfirmed map[uint64]settlement
+	unsent      atomic.Int64
+	// stopped: no more is pulled. drained: no more arrives.
+	stopped, drained bool
+}
+
+var (
+	_ consumer.Session  = (*session)(nil)
+	_ consumer.Leaser   = (*session)(nil)
+	_ consumer.Holder   = (*session)(nil)
+	_ consumer.Batcher  = (*session)(nil)
+	_ consumer.Retainer = (*session)(nil)
+)
+
+// The replies to a session's requests have subjects of the form INBOX, kind, number.
+const (
+	kindPull      = ".p."
+	kindSettle    = ".c.s"
+	kindHeartbeat = ".c.h"
+)
+
+func openSession(b *Broker, conn *api.Conn, prefetch int) (*session, error) {
+	s := &session{
+		b: b, conn: conn, inbox: conn.NewInbox(), window: window{size: prefetch},
+		leases: map[uint64]*lease{}, bySequence: map[int64]*lease{}, unconfirmed: map[uint64]settlement{},
+	}
+	s.changed.L = &s.mu
+	s.alive, s.kill = context.WithCancelCause(context.Background())
+	closed := conn.StatusChanged(nats.CLOSED)
+	confirmations, err := conn.Subscribe(s.inbox+".c.*", s.onConfirmation)
+	if err == nil {
+		s.pulls, err = conn.Subscribe(s.inbox+kindPull+"*", s.onPulled)
+	}
+	if err == nil { // the window bounds them
+		err = errors.Join(confirmations.SetPendingLimits(-1, -1), s.pulls.SetPendingLimits(-1, -1))
+	}
+	if err != nil {
+		s.kill(err)
+		return nil, err
+	}
+	s.pulls.SetClosedHandler(func(string) { s.change(func() { s.drained = s.stopped }) })
+	conn.OnDenied(">", func(err error) { s.kill(&consumer.LostError{Reason: consumer.LostAccess, Err: err}) })
+	s.change(func() {
+		s.releaseOrphans()
+		s.pull()
+	})
+	go s.keep(closed)
+	go s.watch()
+	return s, nil
+}
+
+// change changes the session's state and wakes whatever waits for it.
+func (s *session) change(how func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	how()
+	s.changed.Broadcast()
+}
+
+// await waits until a condition holds, or the session or ctx has ended. s.mu is held.
+func (s *session) await(ctx context.Context, holds func() bool) {
+	defer context.AfterFunc(ctx, func() { s.change(func() {}) })()
+	for !holds() && s.alive.Err() == nil && ctx.Err() == nil {
+		s.changed.Wait()
+	}
+}
+
+// send publishes a request. A failure ends the session.
+func (s *session) send(subject, reply string, body []byte) {
+	if err := s.conn.PublishRequest(subject, reply, body); err != nil {
+		s.kill(&consumer.LostError{Reason: consumer.LostConnection, Err: cmp.Or(s.conn.LastError(), err)})
+	}
+}
+
+// keep does the session's periodic work, and cleans up at its end.
+func (s *session) keep(closed <-chan nats.Status) {
+	for {
+		select {
+		case <-time.After(max(time.Millisecond, min(time.Second, s.ackWait()/6))):
+			s.change(func() {
+				now := time.Now()
+				s.renew(now)
+				s.resend(now)
+				s.pullAgain(now)
+			})
+		case <-closed:
+			s.kill(&consumer.LostError{Reason: consumer.LostConnection, Err: s.conn.LastError()})
+		case <-s.alive.Done():
+			s.change(s.abandon)
+			s.conn.Close()
+			return
+		}
+	}
+}
+
+// watch follows the queue's live state. It ends the session if the queue is gone or has become unsafe.
+func (s *session) watch() {
+	for sleep.For(s.alive, inspectEvery) == nil {
+		state, err := s.b.inspect(s.alive, s.conn)
+		_, unsafe := errors.AsType[settingsError](err)
+		switch {
+		case s.alive.Err() != nil:
+		case api.IsMissing(err):
+			s.kill(&consumer.LostError{Reason: consumer.LostQueueDeleted, Err: err})
+		case unsafe:
+			s.kill(&consumer.LostError{Reason: consumer.LostSettings, Err: err})
+		case err != nil:
+			s.b.failed.Add(1)
+		case !state.created.Equal(s.b.live.Load().created):
+			s.kill(&consumer.LostError{Reason: consumer.LostDetached})
+		default:
+			s.b.live.Store(state)
+		}
+	}
+}
+
+func (s *session) ackWait() time.Duration { return s.b.live.Load().ackWait }
+
+// Retention implements consumer.Retainer.
+func (s *session) Retention() time.Duration { return s.b.live.Load().maxAge }
+
+// Receive implements consumer.Session.
+func (s *session) Receive(d *consumer.Delivery) error {
+	s.mu.Lock()
+	for len(s.arrived) == 0 && !s.drained && s.alive.Err() == nil {
+		s.changed.Wait()
+	}
+	if s.alive.Err() != nil || len(s.arrived) == 0 {
+		s.mu.Unlock()
+		return cmp.Or(context.Cause(s.alive), io.EOF)
+	}
+	l := s.arrived[0]
+	s.arrived[0], s.arrived = nil, s.arrived[1:]
+	s.mu.Unlock()
+	m := l.msg
+	*d = consumer.Delivery{
+		Message: MessageOf(m.Subject, m.Header, m.Data, time.Unix(0, l.stored)), Count: l.deliveries - 1, Tag: l.tag, Receipt: m.Reply, Received: l.received,
+	}
+	d.Message.Redelivered = d.Count > 0
+	return nil
+}
+
+// Stop implements consumer.Session. The server drops the pull requests of an inbox that has no subscriber.
+func (s *session) Stop(ctx context.Context) error {
+	return within(ctx, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.stop(ctx)
+	})
+}
+
+// stop ends the pulling and waits for the deliveries in transit. s.mu is held.
+func (s *session) stop(ctx context.Context) {
+	if !s.stopped {
+		s.stopped = true
+		s.drained = s.pulls.Drain() != nil
+		s.changed.Broadcast()
+	}
+	s.await(ctx, func() bool { return s.drained })
+}
+
+var errClosed = errors.New("the session is closed")
+
+// Close implements consumer.Session. It releases the unsettled messages and waits for the confirmations.
+func (s *session) Close(ctx context.Context) error {
+	defer s.kill(errClosed)
+	return within(ctx, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.stop(ctx)
+		if s.alive.Err() == nil {
+			for _, l := range s.leases {
+				l.interrupt(redeliver.ErrLeaseLost)
+				s.settle(l, consumer.VerbHandBack, 0)
+			}
+		}
+		s.await(ctx, func() bool { return len(s.unconfirmed) == 0 })
+		s.kill(errClosed)
+		s.abandon()
+		s.conn.Close()
+	})
+}
+
+// within runs do and waits for it until ctx is done. A write to a connection that hangs blocks for a minute.
+func within(ctx context.Context, do func()) error {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		do()
+	}()
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,167 @@
+package nats
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// Config specifies the topic, the handler and the connection to NATS.
+type Config struct {
+	// URL is one or more servers, separated by commas, such as "nats://user:password@host:4222". List every node of a
+	// cluster, or a name that resolves to all of them: the library reconnects only to these.
+	//
+	// Required.
+	URL string
+
+	// Manifest is the topic's manifest: see redeliver.LoadManifest.
+	//
+	// Required.
+	Manifest redeliver.Manifest
+
+	// Handler handles the messages.
+	//
+	// Required.
+	Handler redeliver.Handler
+
+	// Consumer configures workers, prefetch, timeouts and logging. Sequence is refused, because NATS cannot keep order while
+	// a retry waits. AckEach has no effect, because every ack is sent at once.
+	//
+	// Defaults to the defaults of redeliver.Config.
+	Consumer redeliver.Config
+
+	// Publisher configures [OpenPublisher]. Consumers do not use it.
+	//
+	// Defaults to the defaults of redeliver.PublisherConfig.
+	Publisher redeliver.PublisherConfig
+
+	// TLS, if set, makes TLS mandatory.
+	//
+	// Defaults to TLS with the system's roots if the URL or the server asks for it.
+	TLS *tls.Config
+
+	// Options are further options of the client, such as nats.UserCredentials. Those for reconnecting have no effect,
+	// because the library reconnects by itself. The computed permissions allow only the library's own inbox prefix.
+	//
+	// Defaults to none.
+	Options []nats.Option
+}
+
+// connection validates the manifest, and says how a role connects to its topic.
+func (cfg Config) connection(role topology.AccessRole) (transport.Config, error) {
+	doc := cfg.Manifest.Contract()
+	if doc.Topic == "" {
+		return transport.Config{}, redeliver.ErrNoManifest
+	}
+	return transport.Config{Manifest: doc, Connection: api.Config{
+		URL: cfg.URL, TLS: cfg.TLS, Options: cfg.Options,
+		Name: fmt.Sprintf("redeliver %s of %s", role, doc.Topic), Inbox: natstopology.InboxPrefix(doc.Topic, role),
+	}}, brokers.All.Require(doc, natstopology.Name)
+}
+
+// Consumer consumes one topic's work queue. Its methods may be called from several goroutines.
+type Consumer struct {
+	shards *consumer.Shards
+}
+
+var _ redeliver.Runner = (*Consumer)(nil)
+
+// Open connects, checks the streams, the durable consumer and the permissions, and subscribes. It tries once. It returns
+// a *redeliver.BindError that says what the infrastructure must provide, or a configuration error.
+//
+// After Open, the server may deliver messages, which wait in this process until [Consumer.Run] is called. Call Run or
+// [Consumer.Close] soon. The context applies only to opening.
+func Open(ctx context.Context, cfg Config) (*Consumer, error) {
+	to, err := cfg.connection(topology.AccessConsumer)
+	var c *Consumer
+	switch {
+	case err != nil:
+	case cfg.Consumer.Sequence != nil:
+		err = fmt.Errorf("topic %q: NATS delivers later messages while a retry waits, so it cannot keep order; remove Config.Sequence", to.Manifest.Topic)
+	default:
+		c, err = open(ctx, to, consumer.Options{Handler: cfg.Handler, Config: cfg.Consumer}, to.Manifest.WorkQueue)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("opening a consumer: %w", err)
+	}
+	return c, nil
+}
+
+// HandleDead opens a consumer of the topic's dead-letter queue. The handler receives why each message failed. If it
+// returns nil, the message is deleted. Otherwise the message is redelivered, with backoff from one second to five minutes
+// and no retry limit. Messages of other topics that share the queue stay there: see Config.OtherTopics.
+//
+// It does not use cfg.Handler, or MaxRetries, MaxMessageSize and Sequence of cfg.Consumer. The user needs the permissions
+// of the role operator. Run and close the consumer like one from [Open].
+func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) (*Consumer, error) {
+	to, err := cfg.connection(topology.AccessOperator)
+	var c *Consumer
+	switch doc := to.Manifest; {
+	case err != nil:
+	case doc.DeadLetter == nil:
+		err = fmt.Errorf("topic %q has no dead-letter queue in its manifest", doc.Topic)
+	case handler == nil:
+		err = errors.New("there is no handler")
+	default:
+		cfg.Consumer.Sequence, cfg.Consumer.MaxMessageSize = nil, math.MaxInt
+		o := consumer.Options{Handler: consumer.DeadHandler(doc, handler, cfg.Consumer.OtherTopics), Config: cfg.Consumer, Dead: true}
+		c, err = open(ctx, to, o, doc.DeadLetter.ManifestQueue)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("opening a consumer of dead letters: %w", err)
+	}
+	return c, nil
+}
+
+func open(ctx context.Context, to transport.Config, o consumer.Options, queue topology.ManifestQueue) (*Consumer, error) {
+	o.Manifest = to.Manifest
+	o.Connect = func(_ topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget) (consumer.Transport, consumer.Publisher, error) {
+		broker := transport.NewBroker(to, queue, cmp.Or(o.Config.Workers, redeliver.DefaultWorkers))
+		if len(targets) == 0 {
+			return broker, nil, nil
+		}
+		return broker, transport.NewPublisher(to), nil
+	}
+	shards, err := consumer.Open(ctx, o, queue)
+	if err != nil {
+		return nil, err
+	}
+	return &Consumer{shards}, nil
+}
+
+// Run handles messages until ctx is done or [Consumer.Close] is called. It then shuts down within Config.DrainTimeout:
+// it stops pulling, releases messages that are deferred or not started, and waits for running handlers.
+//
+// It returns nil after a clean shutdown, a *redeliver.DrainError that lists the messages whose handlers did not return
+// in time, or the reason why it stopped reconnecting (see redeliver.Config.MaxReconnectAttempts). Call it only once.
+func (c *Consumer) Run(ctx context.Context) error { return c.shards.Run(ctx) }
+
+// Close shuts down as if Run's context had ended, waits, and returns the result of Run. It may be called at any time
+// and more than once. Do not call it from a handler: it would wait for that handler until the drain timeout.
+func (c *Consumer) Close() error { return c.shards.Close() }
+
+// Stats reads the consumer's counters.
+func (c *Consumer) Stats() redeliver.Stats { return c.shards.Stats() }
+
+// Health returns the consumer's health, for readiness probes and operators: see redeliver.Health.
+func (c *Consumer) Health() redeliver.Health { return c.shards.Health() }
+
+// Pause stops passing messages to the handler until [Consumer.Resume]. Running handlers continue, and up to Prefetch
+// messages wait in this process.
+func (c *Consumer) Pause() { c.shards.Pause() }
+
+// Resume ends a pause.
+func (c *Consumer) Resume() { c.shards.Resume() }

@@ -1,0 +1,32 @@
+package nats
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// OpenPublisher returns a publisher for the manifest's topic. It checks once that the stream exists, and returns a
+// *redeliver.BindError if not. The context bounds opening only.
+//
+// A message's ID is its deduplication id. Within the stream's duplicate window, a second message with that ID is
+// confirmed and not stored. RoutingKey is the subject; it may be empty if the topic has one subject without wildcards.
+// Delay, OrderingKey and Exchange are refused.
+//
+// It does not use cfg.Handler or cfg.Consumer. The user needs the permissions of the role publisher.
+func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error) {
+	to, err := cfg.connection(topology.AccessPublisher)
+	if err != nil {
+		return nil, fmt.Errorf("opening a publisher: %w", err)
+	}
+	sender, err := transport.OpenSender(ctx, to)
+	if err != nil {
+		return nil, fmt.Errorf("opening a publisher: %w", err)
+	}
+	return publisher.New(to.Manifest, cfg.Publisher, sender, time.Now), nil
+}
