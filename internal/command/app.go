@@ -16,6 +16,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -47,7 +48,10 @@ type app struct {
 	coloured bool
 	conn     connection
 	scope    scope
-	brokers  *brokers.Brokers // nil until the command line is understood
+	// flag returns the value of a flag. It and the brokers are nil until the command line is understood.
+	flag     func(name string) string
+	brokers  brokers.Brokers
+	rabbitMQ *rabbitmq.Broker
 }
 
 func newApp(version string, std Streams) *app {
@@ -77,12 +81,6 @@ func (n *noting) Write(p []byte) (int, error) {
 	return written, err
 }
 
-func (a *app) close() {
-	if a.brokers != nil {
-		a.brokers.Close()
-	}
-}
-
 func isTerminal(f *os.File) bool { return f != nil && term.IsTerminal(int(f.Fd())) }
 
 func (a *app) json() bool { return a.output == outputJSON }
@@ -93,17 +91,11 @@ func (a *app) printf(format string, args ...any) { fmt.Fprintf(a.out, format, ar
 // say tells people something that is no result.
 func (a *app) say(format string, args ...any) { fmt.Fprintf(a.err, format+"\n", args...) }
 
-// printJSON escapes the control characters that package json leaves in strings: a terminal may act on them.
 func (a *app) printJSON(value any) error {
-	var text strings.Builder
-	enc := json.NewEncoder(&text)
+	enc := json.NewEncoder(terminalJSON{a.out})
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
-	if err := enc.Encode(value); err != nil {
-		return err
-	}
-	_, err := io.WriteString(a.out, controls.ReplaceAllStringFunc(text.String(), func(c string) string { return fmt.Sprintf(`\u%04x`, []rune(c)[0]) }))
-	return err
+	return enc.Encode(value)
 }
 
 // controls are DEL, the C1 controls, and the characters that reorder text.

@@ -15,9 +15,9 @@ import (
 )
 
 type auditFlags struct {
-	vhost, file, prefix string
-	allVHosts, sqs      bool
-	ignore              []string
+	vhost, file string
+	allVHosts   bool
+	ignore      []string
 }
 
 func (a *app) auditCommand() *cobra.Command {
@@ -27,16 +27,17 @@ func (a *app) auditCommand() *cobra.Command {
 		rules = append(rules, string(rule))
 	}
 	cmd := &cobra.Command{
-		Use:   "audit {--vhost VHOST | --all-vhosts | --definitions FILE | --sqs}",
+		Use:   "audit {--vhost VHOST | --all-vhosts | --definitions FILE | " + strings.Join(selectorFlags(), " | ") + "}",
 		Short: "Find where a broker can lose messages or leave them stuck",
-		Long: `Audit checks a RabbitMQ broker, a definitions file or an Amazon SQS region for topology that loses
+		Long: `Audit checks a RabbitMQ broker, a definitions file or another broker for topology that loses
 messages or leaves them stuck. It needs no Terraform and no manifest, and changes nothing.
 
 Each finding has a severity, an id, a consequence and a fix. The id is RULE:OBJECT@SCOPE, and the
-scope is the vhost or the region. --ignore takes a whole id, RULE:OBJECT or a RULE.
+scope is the vhost or the region, if any. --ignore takes a whole id, RULE:OBJECT or a RULE.
 
 On RabbitMQ, audit needs the user tag "management" and any permission in the vhost.
 On Amazon SQS, it needs sqs:ListQueues and sqs:GetQueueAttributes.
+On NATS, it needs to publish to $JS.API.STREAM.LIST and $JS.API.CONSUMER.LIST.*.
 
 The exit code is 0 without findings, 1 with findings, and 2 if a vhost or queue cannot be read.`,
 		Example: `  redeliver audit --definitions definitions.json
@@ -68,25 +69,23 @@ The exit code is 0 without findings, 1 with findings, and 2 if a vhost or queue 
 	flags.StringVar(&f.vhost, "vhost", "", "the RabbitMQ vhost to audit")
 	flags.BoolVar(&f.allVHosts, "all-vhosts", false, "audit every vhost that the user can see")
 	flags.StringVar(&f.file, "definitions", "", "audit a RabbitMQ definitions `FILE`; - is stdin")
-	flags.BoolVar(&f.sqs, "sqs", false, "audit the queues of an Amazon SQS region")
-	flags.StringVar(&f.prefix, "name-prefix", "", "with --sqs, audit only queues with this name prefix")
+	a.addSelectors(cmd, "audit")
 	flags.StringSliceVar(&f.ignore, "ignore", nil, "ignore findings by `ID` or rule; repeatable")
 	_ = cmd.RegisterFlagCompletionFunc("ignore", cobra.FixedCompletions(rules, cobra.ShellCompDirectiveNoFileComp))
 	a.connects(cmd)
-	flags.Lookup("region").Usage = "the Amazon SQS region (default: from the AWS configuration)"
 	return cmd
 }
 
 func (a *app) audit(ctx context.Context, f auditFlags) (ops.Audit, error) {
-	switch onRabbitMQ := f.vhost != "" || f.allVHosts || f.file != ""; {
-	case onRabbitMQ == f.sqs || f.vhost != "" && f.allVHosts:
-		return ops.Audit{}, usagef("choose one source: --vhost VHOST, --all-vhosts, --definitions FILE or --sqs")
-	case f.sqs:
-		return a.brokers.SQS.Audit(ctx, f.prefix)
-	case f.prefix != "":
-		return ops.Audit{}, usagef("--name-prefix works only with --sqs")
+	switch onRabbitMQ, kinds := f.vhost != "" || f.allVHosts || f.file != "", a.selectedKinds(); {
+	case onRabbitMQ == (len(kinds) > 0) || len(kinds) > 1 || f.vhost != "" && f.allVHosts:
+		return ops.Audit{}, usagef("choose one source: %s", selectors("--vhost VHOST", "--all-vhosts", "--definitions FILE"))
+	case !onRabbitMQ:
+		return a.brokers.Audit(ctx, ops.Place{Broker: kinds[0].Name})
+	case a.scope.prefix != "":
+		return ops.Audit{}, errPrefixAlone()
 	case f.file == "":
-		return a.brokers.RabbitMQ.Audit(ctx, f.vhost)
+		return a.rabbitMQ.Audit(ctx, f.vhost)
 	}
 	vhosts, err := a.readDefinitions(ctx, f.file, f.vhost)
 	if err != nil {

@@ -2,21 +2,63 @@ package command
 
 import (
 	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
-// reachable are the brokers as flags and the environment say how to reach them. What belongs to one that no manifest names is
-// not looked at.
-func (a *app) reachable() *brokers.Brokers {
-	return &brokers.Brokers{
-		RabbitMQ: rabbitmq.New(func(ctx context.Context) (rabbitmq.Access, error) {
-			cfg, amqpURL, err := a.config(ctx)
-			return rabbitmq.Access{Config: cfg, AMQP: func(vhost string) (*amqp.Broker, error) { return amqpBroker(cfg, amqpURL, vhost) }}, err
-		}),
-		SQS: sqs.New(sqs.Access{Region: a.conn.region, Profile: a.conn.profile, Endpoint: a.conn.endpoint, Prefix: a.scope.prefix, Version: a.version}),
+// useBrokers prepares the brokers from a command's flags. None reads its settings or connects before it is used.
+func (a *app) useBrokers(cmd *cobra.Command) {
+	a.flag = func(name string) string {
+		if f := cmd.Flags().Lookup(name); f != nil {
+			return f.Value.String()
+		}
+		return ""
+	}
+	a.rabbitMQ = rabbitmq.New(func(ctx context.Context) (rabbitmq.Access, error) {
+		cfg, amqpURL, err := a.config(ctx)
+		return rabbitmq.Access{Config: cfg, AMQP: func(vhost string) (*amqp.Broker, error) { return amqpBroker(cfg, amqpURL, vhost) }}, err
+	})
+	a.brokers = brokers.Brokers{rmqtopology.Name: a.rabbitMQ}
+	for _, k := range brokers.Kinds {
+		a.brokers[k.Name] = k.New(brokers.Settings{Flag: a.flag, Prefix: a.scope.prefix, Version: a.version})
 	}
 }
+
+// addSelectors adds the flag that selects each broker, and --name-prefix. verb starts their help.
+func (a *app) addSelectors(cmd *cobra.Command, verb string) {
+	for _, k := range brokers.Kinds {
+		cmd.Flags().Bool(k.Name, false, verb+" the queues of "+k.Place)
+	}
+	cmd.Flags().StringVar(&a.scope.prefix, "name-prefix", "", "with "+selectors()+", "+verb+" only queues with this name prefix, and their DLQs")
+}
+
+// selectedKinds returns the brokers whose selecting flags are set.
+func (a *app) selectedKinds() (kinds []brokers.Kind) {
+	for _, k := range brokers.Kinds {
+		if a.flag(k.Name) == "true" {
+			kinds = append(kinds, k)
+		}
+	}
+	return kinds
+}
+
+func selectorFlags() (flags []string) {
+	for _, k := range brokers.Kinds {
+		flags = append(flags, "--"+k.Name)
+	}
+	return flags
+}
+
+// selectors lists other flags and the selecting flags as alternatives, such as "--vhost, --sqs or --nats".
+func selectors(others ...string) string {
+	flags := append(others, selectorFlags()...)
+	return strings.Join(flags[:len(flags)-1], ", ") + " or " + flags[len(flags)-1]
+}
+
+func errPrefixAlone() error { return usagef("--name-prefix works only with %s", selectors()) }

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
@@ -33,14 +34,16 @@ type connection struct {
 	caCert, clientCert, key string
 	insecure                bool
 
-	region, endpoint, profile string // of Amazon SQS
-
 	typed *string // the password, where it was asked for
 }
 
 // connects adds the flags of a command that talks to a manifest's broker.
 func (a *app) connects(cmd *cobra.Command) *cobra.Command {
-	a.reachesSQS(cmd)
+	for _, k := range brokers.Kinds {
+		for _, f := range k.Flags {
+			cmd.Flags().String(f.Name, "", f.Usage)
+		}
+	}
 	return a.connectsRabbitMQ(cmd)
 }
 
@@ -60,14 +63,6 @@ func (a *app) connectsRabbitMQ(cmd *cobra.Command) *cobra.Command {
 	f.StringVar(&c.key, "client-key", "", env("client private key file (PEM)", "client_key"))
 	f.BoolVar(&c.insecure, "insecure", false, env("skip TLS certificate verification", "insecure"))
 	return cmd
-}
-
-// reachesSQS adds the flags of Amazon SQS. Credentials come from where the AWS SDK looks for them.
-func (a *app) reachesSQS(cmd *cobra.Command) {
-	c, f := &a.conn, cmd.Flags()
-	f.StringVar(&c.region, "region", "", "AWS region (default: from the manifest); the AWS SDK finds the credentials")
-	f.StringVar(&c.profile, "profile", "", "AWS profile (or AWS_PROFILE)")
-	f.StringVar(&c.endpoint, "endpoint", "", "Amazon SQS endpoint URL, for an emulator or a VPC endpoint (or AWS_ENDPOINT_URL_SQS)")
 }
 
 // checkAddresses refuses addresses of a flag that have credentials in them, or another scheme than these.

@@ -16,18 +16,18 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	contract "github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
-const namesHelp = `NAME is a queue or a topic, and its topology is discovered from the broker. It is looked up in the
-RabbitMQ vhost that --vhost names, or with --sqs in an Amazon SQS region. The URL or ARN of an SQS
-queue needs no flag. If a file of that name exists, it is read as a manifest instead.`
+var namesHelp = `NAME is a queue or a topic, and its topology is discovered from the broker. It is looked up in the
+RabbitMQ vhost that --vhost names, or on the broker that ` + selectors() + ` selects.
+The URL or ARN of an SQS queue needs no flag. If a file of that name exists, it is read as a
+manifest instead.`
 
 // scope says where names are looked up, and holds what was discovered there.
 type scope struct {
 	vhost, prefix string
-	sqs           bool
 
 	// places caches discovery for the names of one command line.
 	places map[ops.Place]ops.Discovered
@@ -39,27 +39,37 @@ type scope struct {
 // discovers adds the flags of a command that discovers topics. They include the connection flags.
 func (a *app) discovers(cmd *cobra.Command) *cobra.Command {
 	f := cmd.Flags()
-	if f.Lookup("region") == nil {
+	if f.Lookup("management-url") == nil {
 		a.connects(cmd)
 	}
 	if f.Lookup("vhost") == nil {
 		f.StringVar(&a.scope.vhost, "vhost", "", "the RabbitMQ vhost to discover (default: the vhost of "+envAMQPURL+", or /)")
-		f.BoolVar(&a.scope.sqs, "sqs", false, "discover the queues of an Amazon SQS region; --region implies it")
-		f.StringVar(&a.scope.prefix, "name-prefix", "", "with --sqs, discover only queues with this name prefix, and their DLQs")
-		f.Lookup("region").Usage = "AWS region (default: from the manifest, the queue's URL or ARN, or the AWS configuration)"
+		a.addSelectors(cmd, "discover")
+		for _, k := range brokers.Kinds {
+			f.Lookup(k.Name).Usage += "; --" + k.Flags[0].Name + " implies it"
+		}
 	}
 	return cmd
 }
 
-// place is the vhost or region that the flags select.
+// namesPlace reports whether a flag says explicitly where names are looked up.
+func (a *app) namesPlace() bool { return a.scope.vhost != "" || len(a.selectedKinds()) > 0 }
+
+// place is the vhost, region or account that the flags select.
 func (a *app) place() (ops.Place, error) {
-	switch s := a.scope; {
-	case s.sqs && s.vhost != "":
-		return ops.Place{}, usagef("--vhost and --sqs cannot be combined: pass only one")
-	case s.sqs || s.vhost == "" && a.conn.region != "":
-		return ops.Place{Broker: sqstopology.Name, Scope: a.conn.region}, nil
-	case s.prefix != "":
-		return ops.Place{}, usagef("--name-prefix works only with --sqs")
+	kinds := a.selectedKinds()
+	if !a.namesPlace() {
+		kinds = slices.DeleteFunc(slices.Clone(brokers.Kinds), func(k brokers.Kind) bool { return a.flag(k.Flags[0].Name) == "" })
+	}
+	switch {
+	case len(kinds) > 0 && a.scope.vhost != "":
+		return ops.Place{}, usagef("--vhost and --%s cannot be combined: pass only one", kinds[0].Name)
+	case len(kinds) > 1:
+		return ops.Place{}, usagef("the flags select two brokers, which cannot be combined: pass either --%s or --%s", kinds[0].Name, kinds[1].Name)
+	case len(kinds) == 1:
+		return ops.Place{Broker: kinds[0].Name, Scope: a.flag(kinds[0].ScopeFlag)}, nil
+	case a.scope.prefix != "":
+		return ops.Place{}, errPrefixAlone()
 	}
 	application, _ := amqp091.ParseURI(os.Getenv(envAMQPURL)) // connecting reports an invalid URL
 	return ops.Place{Broker: rmqtopology.Name, Scope: cmp.Or(a.scope.vhost, application.Vhost, rmqtopology.DefaultVHost)}, nil
@@ -71,7 +81,27 @@ func (a *app) isFile(arg string) bool {
 	if err == nil && !info.IsDir() || arg == "-" || errors.Is(err, fs.ErrPermission) {
 		return true
 	}
-	return strings.HasSuffix(arg, ".json") && a.scope.vhost == "" && !a.scope.sqs
+	return strings.HasSuffix(arg, ".json") && !a.namesPlace()
+}
+
+// confirmName keeps a script whose manifest file is missing from changing the messages of a topic with the file's name.
+// The argument counts as a name only if a flag, its own form or the user says so.
+func (a *app) confirmName(ctx context.Context, arg string) error {
+	if _, located := brokers.Locate(arg); located || a.namesPlace() || a.isFile(arg) {
+		return nil
+	}
+	if isTerminal(a.std.In) {
+		name, _, err := a.lookup(ctx, arg)
+		if err != nil {
+			return err
+		}
+		question := fmt.Sprintf("%q is not a file. Use the queue or topic of that name in %s?", arg, shown(a.scope.places[name.Place].Where))
+		if ok, err := a.confirm(ctx, question, ""); ok || err != nil {
+			return err
+		}
+	}
+	_, err := a.readFile(ctx, arg)
+	return fmt.Errorf("%w; to change the messages of a queue or topic by its name, pass %s", cmp.Or(err, fs.ErrNotExist), selectors("--vhost"))
 }
 
 // lookup finds the topics that a name belongs to, and all others of their place.
@@ -139,11 +169,12 @@ func (a *app) topics(ctx context.Context, args []string) (out []topology.Manifes
 	return out, nil
 }
 
-// checkPlace refuses a manifest that contradicts --vhost or --sqs.
+// checkPlace refuses a manifest that contradicts --vhost or a flag that selects a broker.
 func (a *app) checkPlace(manifests ...topology.Manifest) error {
 	for _, m := range manifests {
-		if a.scope.vhost != "" && m.VHost != a.scope.vhost || a.scope.sqs && m.VHost != "" {
-			return usagef("the manifest of topic %q is not for the place that --vhost or --sqs selects: remove the flag, or pass a name that is not a file", m.Topic)
+		other := func(k brokers.Kind) bool { return contract.All.Require(m, k.Name) != nil }
+		if a.scope.vhost != "" && m.VHost != a.scope.vhost || slices.ContainsFunc(a.selectedKinds(), other) {
+			return usagef("the manifest of topic %q is not for the place that %s selects: remove the flag, or pass a name that is not a file", m.Topic, selectors("--vhost"))
 		}
 	}
 	return nil

@@ -28,6 +28,12 @@ func byName(t *testing.T, queues map[string]amqp091.Table) *bundle {
 	return b
 }
 
+// change runs a dlq command that changes messages, which takes a name only with --vhost.
+func (b *bundle) change(args ...string) result {
+	b.t.Helper()
+	return b.run(slices.Concat([]string{"dlq"}, args, []string{"--vhost", b.vhost})...)
+}
+
 func deadLettersTo(queue string) amqp091.Table {
 	return amqp091.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": queue}
 }
@@ -61,7 +67,7 @@ func TestDiscoverNames(t *testing.T) {
 	b.write("aaa", m.Encode())
 	b.run("graph", "aaa").exits(0).says("orders-dlq", "at most 5 retries")
 	b.run("dlq", "purge", "aaa", "--vhost", "staging", "--yes").exits(2).says("--vhost")
-	b.run("dlq", "replay", "orders-dlq").exits(0).says("2 replayed")
+	b.change("replay", "orders-dlq").exits(0).says("2 replayed")
 	sameIDs(t, "orders", b.drained("orders"), "a", "b")
 	b.waitDepth("orders-dlq", 0)
 }
@@ -85,20 +91,20 @@ func TestDiscoverSharedQueue(t *testing.T) {
 	b.run("dlq", "inspect", "dead").exits(0).says("mail1", "sms2", "old1", "stray")
 	b.run("dlq", "inspect", "mail").exits(0).says("mail1").lacks("sms1", "stray")
 	b.run("dlq", "inspect", "dead", "--topic", "sms").exits(0).says("sms1").lacks("mail1")
-	b.run("dlq", "replay", "dead", "--dry-run").exits(1).says("7 found, 4 would be replayed, 3 failed")
-	b.run("dlq", "replay", "dead", "--accept-loss").exits(2).says("one topic at a time")
-	b.run("dlq", "replay", "dead", "--accept-loss", "--dry-run", "--where", `queue == "sms"`).exits(0).says("2 would be replayed")
-	b.run("dlq", "replay", "dead", "--limit", "3").exits(1).says("3 replayed")
-	b.run("dlq", "replay", "dead").exits(1).says("4 found, 1 replayed, 3 failed", `queue "old"`, "does not record")
+	b.change("replay", "dead", "--dry-run").exits(1).says("7 found, 4 would be replayed, 3 failed")
+	b.change("replay", "dead", "--accept-loss").exits(2).says("one topic at a time")
+	b.change("replay", "dead", "--accept-loss", "--dry-run", "--where", `queue == "sms"`).exits(0).says("2 would be replayed")
+	b.change("replay", "dead", "--limit", "3").exits(1).says("3 replayed")
+	b.change("replay", "dead").exits(1).says("4 found, 1 replayed, 3 failed", `queue "old"`, "does not record")
 	sameIDs(t, "mail", b.drained("mail"), "mail1", "mail2")
 	sameIDs(t, "sms", b.drained("sms"), "sms1", "sms2")
 	b.waitDepth("dead", 3)
 	b.run("dlq", "export", "dead", "backup.jsonl").exits(0)
-	b.run("dlq", "purge", "dead", "--yes").exits(0).says("3 messages deleted")
+	b.change("purge", "dead", "--yes").exits(0).says("3 messages deleted")
 	b.waitDepth("dead", 0)
-	b.run("dlq", "import", "dead", "backup.jsonl", "--replay").exits(2).says("name the topic")
-	b.run("dlq", "import", "mail", "backup.jsonl", "--replay").exits(2).says(`queue "old"`, "nothing was published")
-	b.run("dlq", "import", "dead", "backup.jsonl").exits(0)
+	b.change("import", "dead", "backup.jsonl", "--replay").exits(2).says("name the topic")
+	b.change("import", "mail", "backup.jsonl", "--replay").exits(2).says(`queue "old"`, "nothing was published")
+	b.change("import", "dead", "backup.jsonl").exits(0)
 	b.run("dlq", "summary", "dead").exits(0).says("old")
 	sameIDs(t, "dead", b.drained("dead"), "old1", "old2", "stray")
 }
@@ -113,9 +119,9 @@ func TestDiscoverKeepsGuards(t *testing.T) {
 	b.reject("mail", "dead", 1)
 	b.publish("mail", "live")
 	b.publish("fragile-dlq", "a")
-	b.run("dlq", "replay", "dead").exits(2).says("may lose messages")
+	b.change("replay", "dead").exits(2).says("may lose messages")
 	b.run("dlq", "inspect", "fragile-dlq").exits(2).says("may lose messages")
-	b.run("dlq", "replay", "fragile-dlq").exits(2).says("may lose messages")
+	b.change("replay", "fragile-dlq").exits(2).says("may lose messages")
 	sameIDs(t, "mail", b.drained("mail"), "live")
 	sameIDs(t, "dead", b.drained("dead"), "first")
 	sameIDs(t, "fragile-dlq", b.drained("fragile-dlq"), "a")
@@ -130,17 +136,17 @@ func TestDiscoverGuessesChangeNothing(t *testing.T) {
 		b.publish(queue, "in-"+queue)
 	}
 	for name, why := range map[string]string{"jobs": "may be a work queue", "mail": "pass its own name", "first": "none was found"} {
-		b.run("dlq", "purge", name, "--yes").exits(2).says(why)
-		b.run("dlq", "move", name, "--to", "target").exits(2).says(why)
+		b.change("purge", name, "--yes").exits(2).says(why)
+		b.change("move", name, "--to", "target").exits(2).says(why)
 	}
-	b.run("dlq", "purge", "second", "--yes").exits(0).says("queue dead:")
+	b.change("purge", "second", "--yes").exits(0).says("queue dead:")
 	b.run("dlq", "inspect", "jobs").exits(0).says("in-jobs")
-	b.run("dlq", "replay", "jobs").exits(1).says("does not record")
+	b.change("replay", "jobs").exits(1).says("does not record")
 	b.run("dlq", "inspect", "mail").exits(0).says("in-mail_error")
 	for _, queue := range queues {
 		b.waitDepth(queue, 1)
 	}
-	b.run("dlq", "move", "mail_error", "--to", "target").exits(0)
+	b.change("move", "mail_error", "--to", "target").exits(0)
 	sameIDs(t, "target", b.drained("target"), "in-mail_error")
 	b.waitDepth("mail_error", 0)
 }
@@ -190,11 +196,34 @@ func TestDiscoverAmbiguousRoutes(t *testing.T) {
 	}
 	b.publish("jobs-audit", "a")
 	b.publish("mail-dlq", "b")
-	b.run("dlq", "purge", "jobs", "--yes").exits(2).says("pass its own name")
-	b.run("dlq", "replay", "mail-dlq", "--to", "mail").exits(2).says("would be dropped")
+	b.change("purge", "jobs", "--yes").exits(2).says("pass its own name")
+	b.change("replay", "mail-dlq", "--to", "mail").exits(2).says("would be dropped")
 	b.waitDepth("jobs-audit", 1)
 	b.waitDepth("mail-dlq", 1)
 
 	<-must(ch.Consume("mail-dlq", "", false, false, false, false, nil))(t)
 	b.run("dlq", "export", "mail-dlq", "backup.jsonl").exits(1).says("incomplete")
+}
+
+// TestMissingManifestChangesNothing: a script whose manifest file is missing must not act on the topic of that name.
+func TestMissingManifestChangesNothing(t *testing.T) {
+	b := byName(t, nil)
+	b.provision(b.spec())
+	b.publish("orders-dlq", "a")
+	b.run("dlq", "export", "orders", "backup.jsonl").exits(0)
+	b.run("dlq", "replay", "orders", "--dry-run").exits(0).says("1 would be replayed")
+	for _, args := range [][]string{{"purge", "--yes"}, {"replay"}, {"move", "--to", "orders-parked"}, {"import", "backup.jsonl"}} {
+		b.run(append([]string{"dlq", args[0], "orders"}, args[1:]...)...).exits(2).says("reading orders", "no such file", "--vhost")
+	}
+	for _, answer := range []struct {
+		text       string
+		code, left int
+	}{{"n\n", 2, 1}, {"y\n", 0, 0}} {
+		term := b.terminal("dlq", "replay", "orders")
+		term.waitFor("[y/N]", 1)
+		term.types(answer.text)
+		term.exits(answer.code)
+		b.waitDepth("orders-dlq", answer.left)
+	}
+	sameIDs(t, "orders", b.drained("orders"), "a")
 }

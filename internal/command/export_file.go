@@ -53,7 +53,8 @@ func (a *app) takeStdout() io.Writer {
 	return out
 }
 
-// terminalJSON escapes the control characters that package json leaves in strings. Each write must have whole characters.
+// terminalJSON escapes the control characters that package json leaves in strings: a terminal may act on them. Each
+// write must have whole characters.
 type terminalJSON struct{ to io.Writer }
 
 func (t terminalJSON) Write(text []byte) (int, error) {

@@ -25,7 +25,10 @@ var (
 const failedQueueHelp = `The name of a dead-letter or parked queue selects all of its messages, even if topics share it, and
 replay returns each message to the queue that it failed in. The name of a topic, a work queue or a
 hold queue selects that topic's messages. If only its name links a queue to a topic, you must name
-the queue itself to change it.`
+the queue itself to change it.
+
+Replay, move, purge and import take a name only with a flag that selects its broker or vhost, as a
+URL or ARN, or after you confirm it on a terminal. Otherwise the argument is a manifest file.`
 
 func (a *app) failedQueueCommand(s failedQueue) *cobra.Command {
 	cmd := &cobra.Command{
@@ -61,6 +64,16 @@ func (a *app) open(ctx context.Context, s failedQueue, name string) (topology.Ma
 	}
 	topic, err := a.brokers.Open(ctx, m)
 	return m, q, topic, err
+}
+
+// openToChange is [app.open] for a command that changes messages, unless dryRun is set.
+func (a *app) openToChange(ctx context.Context, s failedQueue, name string, dryRun bool) (topology.Manifest, topology.ManifestQueue, ops.Topic, error) {
+	if !dryRun {
+		if err := a.confirmName(ctx, name); err != nil {
+			return topology.Manifest{}, topology.ManifestQueue{}, nil, err
+		}
+	}
+	return a.open(ctx, s, name)
 }
 
 // queueTitle names a queue with its place, and with its topic if it has exactly one.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -18,7 +17,6 @@ import (
 type importFlags struct {
 	importconfig.Options
 	vhost, file string
-	sqs         bool
 }
 
 func (a *app) importCommand() *cobra.Command {
@@ -28,10 +26,10 @@ func (a *app) importCommand() *cobra.Command {
 		known = append(known, string(c))
 	}
 	cmd := &cobra.Command{
-		Use:   "import-config {--vhost VHOST | --definitions FILE | --sqs}",
+		Use:   "import-config {--vhost VHOST | --definitions FILE | " + strings.Join(selectorFlags(), " | ") + "}",
 		Short: "Write Terraform configuration for existing queues",
 		Long: `Import-config writes Terraform configuration with import blocks for existing queues. It reads a
-RabbitMQ vhost, a definitions file or an Amazon SQS region, and changes nothing. The plan of that
+RabbitMQ vhost, a definitions file or another broker, and changes nothing. The plan of that
 configuration imports everything and changes nothing either.
 
 Queues that match a convention exactly keep it. All others get convention = "custom", and their
@@ -41,6 +39,9 @@ or listed with the reason, in a comment at the end and on stderr.
 Review the retry policies: a broker does not know how often consumers retry. On Amazon SQS, remove
 the tags that the provider's default_tags set.
 
+On NATS, each durable consumer becomes a topic, and names link it to its dead-letter and parked
+queues. The convention is redeliver, unless you pass --convention shove.
+
 The exit code is 1 if no queue can be imported.`,
 		Example: `  redeliver import-config --vhost / >imported.tf
   redeliver import-config --definitions definitions.json >imported.tf
@@ -48,15 +49,16 @@ The exit code is 1 if no queue can be imported.`,
   redeliver import-config --sqs --region eu-west-1 --name-prefix shop- >imported.tf`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			switch onRabbitMQ := cmd.Flags().Changed("vhost") || f.file != ""; {
-			case onRabbitMQ == f.sqs:
-				return usagef("choose one source: --vhost VHOST, --definitions FILE or --sqs")
-			case f.sqs:
-				return a.printConfig(sqs.Write(cmd.Context(), a.brokers.SQS, f.Options))
+			f.Prefix = a.scope.prefix
+			switch onRabbitMQ, kinds := cmd.Flags().Changed("vhost") || f.file != "", a.selectedKinds(); {
+			case onRabbitMQ == (len(kinds) > 0) || len(kinds) > 1:
+				return usagef("choose one source: %s", selectors("--vhost VHOST", "--definitions FILE"))
+			case !onRabbitMQ:
+				return a.printConfig(kinds[0].ImportConfig(cmd.Context(), a.brokers[kinds[0].Name], f.Options))
 			case f.Prefix != "":
-				return usagef("--name-prefix works only with --sqs")
+				return errPrefixAlone()
 			case f.file == "":
-				return a.printConfig(rabbitmq.Write(cmd.Context(), a.brokers.RabbitMQ, f.vhost, f.Options))
+				return a.printConfig(rabbitmq.Write(cmd.Context(), a.rabbitMQ, f.vhost, f.Options))
 			}
 			vhosts, err := a.readDefinitions(cmd.Context(), f.file, f.vhost)
 			if err != nil {
@@ -67,13 +69,11 @@ The exit code is 1 if no queue can be imported.`,
 	}
 	cmd.Flags().StringVar(&f.vhost, "vhost", "", "the RabbitMQ vhost (default with --definitions: all)")
 	cmd.Flags().StringVar(&f.file, "definitions", "", "read a RabbitMQ definitions `FILE`; - is stdin")
-	cmd.Flags().BoolVar(&f.sqs, "sqs", false, "read the queues of Amazon SQS")
-	cmd.Flags().StringVar(&f.Prefix, "name-prefix", "", "with --sqs, only queues with this name prefix, and their DLQs")
+	a.addSelectors(cmd, "read")
 	cmd.Flags().StringSliceVar(&f.Conventions, "convention", nil, "only these conventions (default all):\n"+strings.Join(known, ", "))
 	cmd.Flags().StringVar(&f.Group, "consumer-group", "", "the consumer group, under a convention that has groups")
 	_ = cmd.RegisterFlagCompletionFunc("convention", cobra.FixedCompletions(known, cobra.ShellCompDirectiveNoFileComp))
 	a.connects(cmd)
-	cmd.Flags().Lookup("region").Usage = "the Amazon SQS region (default: from the AWS configuration)"
 	return cmd
 }
 

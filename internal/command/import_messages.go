@@ -38,14 +38,14 @@ Every message is confirmed. After a failure or Ctrl-C, the error gives the --fro
 the import. After kill -9 there is no report, and a new import duplicates what was published.
 
 On RabbitMQ, import refuses to run if the target's length limit would drop messages, unless you pass
---accept-loss. That check needs the management API.
+--accept-loss. That check needs the management API. On NATS, the checks are those of replay.
 
 Exit codes:
 
     0  All messages were published.
     2  The file is not valid, or the command failed or was interrupted.`, s.noun),
-		Example: fmt.Sprintf("  redeliver %[1]s import orders backup.jsonl\n"+
-			"  jq -c '.body |= sub(\"EURO\"; \"EUR\")' bad.jsonl | redeliver %[1]s import orders - --replay", s.use),
+		Example: fmt.Sprintf("  redeliver %[1]s import orders.json backup.jsonl\n"+
+			"  jq -c '.body |= sub(\"EURO\"; \"EUR\")' bad.jsonl | redeliver %[1]s import orders.json - --replay", s.use),
 		Args: topicAndFile("input"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
@@ -55,7 +55,7 @@ Exit codes:
 				return usagef("standard input (-) is given twice, but can be read only once: use a file for the manifest or the messages")
 			}
 			ctx := cmd.Context()
-			m, _, topic, err := a.open(ctx, s, args[0])
+			m, _, topic, err := a.openToChange(ctx, s, args[0], o.DryRun)
 			if err != nil {
 				return err
 			}

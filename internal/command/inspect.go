@@ -16,6 +16,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -31,10 +32,10 @@ func (a *app) inspectCommand(s failedQueue) *cobra.Command {
 it failed, the number of attempts, the headers and the body. A gzip body is shown decoded, up to
 1 MiB.
 
-Neither broker has a peek operation, so inspect receives the messages and then requeues them. Other
-consumers cannot receive them in the meantime. On Amazon SQS, they stay invisible for up to five
-minutes if the command is killed. Notes below the result report side effects, such as a higher
-delivery count or a changed order.
+RabbitMQ and Amazon SQS have no peek operation, so inspect receives the messages and then requeues
+them. Other consumers cannot receive them in the meantime. On Amazon SQS, they stay invisible for up
+to five minutes if the command is killed. Notes below the result report side effects, such as a
+higher delivery count or a changed order. On NATS, inspect has no side effects.
 
 Inspect refuses to run if requeueing could lose a message, unless you pass --accept-loss. On
 RabbitMQ, it needs the management API to check the delivery limit.
@@ -95,7 +96,7 @@ func (a *app) printMessages(m topology.Manifest, v ops.PeekView, got ops.Peeked,
 	}
 	a.printf("%s: %s, %d scanned, %d shown\n", a.queueTitle(m, v.Queue), ops.MessageCount(v.Found), v.Scanned, len(v.Messages))
 	for i := range v.Messages {
-		a.printMessage(i+1, &v.Messages[i], got.Messages[i].Body, full)
+		a.printMessage(i+1, &v.Messages[i], got.Messages[i].Body, full, brokers.KindOf(m.Broker).RoutesByKey)
 	}
 	for _, note := range v.Notes {
 		a.printf("\n%s %s\n", a.styled(warned, "note:"), note)
@@ -109,7 +110,7 @@ func ownHeader(name string) bool {
 		name == consumer.HeaderDeadLetterSource || name == topology.HeaderDeath || name == topology.HeaderMovedDeath || name == topology.HeaderDeliveryCount || name == topology.HeaderAcquiredCount || strings.HasPrefix(name, topology.PrefixFirstDeath) || strings.HasPrefix(name, topology.PrefixLastDeath)
 }
 
-func (a *app) printMessage(n int, v *ops.MessageView, body []byte, full bool) {
+func (a *app) printMessage(n int, v *ops.MessageView, body []byte, full, byKey bool) {
 	id := v.ID
 	if id == "" {
 		id = "(no id)"
@@ -127,7 +128,9 @@ func (a *app) printMessage(n int, v *ops.MessageView, body []byte, full bool) {
 		line("attempts", ops.Count(v.Attempts))
 	}
 	line("failed in", v.OriginalQueue)
-	if v.OriginalExchange != "" || v.OriginalRoutingKey != "" {
+	if byKey && v.OriginalExchange == "" {
+		line("published to", v.OriginalRoutingKey)
+	} else if v.OriginalExchange != "" || v.OriginalRoutingKey != "" {
 		line("published to", fmt.Sprintf("exchange %q, routing key %q", v.OriginalExchange, v.OriginalRoutingKey))
 	}
 	line("group", v.Group)

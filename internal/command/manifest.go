@@ -106,8 +106,11 @@ func (a *app) printManifest(m topology.Manifest) {
 	a.printf("%s", t.render(a))
 }
 
-// attributesText is a queue of SQS on one line.
+// attributesText is a queue that has no arguments, on one line.
 func attributesText(q topology.ManifestQueue) string {
+	if q.JetStream != nil {
+		return q.JetStream.String()
+	}
 	out := []string{string(q.Type), q.ARN}
 	for _, name := range slices.Sorted(maps.Keys(q.Attributes)) {
 		out = append(out, name+"="+q.Attributes[name])

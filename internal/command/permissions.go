@@ -24,7 +24,8 @@ func (a *app) permissionsCommand() *cobra.Command {
 It does not connect to a broker.
 
 For RabbitMQ, it prints the configure, write and read patterns, anchored and escaped, and the
-command that grants them. For Amazon SQS, it prints an IAM policy.`,
+command that grants them. For Amazon SQS, it prints an IAM policy. For NATS, it prints a user's
+permissions for the server's configuration.`,
 		Example: `  redeliver permissions --role consumer orders.json
   redeliver permissions --role operator --user oncall orders.json`,
 		Args: manifestArgs(1, 0),
@@ -61,7 +62,7 @@ command that grants them. For Amazon SQS, it prints an IAM policy.`,
 	return cmd
 }
 
-// permissionView has the patterns of RabbitMQ, or the IAM policy of Amazon SQS.
+// permissionView has the patterns of RabbitMQ, or the policy of another broker.
 type permissionView struct {
 	VHost     string          `json:"vhost,omitempty"`
 	Topic     string          `json:"topic"`

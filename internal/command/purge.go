@@ -44,14 +44,16 @@ then deletes only those. The exit code is 1 if the broker did not deliver some m
 With --other-topics and no filter, it purges the whole queue in one operation. On Amazon SQS, that
 also deletes in-flight messages, and is allowed once every 60 seconds.
 
+On NATS, purge also deletes unacked messages.
+
 ` + filterHelp,
-		Example: fmt.Sprintf("  redeliver %[1]s purge orders.json\n  redeliver %[1]s purge orders --group 3f9a1c07be52", s.use),
+		Example: fmt.Sprintf("  redeliver %[1]s purge orders.json\n  redeliver %[1]s purge orders --vhost shop --group 3f9a1c07be52", s.use),
 		Args:    manifestArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := rejectEmptyFilters(cmd); err != nil {
 				return err
 			}
-			m, q, topic, err := a.open(cmd.Context(), s, args[0])
+			m, q, topic, err := a.openToChange(cmd.Context(), s, args[0], false)
 			if err != nil {
 				return err
 			}

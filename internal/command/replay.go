@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -23,7 +24,7 @@ func (f *moveFlags) add(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.o.DryRun, "dry-run", false, "count the matching messages without moving them")
 	cmd.Flags().StringVar(&f.o.Exchange, "to-exchange", "", "publish to this exchange with each message's original routing key, or with "+
 		"--routing-key; a message with no known key stays in the queue")
-	cmd.Flags().StringVar(&f.o.RoutingKey, "routing-key", "", "routing key for --to-exchange")
+	cmd.Flags().StringVar(&f.o.RoutingKey, "routing-key", "", "routing key for --to-exchange; on NATS, the subject to publish to")
 	addAcceptLoss(cmd, &f.o.AcceptLoss)
 	addOtherTopics(cmd, &f.o.OtherTopics)
 	addFilters(cmd, &f.filters)
@@ -53,6 +54,12 @@ On Amazon SQS, replaying a whole dead-letter queue that has one source queue sta
 task, which Ctrl-C cancels. With a filter, --limit, --rate or --to, or from a parked queue, each
 message is sent and then deleted. SQS has no exchanges. It does not support --keep-count, because
 each copy is a new message with a new receive count.
+
+On NATS, each message goes to its original subject, or to --routing-key, and --to names a stream.
+Without --accept-loss, the command refuses a target that has no consumer for a message, or that
+could delete older messages to make space. A note names other consumers that receive the messages.
+A run that resumes within the stream's duplicate window duplicates nothing. NATS has no exchanges,
+and does not support --keep-count.
 
 Exit codes:
 
@@ -107,10 +114,11 @@ func (a *app) move(cmd *cobra.Command, s failedQueue, f *moveFlags, manifest, do
 		return usagef("--limit and --rate must not be negative: use 0 for no limit")
 	case o.Queue != "" && o.Exchange != "":
 		return usagef("--to and --to-exchange cannot be combined: pass only one")
-	case o.RoutingKey != "" && o.Exchange == "":
+	}
+	m, q, topic, err := a.openToChange(cmd.Context(), s, manifest, f.o.DryRun)
+	if f.o.RoutingKey != "" && f.o.Exchange == "" && m.Topic != "" && !brokers.KindOf(m.Broker).RoutesByKey {
 		return usagef("--routing-key needs --to-exchange: to move messages to a queue, use --to")
 	}
-	m, q, topic, err := a.open(cmd.Context(), s, manifest)
 	if err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ var errFindings = errors.New("findings")
 // Run runs the command line and returns the exit code.
 func Run(ctx context.Context, version string, args []string, std Streams) int {
 	a := newApp(version, std)
-	defer a.close()
+	defer func() { a.brokers.Close() }()
 	root := a.root()
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
@@ -100,7 +100,9 @@ Configure RabbitMQ connections with flags or with the provider's environment var
 REDELIVER_RABBITMQ_ENDPOINTS. HTTP headers, the proxy, timeouts, retries, tokens and the SASL
 mechanism have environment variables only. Amazon SQS uses the AWS SDK's configuration: environment
 variables (such as AWS_PROFILE or AWS_ACCESS_KEY_ID), shared files or the machine's IAM role. The
-region defaults to the one in the manifest.
+region defaults to the one in the manifest. NATS uses --nats-url or REDELIVER_NATS_URL, and the
+provider's other variables, such as REDELIVER_NATS_CREDENTIALS. A command contacts only the brokers
+that it uses.
 
 Secrets come from the environment, a file or a prompt, never from the command line. Output is
 coloured only on a terminal; set NO_COLOR to turn colours off.
@@ -131,7 +133,7 @@ func (a *app) root() *cobra.Command {
 			}
 			err := cmd.ValidateRequiredFlags()
 			a.understood = err == nil
-			a.brokers = a.reachable()
+			a.useBrokers(cmd)
 			return err
 		},
 	}
@@ -154,7 +156,7 @@ func (a *app) root() *cobra.Command {
 func manifestArgs(least, most int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
-		case len(args) < least && cmd.Flags().Lookup("sqs") != nil:
+		case len(args) < least && cmd.Flags().Lookup("vhost") != nil:
 			return usagef("no manifest was given: pass a queue or topic name, a manifest file, or - for standard input")
 		case len(args) < least:
 			return usagef("no manifest was given: pass a manifest file, or - for standard input")

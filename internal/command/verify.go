@@ -26,6 +26,9 @@ needs the user tag "management" and any permission in the vhost.
 On Amazon SQS, it reports missing queues, drifted attributes, and dead-letter or parked queues that
 refuse messages or delete them early. It needs sqs:GetQueueAttributes.
 
+On NATS, it reports missing streams and consumers, and drifted settings with their effect. It needs
+the permissions of the role operator.
+
 An object that the user cannot read is reported as unknown, with the reason, and never as missing.
 
 Verify warns about a dead-letter or parked queue that drops messages at its delivery limit. A

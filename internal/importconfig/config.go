@@ -49,8 +49,9 @@ type Options struct {
 	Group, Prefix string
 }
 
-// Chosen are the conventions that are looked for, of those that are possible.
-func (o Options) Chosen(possible []topology.Convention) ([]topology.Convention, error) {
+// Chosen are the conventions that are looked for, of those that are possible. why names the broker, and says
+// why others are not.
+func (o Options) Chosen(possible []topology.Convention, why string) ([]topology.Convention, error) {
 	if len(o.Conventions) == 0 {
 		return possible, nil
 	}
@@ -61,7 +62,7 @@ func (o Options) Chosen(possible []topology.Convention) ([]topology.Convention, 
 			return nil, ops.Invalidf("--convention: %w", err)
 		}
 		if !slices.Contains(possible, c) {
-			return nil, ops.Invalidf("--convention %q does not work on SQS: its queue names contain dots, which SQS does not allow", c)
+			return nil, ops.Invalidf("--convention %q does not work on %s", c, why)
 		}
 		chosen = append(chosen, c)
 	}
@@ -132,6 +133,24 @@ func (f *File) Scheme(body *hclwrite.Body, convention topology.Convention, group
 
 // Text is a text as a value.
 func Text(s string) cty.Value { return cty.StringVal(s) }
+
+// SetText sets an attribute unless its value is empty.
+func SetText(body *hclwrite.Body, attribute, value string) {
+	if value != "" {
+		body.SetAttributeValue(attribute, Text(value))
+	}
+}
+
+// SetTexts sets an attribute to a list unless that is empty.
+func SetTexts(body *hclwrite.Body, attribute string, values []string) {
+	list := make([]cty.Value, len(values))
+	for i, value := range values {
+		list[i] = Text(value)
+	}
+	if len(list) > 0 {
+		body.SetAttributeValue(attribute, cty.TupleVal(list))
+	}
+}
 
 // Durations are delays as a value.
 func Durations(delays []time.Duration) cty.Value {

@@ -62,7 +62,7 @@ func (d Discovered) Topics(name Name) ([]topology.Manifest, error) {
 	if at := slices.IndexFunc(d.Notes, func(note string) bool { return strings.HasPrefix(note, fmt.Sprintf("queue %q:", name.Text)) }); at >= 0 {
 		return nil, errors.New(d.Notes[at])
 	}
-	fix := "check the name and --vhost or --region, or run redeliver status to list the topics"
+	fix := "check the name and the flags that select the broker, or run redeliver status to list the topics"
 	if near := d.near(name.Text); len(near) > 0 {
 		fix = "did you mean " + strings.Join(near, " or ") + "?"
 	}

@@ -12,7 +12,7 @@
 //	view.go     the JSON of the other results
 //	text.go     numbers in words
 //
-// Start with [Topic]. Packages ops/rabbitmq and ops/sqs implement it, and ops/brokers opens the one that a manifest names.
+// Start with [Topic]. A package for each broker implements it, and ops/brokers opens the one that a manifest names.
 // Results say what differs from broker to broker, so that nobody who prints them asks which broker it was.
 //
 // It must not know the command line, a server or the client of a broker. What keeps messages from being lost is below it,

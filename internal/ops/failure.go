@@ -10,9 +10,8 @@ import (
 )
 
 // errorHeaders record a consumer's error, in order of preference: MassTransit's, Spring's, and those of every convention.
-// Spring's message is absent if the exception has none.
 var errorHeaders = func() []string {
-	names := []string{"MT-Fault-Message", "x-exception-message", "x-exception-stacktrace"}
+	names := []string{topology.HeaderMassTransitError, topology.HeaderSpringError, topology.HeaderSpringStackTrace}
 	for _, c := range topology.Conventions() {
 		if name := c.Headers().Error; name != "" {
 			names = append(names, name)
@@ -31,14 +30,14 @@ func addForeignFailure(d *redeliver.DeadMessage) {
 		d.LastError = cmp.Or(d.LastError, header(name))
 	}
 	d.LastError, _, _ = strings.Cut(d.LastError, "\n\tat ") // a Java stack trace
-	if kind := header("MT-Fault-ExceptionType"); kind != "" {
+	if kind := header(topology.HeaderMassTransitErrorType); kind != "" {
 		d.LastError = strings.TrimSuffix(kind+": "+d.LastError, ": ")
 	}
 	if d.Reason == "" {
-		d.Cause = cmp.Or(d.Cause, header("MT-Reason"))
-		d.Reason = cmp.Or(d.LastError, header("MT-Reason"))
+		d.Cause = cmp.Or(d.Cause, header(topology.HeaderMassTransitReason))
+		d.Reason = cmp.Or(d.LastError, header(topology.HeaderMassTransitReason))
 	}
 	if d.FailedAt.IsZero() {
-		d.FailedAt, _ = time.Parse(time.RFC3339, header("MT-Fault-Timestamp"))
+		d.FailedAt, _ = time.Parse(time.RFC3339, header(topology.HeaderMassTransitFailedAt))
 	}
 }

@@ -1,8 +1,11 @@
 package ops
 
 import (
+	"context"
 	"fmt"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
@@ -55,6 +58,8 @@ type Queue struct {
 	Oldest time.Time `json:"-"`
 	// Manifest is what the manifest says of the queue.
 	Manifest topology.ManifestQueue `json:"-"`
+	// Objects are further names under which an audit reports the queue.
+	Objects []string `json:"-"`
 	// DelaysRetries: the broker delays retries in it, which only its total counts.
 	DelaysRetries bool `json:"-"`
 	// Migration tells of one that is not finished, and NearLimit of a limit of the broker that is nearly reached.
@@ -105,8 +110,10 @@ func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 // needs says what needs a human.
 func needs(m topology.Manifest, queues []Queue) []string {
 	discovered, place := m.Discovery != nil, " --vhost "+ShellQuote(m.VHost)
-	if m.VHost == "" {
-		place = " --region " + ShellQuote(PlaceOf(m).Scope)
+	if scope := PlaceOf(m).Scope; scope == "" {
+		place = " --" + m.Broker
+	} else if m.VHost == "" {
+		place = " --region " + ShellQuote(scope)
 	}
 	out := []string{}
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
@@ -184,4 +191,27 @@ func hasBacklog(q Queue) bool {
 // ten seconds. The number of consumers says nothing: RabbitMQ also counts replaced ones that still have messages.
 func isAtBound(q Queue) bool {
 	return hasBacklog(q) && *q.Unacked >= redeliver.DefaultMaxWaiting*9/10 && (q.Acked == nil || *q.Acked*10 < float64(*q.Unacked))
+}
+
+// statusReaders is how many topics [EachStatus] reads at a time.
+const statusReaders = 16
+
+// EachStatus returns the status of each topic, for a broker that has no bulk read.
+func EachStatus(ctx context.Context, open Opener, manifests []topology.Manifest) ([]Status, error) {
+	out := make([]Status, len(manifests))
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(statusReaders)
+	for i, m := range manifests {
+		group.Go(func() error {
+			topic, err := open(ctx, m)
+			if err == nil {
+				out[i], err = topic.Status(ctx)
+			}
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	return out, nil
 }

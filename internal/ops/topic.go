@@ -80,7 +80,7 @@ type MoveOptions struct {
 	// Replay moves messages to where the topic takes them from, unless a target is named, and has them begin again unless
 	// KeepCount is set.
 	Replay, KeepCount bool
-	// Queue, or Exchange with RoutingKey, is the target.
+	// Queue, or Exchange with RoutingKey, is the target. Some brokers take a RoutingKey without an Exchange.
 	Queue, Exchange, RoutingKey string
 	Limit                       int
 	Rate                        float64

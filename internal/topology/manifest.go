@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -108,6 +109,17 @@ type JetStreamQueue struct {
 	StreamSettings JetStreamSettings `json:"stream_settings,omitempty"`
 	// ConsumerSettings are the consumer's settings; absent for a dead-letter or parked queue.
 	ConsumerSettings JetStreamSettings `json:"consumer_settings,omitempty"`
+}
+
+// String describes the queue on one line.
+func (q JetStreamQueue) String() string {
+	words := []string{"stream=" + q.Stream, "consumer=" + q.Consumer}
+	for _, settings := range []JetStreamSettings{q.StreamSettings, q.ConsumerSettings} {
+		for _, name := range slices.Sorted(maps.Keys(settings)) {
+			words = append(words, name+"="+settings[name])
+		}
+	}
+	return strings.Join(words, " ")
 }
 
 // JetStreamSettings are the settings of a stream or consumer, by their names in the JetStream API. topology/nats reads them.

@@ -84,7 +84,7 @@ func (s *Server) audit(t *topicState) reading[ops.Audit] {
 	}
 	own := ops.Audit{Findings: []ops.Finding{}, Notes: redactAll(r.Value.Notes), Unchecked: redactAll(r.Value.Unchecked)}
 	for _, f := range r.Value.Findings {
-		if slices.ContainsFunc(t.status.Queues, func(q ops.Queue) bool { return q.Name == f.Object }) {
+		if slices.ContainsFunc(t.status.Queues, func(q ops.Queue) bool { return q.Name == f.Object || slices.Contains(q.Objects, f.Object) }) {
 			own.Findings = append(own.Findings, f)
 		}
 	}

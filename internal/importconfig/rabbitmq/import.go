@@ -19,7 +19,7 @@ import (
 
 // Write reads a live vhost and writes its configuration.
 func Write(ctx context.Context, broker *ops.Broker, vhost string, o importconfig.Options) (*importconfig.File, error) {
-	if _, err := o.Chosen(topology.ConventionsAndCustom()); err != nil {
+	if _, err := o.Chosen(topology.ConventionsAndCustom(), "RabbitMQ"); err != nil {
 		return nil, err
 	}
 	client, err := broker.Admin(ctx)
@@ -38,7 +38,7 @@ func Write(ctx context.Context, broker *ops.Broker, vhost string, o importconfig
 
 // WriteSnapshots writes one configuration for one or more vhosts. One without a name is the default vhost.
 func WriteSnapshots(vhosts []definitions.Snapshot, o importconfig.Options) (*importconfig.File, error) {
-	chosen, err := o.Chosen(topology.ConventionsAndCustom())
+	chosen, err := o.Chosen(topology.ConventionsAndCustom(), "RabbitMQ")
 	if err != nil {
 		return nil, err
 	}

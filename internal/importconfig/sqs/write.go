@@ -27,7 +27,7 @@ var resourceTypes = map[topology.Role]string{
 
 // Write reads the queues of a region and writes their configuration.
 func Write(ctx context.Context, broker *ops.Broker, o importconfig.Options) (*importconfig.File, error) {
-	chosen, err := o.Chosen(append(sqstopology.Conventions(), topology.Custom))
+	chosen, err := o.Chosen(append(sqstopology.Conventions(), topology.Custom), "SQS: its queue names contain dots, which SQS does not allow")
 	if err != nil {
 		return nil, err
 	}
@@ -101,10 +101,10 @@ func (w *configWriter) resource(r discover.Resource, label string) {
 	}
 	body := w.Import(resourceTypes[r.Role], label, importconfig.ImportID(r.ID.ARN(r.Queue), r.ID.Convention, r.ID.ConsumerGroup, "topic", topic))
 	if r.Role == topology.RoleWork {
-		setText(body, "name", r.ID.Topic)
+		importconfig.SetText(body, "name", r.ID.Topic)
 	} else {
-		setText(body, "topic", r.ID.Topic)
-		setText(body, "name", r.Failure.Name)
+		importconfig.SetText(body, "topic", r.ID.Topic)
+		importconfig.SetText(body, "name", r.Failure.Name)
 	}
 	w.Scheme(body, r.ID.Convention, r.ID.ConsumerGroup)
 	if r.ID.FIFO {
@@ -121,15 +121,11 @@ func (w *configWriter) resource(r discover.Resource, label string) {
 func failureQueue(body *hclwrite.Body, e sqstopology.FailureQueue) {
 	switch names := e.SourceQueues; len(names) {
 	case 0:
-		setText(body, "allowed_sources", string(e.Sources))
+		importconfig.SetText(body, "allowed_sources", string(e.Sources))
 	case 1:
-		setText(body, "source_queue", names[0])
+		importconfig.SetText(body, "source_queue", names[0])
 	default:
-		list := make([]cty.Value, len(names))
-		for i, name := range names {
-			list[i] = importconfig.Text(name)
-		}
-		body.SetAttributeValue("source_queues", cty.TupleVal(list))
+		importconfig.SetTexts(body, "source_queues", names)
 	}
 	settings(body, e.QueueSettings)
 }
@@ -137,7 +133,7 @@ func failureQueue(body *hclwrite.Body, e sqstopology.FailureQueue) {
 func (w *configWriter) topic(body *hclwrite.Body, s sqstopology.Spec) {
 	w.refer(body, "dead_letter_queue", s.DeadLetterQueue)
 	w.refer(body, "parked_queue", s.ParkedQueue)
-	setText(body, "dead_letter_kms_key", s.DeadLetterKMSKey)
+	importconfig.SetText(body, "dead_letter_kms_key", s.DeadLetterKMSKey)
 	switch target := w.v.Queues[s.DeadLetterQueue]; {
 	case s.DeadLetterQueue == "":
 		body.SetAttributeValue("allow_message_loss", cty.True)
@@ -159,7 +155,7 @@ func (w *configWriter) topic(body *hclwrite.Body, s sqstopology.Spec) {
 func (w *configWriter) refer(body *hclwrite.Body, attribute, queue string) {
 	to, written := w.written[queue]
 	if !written {
-		setText(body, attribute, queue)
+		importconfig.SetText(body, attribute, queue)
 		return
 	}
 	name := hclwrite.TokensForTraversal(importconfig.Traversal(resourceTypes[to.role], to.label, "name"))
@@ -169,17 +165,10 @@ func (w *configWriter) refer(body *hclwrite.Body, attribute, queue string) {
 	body.SetAttributeRaw(attribute, name)
 }
 
-// setText sets an attribute unless its value is empty.
-func setText(body *hclwrite.Body, attribute, value string) {
-	if value != "" {
-		body.SetAttributeValue(attribute, importconfig.Text(value))
-	}
-}
-
 // settings writes those of a queue's settings that are not what they are by default.
 func settings(body *hclwrite.Body, q sqstopology.QueueSettings) {
 	if q.ZeroVisibility {
-		setText(body, "visibility_timeout", topology.FormatDuration(0))
+		importconfig.SetText(body, "visibility_timeout", topology.FormatDuration(0))
 	}
 	for _, length := range []struct {
 		attribute string
@@ -195,10 +184,10 @@ func settings(body *hclwrite.Body, q sqstopology.QueueSettings) {
 			body.SetAttributeValue(length.attribute, importconfig.Text(topology.FormatDuration(length.value)))
 		}
 	}
-	setText(body, "encryption", q.SSE)
-	setText(body, "kms_key", q.KMSKey)
-	setText(body, "deduplication_scope", q.DeduplicationScope)
-	setText(body, "throughput_limit", q.ThroughputLimit)
+	importconfig.SetText(body, "encryption", q.SSE)
+	importconfig.SetText(body, "kms_key", q.KMSKey)
+	importconfig.SetText(body, "deduplication_scope", q.DeduplicationScope)
+	importconfig.SetText(body, "throughput_limit", q.ThroughputLimit)
 	if q.MaxMessageSize != 0 {
 		body.SetAttributeValue("max_message_size", cty.NumberIntVal(int64(q.MaxMessageSize)))
 	}

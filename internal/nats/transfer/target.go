@@ -17,9 +17,11 @@ import (
 // Target is where copies go.
 type Target struct {
 	Stream string
-	// Consumer must receive every copy. Set it for a replay to a topic. Without it, a message whose original subject is not
-	// the stream's goes to the stream's only subject.
+	// Consumer must receive every copy. Set it if the target is a topic.
 	Consumer string
+	// Redirect sends a message whose original subject is not the target's to the target's only subject. It is implied if
+	// there is no Consumer.
+	Redirect bool
 	// Subject replaces the original subject of each message.
 	Subject string
 	// Without names the headers that a copy does not have.
@@ -127,11 +129,11 @@ func (r *Route) interest() bool {
 func (r *Route) SubjectOf(m *Message) (string, error) {
 	subjects := natstopology.ListOf(r.settings, natstopology.Subjects)
 	subject := cmp.Or(r.Subject, m.OriginalSubject())
-	if subject == "" || r.Subject+r.Consumer == "" && !natstopology.OverlapsAny(subjects, subject) {
-		only := subjects
-		if filter := r.filters[r.Consumer]; len(filter) > 0 {
-			only = filter
-		}
+	only := subjects
+	if filter := r.filters[r.Consumer]; len(filter) > 0 {
+		only = filter
+	}
+	if subject == "" || r.Subject == "" && (r.Redirect || r.Consumer == "") && !natstopology.OverlapsAny(only, subject) {
 		if len(only) != 1 || !natstopology.IsLiteral(only[0]) {
 			return "", fmt.Errorf("the message records no subject of stream %q, which has several: name a subject as the routing key", r.Stream)
 		}

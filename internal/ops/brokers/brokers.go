@@ -1,4 +1,4 @@
-// Package brokers opens topics on the brokers that manifests name. A new broker is one more line of its table.
+// Package brokers opens topics on the brokers that manifests name. A new broker is one more entry of [Kinds].
 package brokers
 
 import (
@@ -6,20 +6,14 @@ import (
 	"fmt"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
-// Brokers are all kinds of brokers. They are safe for concurrent use, and connected to when a topic needs it.
-type Brokers struct {
-	RabbitMQ *rabbitmq.Broker
-	SQS      *sqs.Broker
-}
+// Brokers are brokers by their names in manifests. They are safe for concurrent use, and connect when a topic needs it.
+type Brokers map[string]Broker
 
-type broker interface {
+// Broker is one kind of broker. A scope is that of an [ops.Place].
+type Broker interface {
 	Open(ctx context.Context, m topology.Manifest) (ops.Topic, error)
 	Discover(ctx context.Context, scope string) (ops.Discovered, error)
 	Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error)
@@ -27,16 +21,9 @@ type broker interface {
 	Close()
 }
 
-func (b Brokers) table() map[string]broker {
-	return map[string]broker{
-		rmqtopology.Name: b.RabbitMQ,
-		sqstopology.Name: b.SQS,
-	}
-}
-
 // Open binds a manifest to its broker.
 func (b Brokers) Open(ctx context.Context, m topology.Manifest) (ops.Topic, error) {
-	of, known := b.table()[m.Broker]
+	of, known := b[m.Broker]
 	if !known {
 		return nil, fmt.Errorf("the manifest of topic %q is for broker %q, which this version of redeliver does not "+
 			"support: upgrade redeliver to the version that wrote the manifest", m.Topic, m.Broker)
@@ -49,7 +36,7 @@ func (b Brokers) Open(ctx context.Context, m topology.Manifest) (ops.Topic, erro
 
 // Close ends all connections that are idle.
 func (b Brokers) Close() {
-	for _, of := range b.table() {
+	for _, of := range b {
 		of.Close()
 	}
 }

@@ -25,7 +25,7 @@ import (
 )
 
 // together has many callers open each topic anew and read it, all at once.
-func together(t *testing.T, all *brokers.Brokers, manifests []topology.Manifest, peeked int) {
+func together(t *testing.T, all brokers.Brokers, manifests []topology.Manifest, peeked int) {
 	t.Helper()
 	defer all.Close()
 	var group errgroup.Group
@@ -92,7 +92,7 @@ func TestTogetherOnRabbitMQ(t *testing.T) {
 		manifests = append(manifests, m)
 	}
 	asked := 0
-	all := &brokers.Brokers{SQS: sqs.New(sqs.Access{}), RabbitMQ: rabbitmq.New(func(context.Context) (rabbitmq.Access, error) {
+	all := brokers.Brokers{sqstopology.Name: sqs.New(sqs.Access{}), rmqtopology.Name: rabbitmq.New(func(context.Context) (rabbitmq.Access, error) {
 		asked++ // the race detector sees a second caller
 		cfg := rabbitmqadmin.Config{Endpoints: []string{broker.ManagementURL()}, Username: broker.Username(), Password: broker.Password()}
 		return rabbitmq.Access{Config: cfg, AMQP: func(vhost string) (*amqp.Broker, error) {
@@ -125,5 +125,5 @@ func TestTogetherOnSQS(t *testing.T) { // not parallel: the SDK takes credential
 		}
 		manifests = append(manifests, m)
 	}
-	together(t, &brokers.Brokers{RabbitMQ: rabbitmq.New(nil), SQS: sqs.New(sqs.Access{Endpoint: service.URL})}, manifests, 0)
+	together(t, brokers.Brokers{rmqtopology.Name: rabbitmq.New(nil), sqstopology.Name: sqs.New(sqs.Access{Endpoint: service.URL})}, manifests, 0)
 }

@@ -5,12 +5,11 @@ import (
 	"fmt"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-func (b Brokers) named(name string) (broker, error) {
-	of, known := b.table()[name]
+func (b Brokers) named(name string) (Broker, error) {
+	of, known := b[name]
 	if !known {
 		return nil, fmt.Errorf("this version of redeliver does not support broker %q: upgrade redeliver", name)
 	}
@@ -58,6 +57,3 @@ func (b Brokers) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 	}
 	return out, nil
 }
-
-// Locate reads a queue's address that also names its broker, such as an ARN.
-func Locate(text string) (ops.Name, bool) { return sqs.Locate(text) }

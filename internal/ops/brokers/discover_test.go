@@ -12,7 +12,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/sqs"
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
@@ -22,7 +21,7 @@ func TestPollingSeesChangesInFewRequests(t *testing.T) {
 	broker := brokertest.Shared(t)
 	place := ops.Place{Broker: rmqtopology.Name, Scope: brokertest.VHost(t, broker)}
 	ch := brokertest.Channel(t, broker, place.Scope)
-	all := brokers.Brokers{SQS: sqs.New(sqs.Access{}), RabbitMQ: rabbitmq.New(func(context.Context) (rabbitmq.Access, error) {
+	all := brokers.Brokers{rmqtopology.Name: rabbitmq.New(func(context.Context) (rabbitmq.Access, error) {
 		return rabbitmq.Access{Config: rabbitmqadmin.Config{Endpoints: []string{broker.ManagementURL()}, Username: broker.Username(), Password: broker.Password()}}, nil
 	})}
 	defer all.Close()
@@ -32,7 +31,7 @@ func TestPollingSeesChangesInFewRequests(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	client, err := all.RabbitMQ.Admin(t.Context())
+	client, err := all[rmqtopology.Name].(*rabbitmq.Broker).Admin(t.Context())
 	check(err)
 	for _, topics := range []int{2, 20} {
 		for i := range topics {

@@ -21,23 +21,14 @@ import (
 // auditReadsAtOnce bounds the goroutines of an audit. The client has its own bound on requests.
 const auditReadsAtOnce = 32
 
-// Audit audits the queues of the configured region whose names start with prefix. It reads each queue once, and lists
-// those that the credentials may not read as unchecked.
-func (b *Broker) Audit(ctx context.Context, prefix string) (ops.Audit, error) {
-	return b.audit(ctx, "", prefix)
-}
-
-// AuditScope audits the queues that discovery covers in a region.
-func (b *Broker) AuditScope(ctx context.Context, region string) (ops.Audit, error) {
-	return b.audit(ctx, region, b.access.Prefix)
-}
-
-func (b *Broker) audit(ctx context.Context, name, prefix string) (ops.Audit, error) {
+// AuditScope audits the queues that discovery covers in a region. It reads each queue once, and lists those that the
+// credentials may not read as unchecked.
+func (b *Broker) AuditScope(ctx context.Context, name string) (ops.Audit, error) {
 	region, err := b.Region(ctx, name)
 	if err != nil {
 		return ops.Audit{}, err
 	}
-	urls, err := region.Admin.URLs(ctx, prefix)
+	urls, err := region.Admin.URLs(ctx, b.access.Prefix)
 	if err != nil {
 		return ops.Audit{}, err
 	}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
 	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
@@ -25,22 +23,7 @@ func (t *topic) Verify(ctx context.Context) (verify.Report, error) {
 
 // Statuses returns the status of each topic. SQS has no bulk read, so it takes one request for each queue.
 func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error) {
-	out := make([]ops.Status, len(manifests))
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(readers)
-	for i, m := range manifests {
-		group.Go(func() error {
-			topic, err := b.Open(ctx, m)
-			if err == nil {
-				out[i], err = topic.Status(ctx)
-			}
-			return err
-		})
-	}
-	if err := group.Wait(); err != nil {
-		return nil, err
-	}
-	return out, nil
+	return ops.EachStatus(ctx, b.Open, manifests)
 }
 
 func (t *topic) Status(ctx context.Context) (ops.Status, error) {

@@ -2,6 +2,9 @@ package nats
 
 import (
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -68,4 +71,26 @@ func AuditConsumer(stream, name string, c topology.JetStreamSettings) []topology
 		subject+" is deleted when it is idle or the server restarts, and loses its position and retry counts.",
 		"Remove inactive_threshold and mem_storage.")
 	return f.list
+}
+
+// FailureStreamDiff lists the settings by which a dead-letter or parked queue's stream does not take or confirm messages.
+func FailureStreamDiff(name string, live topology.JetStreamSettings) []topology.Difference {
+	want := maps.Clone(live)
+	if !OverlapsAny(ListOf(live, Subjects), name) {
+		want[Subjects] = name
+	}
+	for _, setting := range []string{NoAck, "sealed", "mirror"} {
+		delete(want, setting)
+	}
+	return Stream.Diff(want, live)
+}
+
+// IsStore reports whether a stream backs a key-value store, an object store or MQTT, and so is no queue.
+func IsStore(s topology.JetStreamSettings) bool {
+	return slices.ContainsFunc([]string{"$KV.", "$O.", "$MQTT."}, func(prefix string) bool { return strings.HasPrefix(s[Subjects], prefix) })
+}
+
+// IsDurable reports whether a consumer is meant to outlive its clients.
+func IsDurable(c Config) bool {
+	return text.read(c["durable_name"]) != "" || duration.read(c[InactiveTimeout]) == ""
 }

@@ -9,7 +9,7 @@ let start = 0;
 
 export function overview({ topics, discovered, notes: remarks }) {
   if (topics.length === 0) {
-    return [empty('No topics found', h('p', 'Check the vhost or region that you passed to ', h('code', 'redeliver ui'), ', or pass manifests.')), notes(remarks)];
+    return [empty('No topics found', h('p', 'Check the broker, vhost or region that you passed to ', h('code', 'redeliver ui'), ', or pass manifests.')), notes(remarks)];
   }
   const words = search.toLowerCase().split(/\s+/);
   const matches = topics.filter((t) => {

@@ -1,0 +1,92 @@
+// Package verify compares a manifest with the streams and consumers on NATS.
+package verify
+
+import (
+	"context"
+	"errors"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
+)
+
+// The kinds of objects on NATS.
+const (
+	Stream   verify.Kind = "stream"
+	Consumer verify.Kind = "consumer"
+)
+
+// Manifest reads each stream and consumer of a topic. One that the user may not read is unknown, and is no error.
+func Manifest(ctx context.Context, conn *api.Conn, m topology.Manifest) (verify.Report, error) {
+	r := report{verify.Report{Topic: m.Topic}}
+	for _, role := range []topology.Role{topology.RoleWork, topology.RoleDeadLetter, topology.RoleParked} {
+		q := natstopology.QueueOf(m, role)
+		if q == nil {
+			continue
+		}
+		o := verify.Object{Kind: Stream, Name: q.Stream, Role: role}
+		stream, err := conn.Stream(ctx, q.Stream)
+		if err == nil {
+			o.Messages = &verify.Depth{Queue: q.Stream, Total: int64(stream.State.Msgs), Exists: true, Known: true} //nolint:gosec // no stream has 2^63 messages
+			o.Differences = r.stream(m, role, q, stream)
+		}
+		if err := r.add(o, err); err != nil {
+			return verify.Report{}, err
+		}
+		o = verify.Object{Kind: Consumer, Name: q.Stream + "/" + q.Consumer, Role: role}
+		consumer, err := conn.Consumer(ctx, q.Stream, q.Consumer)
+		if err == nil && q.ConsumerSettings != nil {
+			o.Differences = natstopology.Consumer.Diff(q.ConsumerSettings, consumer.Settings())
+		} else if err == nil {
+			r.warn(natstopology.AuditConsumer(q.Stream, q.Consumer, consumer.Settings()))
+		}
+		if err := r.add(o, err); err != nil {
+			return verify.Report{}, err
+		}
+	}
+	return r.Report, nil
+}
+
+type report struct{ verify.Report }
+
+func (r *report) add(o verify.Object, err error) error {
+	switch _, denied := errors.AsType[*api.PermissionError](err); {
+	case denied:
+		o.Status, r.Unseen = verify.Unknown, append(r.Unseen, err.Error())
+	case api.IsMissing(err):
+		o.Status = verify.Missing
+	case err != nil:
+		return err
+	case len(o.Differences) > 0:
+		o.Status = verify.Drifted
+	default:
+		o.Status = verify.Present
+	}
+	r.Objects = append(r.Objects, o)
+	return nil
+}
+
+func (r *report) warn(findings []topology.Finding) {
+	for _, f := range findings {
+		r.Warnings = append(r.Warnings, f.Consequence+" "+f.Fix)
+	}
+}
+
+// stream returns a stream's drift. If the manifest has no settings for it, only those that break the topic count.
+func (r *report) stream(m topology.Manifest, role topology.Role, q *topology.JetStreamQueue, stream api.Stream) []topology.Difference {
+	live := stream.Settings()
+	if q.StreamSettings != nil {
+		return natstopology.Stream.Diff(q.StreamSettings, live)
+	}
+	r.warn(natstopology.AuditStream(q.Stream, live, stream.State.Consumers))
+	if role != topology.RoleWork {
+		return natstopology.FailureStreamDiff(q.Stream, live)
+	}
+	if err := natstopology.CheckMaxAge(m.Topic, natstopology.DurationOf(live, natstopology.MaxAge), m.Retry); err != nil {
+		return []topology.Difference{{
+			Key: natstopology.MaxAge, Want: "longer than the retries", Live: live[natstopology.MaxAge], Meaning: topology.ChangesBehaviour, Explanation: err.Error(),
+		}}
+	}
+	return nil
+}

@@ -1,0 +1,116 @@
+package nats
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer/jsonl"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// messageOf is a stored message with what it says about its failure.
+func messageOf(m topology.Manifest, from *transfer.Message) ops.Message {
+	msg := redeliver.Message{ID: from.ID(), Body: from.Data, RoutingKey: from.Subject, Timestamp: from.Time, Headers: make(map[string]any, len(from.Header))}
+	for name, values := range from.Header {
+		switch {
+		case natstopology.IsServerHeader(name):
+		case len(values) == 1:
+			msg.Headers[name] = values[0]
+		default:
+			msg.Headers[name] = values
+		}
+	}
+	h := m.Headers
+	if shove := natstopology.Headers(topology.Shove); m.Discovery != nil && from.Header[shove.OriginalQueue] != nil {
+		h = shove
+	}
+	out := ops.NewMessage(m, consumer.ParseDead(msg, h))
+	out.Record = func() jsonl.Record { return recordOf(from) }
+	return out
+}
+
+// The properties of a record. They say where the message was stored, and an import ignores them.
+const (
+	propertyStream   = "stream"
+	propertySequence = "sequence"
+	propertySubject  = "subject"
+	propertyTime     = "time"
+)
+
+// recordOf is a message as it is exported. A header with several values is a list.
+func recordOf(m *transfer.Message) jsonl.Record {
+	r := jsonl.Record{Broker: natstopology.Name, Headers: jsonl.Headers{}, Body: m.Data, Properties: map[string]string{
+		propertyStream: m.Stream, propertySequence: strconv.FormatUint(m.Sequence, 10),
+		propertySubject: jsonl.Escape(m.Subject), propertyTime: m.Time.UTC().Format(time.RFC3339Nano),
+	}}
+	for name, values := range m.Header {
+		texts := make([]any, len(values))
+		for i, value := range values {
+			texts[i] = jsonl.Escape(value)
+		}
+		if r.Headers[jsonl.Escape(name)] = texts; len(texts) == 1 {
+			r.Headers[jsonl.Escape(name)] = texts[0]
+		}
+	}
+	return r
+}
+
+// storedOf is the reverse of recordOf, as far as a publisher can set it.
+func storedOf(r *jsonl.Record) (*transfer.Message, error) {
+	if r.Broker != natstopology.Name {
+		return nil, fmt.Errorf(`"broker" is %.40q: only messages with "broker": %q can be imported to NATS`, r.Broker, natstopology.Name)
+	}
+	for name := range r.Properties {
+		if !slices.Contains([]string{propertyStream, propertySequence, propertySubject, propertyTime}, name) {
+			return nil, fmt.Errorf("property %.60q does not exist on NATS: correct the name, or make it a header", name)
+		}
+	}
+	m := &transfer.Message{Header: make(nats.Header, len(r.Headers)), Data: r.Body}
+	for name, value := range r.Headers {
+		var err error
+		if m.Header[name], err = valuesOf(name, value); err != nil {
+			return nil, fmt.Errorf("header %.60q: %w", name, err)
+		}
+	}
+	return m, nil
+}
+
+var validName = regexp.MustCompile("^[\\w!#$%&'*+.^`|~-]+$")
+
+// valuesOf refuses what the client would silently drop or change.
+func valuesOf(name string, value any) ([]string, error) {
+	if !validName.MatchString(name) {
+		return nil, errors.New(`the name is not valid: use ASCII letters, digits, "-", "_" and "."`)
+	}
+	list, isList := value.([]any)
+	if !isList || len(list) == 0 {
+		list = []any{value}
+	}
+	values := make([]string, len(list))
+	for i, item := range list {
+		text, ok := item.(string)
+		if !ok {
+			return nil, errors.New("the value is not text: write a string, or a list of strings")
+		}
+		var err error
+		if values[i], err = jsonl.Unescape(text); err != nil {
+			return nil, err
+		}
+		if strings.ContainsAny(values[i], "\r\n") {
+			return nil, errors.New("the value has a line break, which NATS cannot carry: remove it")
+		}
+	}
+	return values, nil
+}

@@ -1,0 +1,78 @@
+package nats
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/transfer"
+	natsverify "github.com/redeliver/terraform-provider-redeliver/internal/nats/verify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
+)
+
+// idleAfter is how long a consumer without pull requests must have had no delivery to count as having no client.
+const idleAfter = time.Minute
+
+func (t *topic) Verify(ctx context.Context) (verify.Report, error) {
+	return natsverify.Manifest(ctx, t.conn, t.m)
+}
+
+// Statuses returns the status of each topic.
+func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error) {
+	return ops.EachStatus(ctx, b.Open, manifests)
+}
+
+func (t *topic) Status(ctx context.Context) (ops.Status, error) {
+	queues := ops.QueuesOf(t.m)
+	for i := range queues {
+		switch q, err := &queues[i], t.read(ctx, &queues[i]); {
+		case api.IsMissing(err):
+			q.Missing = true
+		case denied(err):
+			q.Unseen = err.Error()
+		case err != nil:
+			return ops.Status{}, err
+		}
+	}
+	return ops.NewStatus(t.m, queues,
+		"On NATS, messages that wait for a retry count as unacked. Consumers are waiting pull requests, and are unknown under load."), nil
+}
+
+func (t *topic) read(ctx context.Context, q *ops.Queue) error {
+	js := q.Manifest.JetStream
+	q.Objects = []string{js.Stream, js.Stream + "/" + js.Consumer}
+	stream, err := t.conn.Stream(ctx, js.Stream)
+	if err != nil {
+		return err
+	}
+	if stream.Cluster != nil && len(stream.Cluster.Replicas) > 0 && stream.Cluster.Leader == "" {
+		q.State = "without a leader"
+		return nil
+	}
+	if stream.State.Msgs > 0 && !js.Existing {
+		q.Oldest = stream.State.FirstTime
+	}
+	c, err := t.conn.Consumer(ctx, js.Stream, js.Consumer)
+	if err != nil && (q.Role == topology.RoleWork || !api.IsMissing(err)) { // a dead-letter queue works without its consumer
+		return err
+	}
+	unacked, total := int64(c.NumAckPending), int64(transfer.Count(stream))
+	if q.Role == topology.RoleWork {
+		total = int64(c.NumPending) + unacked //nolint:gosec // no stream has 2^63 messages
+	}
+	q.Messages, q.Unacked, q.Ready = &total, &unacked, new(max(0, total-unacked))
+	if c.NumWaiting > 0 && c.NumPending == 0 || c.NumWaiting == 0 && !c.PushBound && !recent(c.Delivered.Last) && !recent(c.AckFloor.Last) && (unacked == 0 || q.Role != topology.RoleWork) {
+		q.Consumers = &c.NumWaiting
+	}
+	if limit := natstopology.LimitOf(c.Settings(), natstopology.MaxAckPending); limit > 0 && unacked*10 >= limit*9 && c.NumPending > 0 {
+		q.NearLimit = fmt.Sprintf("work queue %q has %s unacked or waiting for a retry, and NATS stops delivering at %s: "+
+			"fix the cause of the failures, or raise %s", q.Name, ops.MessageCount(unacked), ops.Count(limit), natstopology.MaxAckPending)
+	}
+	return nil
+}
+
+func recent(t *time.Time) bool { return t != nil && time.Since(*t) < idleAfter }
