@@ -69,7 +69,7 @@ func (w *configWriter) failureQueue(s discover.Stream) {
 		return
 	}
 	w.labels[s.Name] = w.LabelOf(string(q.Role), q.Topic)
-	body := w.Import(resourceTypes[q.Role], w.labels[s.Name], importconfig.ImportID(s.Name, w.convention, "", "", ""))
+	body := w.Import(resourceTypes[q.Role], w.labels[s.Name], importconfig.ImportID(importconfig.Encoded(s.Name), w.convention, "", "", ""))
 	importconfig.SetText(body, "topic", q.Topic)
 	w.Scheme(body, w.convention, "")
 	streamOptions(body, q.StreamOptions)
@@ -78,15 +78,16 @@ func (w *configWriter) failureQueue(s discover.Stream) {
 
 func (w *configWriter) topic(t discover.Topic) {
 	id := t.Stream.Name + "/" + t.Consumer.Name
-	s, unmanaged, err := t.Spec(w.convention)
+	s, err := t.Spec(w.convention)
 	if err != nil {
 		w.skipped[id] = err.Error()
 		return
 	}
-	if unmanaged != nil {
-		w.Note(t.Name, "its stream is left as an existing_stream, because %v", unmanaged)
+	topic := "" // the import id needs it if the consumer's name does not tell it
+	if s.Consumer != "" {
+		topic = t.Name
 	}
-	body := w.Import(resourceTypes[topology.RoleWork], w.Label(t.Name), importconfig.ImportID(id, w.convention, "", "", ""))
+	body := w.Import(resourceTypes[topology.RoleWork], w.Label(t.Name), importconfig.ImportID(importconfig.Encoded(t.Stream.Name)+"/"+importconfig.Encoded(t.Consumer.Name), w.convention, "", "topic", topic))
 	importconfig.SetText(body, "name", t.Name)
 	w.Scheme(body, w.convention, "")
 	importconfig.SetText(body, "existing_stream", s.ExistingStream)
@@ -102,6 +103,9 @@ func (w *configWriter) topic(t discover.Topic) {
 		body.SetAttributeValue("allow_message_loss", cty.True)
 		w.Note(t.Name, "no stream is called %q: set dead_letter_queue, and remove allow_message_loss", s.Names.DeadLetterQueue())
 	}
+	body.SetAttributeValue("retry", cty.ObjectVal(map[string]cty.Value{
+		"max_retries": cty.NumberIntVal(int64(s.Retry.MaxRetries)), "delays": importconfig.Durations(s.Retry.Delays),
+	}))
 	w.Topics, w.Adopted = append(w.Topics, t.Name), append(w.Adopted, id)
 }
 

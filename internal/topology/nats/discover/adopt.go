@@ -6,41 +6,37 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 )
 
-// Spec is the configuration that computes the topic's live consumer, and its stream if possible. The error says why there
-// is none. unmanaged says why a topic's own stream is left as an existing stream.
-func (t Topic) Spec(convention topology.Convention) (s natstopology.Spec, unmanaged, err error) {
+// Spec is the configuration that computes the topic's live consumer, and its own stream. The error says why there is none.
+func (t Topic) Spec(convention topology.Convention) (natstopology.Spec, error) {
 	live := t.Consumer.Settings
-	if live == nil {
-		return s, nil, errors.New("it has no durable consumer; write a topic for it, and import it")
-	}
-	s = natstopology.Spec{
+	s := natstopology.Spec{
 		Names: topology.Names{Topic: t.Name, Convention: convention}, DeadLetterQueue: t.DeadLetterQueue, AllowMessageLoss: t.DeadLetterQueue == "",
 		Consumer:      unless(t.Consumer.Name, natstopology.ConsumerName(t.Name)),
 		AckWait:       unless(natstopology.DurationOf(live, natstopology.AckWait), natstopology.DefaultAckWait),
 		MaxAckPending: unless(cmp.Or(natstopology.LimitOf(live, natstopology.MaxAckPending), -1), natstopology.DefaultMaxAckPending),
 		DeliverPolicy: unless(live[natstopology.DeliverPolicy], natstopology.DeliverAll),
 	}
+	// The server does not know the retry policy. The provider imports this one.
+	s.Retry = topology.RetryPolicy{MaxRetries: topology.DefaultMaxRetries, Delays: []time.Duration{natstopology.DurationOf(live, natstopology.AckWait)}}
 	if convention.HasParkedQueue() {
 		s.ParkedQueue = t.ParkedQueue
 	}
+	var stream error
 	if t.OwnsStream() {
-		own := s
-		if own.StreamOptions = t.Stream.options(); t.Stream.Settings[natstopology.Subjects] != t.Name {
-			own.Subjects = natstopology.ListOf(t.Stream.Settings, natstopology.Subjects)
+		if s.StreamOptions = t.Stream.options(); t.Stream.Settings[natstopology.Subjects] != t.Name {
+			s.Subjects = natstopology.ListOf(t.Stream.Settings, natstopology.Subjects)
 		}
-		if unmanaged = cmp.Or(differences(natstopology.Stream, own.Queue().StreamSettings, t.Stream.Settings), own.Validate()); unmanaged == nil {
-			s = own
-		}
-	}
-	if unmanaged != nil || !t.OwnsStream() {
+		stream = differences(natstopology.Stream, s.Queue().StreamSettings, t.Stream.Settings)
+	} else {
 		s.ExistingStream, s.Subjects = t.Stream.Name, natstopology.ListOf(live, natstopology.FilterSubjects)
 	}
-	return s, unmanaged, cmp.Or(differences(natstopology.Consumer, s.Queue().ConsumerSettings, live), s.Validate())
+	return s, cmp.Or(stream, differences(natstopology.Consumer, s.Queue().ConsumerSettings, live), s.Validate())
 }
 
 // FailureQueue is the configuration that computes a live dead-letter or parked queue. The error says why there is none.
@@ -93,5 +89,5 @@ func differences(o natstopology.Object, want, live topology.JetStreamSettings) e
 	if changes == nil {
 		return nil
 	}
-	return errors.New("the provider would change " + strings.Join(changes, ", "))
+	return errors.New("the provider would change " + strings.Join(changes, ", ") + "; import it by hand to accept that")
 }
