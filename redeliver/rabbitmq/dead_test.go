@@ -336,11 +336,12 @@ func TestHandleDeadBrokerKilled(t *testing.T) {
 	}
 	all := ids(300)
 	w.dead(all...)
-	var c corpses
+	var c, handled corpses
 	l := w.handleDead(redeliver.Config{Workers: 4}, func(_ context.Context, m *redeliver.DeadMessage) error {
 		if n := c.note(m); n == 0 && strings.HasSuffix(m.ID, "3") {
 			return errBoom
 		}
+		handled.note(m)
 		return nil
 	})
 	l.await(redeliver.EventAcked, 50)
@@ -353,9 +354,10 @@ func TestHandleDeadBrokerKilled(t *testing.T) {
 	}
 	l.await(redeliver.EventConnected, 2)
 	brokertest.WaitFor(t, func() (bool, string) {
-		s := l.Stats()
+		done := len(handled.ids())
 		depth := brokertest.Depth(t, w.broker, w.vhost, w.spec.DeadLetterQueue)
-		return depth == 0 && s.Held == 0 && s.Running == 0 && len(c.ids()) == len(all), fmt.Sprintf("%d left, %d handled; %+v", depth, len(c.ids()), s)
+		s := l.Stats()
+		return done == len(all) && depth == 0 && s.Held == 0 && s.Running == 0, fmt.Sprintf("%d left, %d handled; %+v", depth, done, s)
 	})
 	l.mustStop()
 	w.drained(w.spec.DeadLetterQueue)
