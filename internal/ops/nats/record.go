@@ -3,6 +3,7 @@ package nats
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -12,26 +13,19 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/nats"
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer/jsonl"
-	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // messageOf is a stored message with what it says about its failure.
 func messageOf(m topology.Manifest, from *transfer.Message) ops.Message {
-	msg := redeliver.Message{ID: from.ID(), Body: from.Data, RoutingKey: from.Subject, Timestamp: from.Time, Headers: make(map[string]any, len(from.Header))}
-	for name, values := range from.Header {
-		switch {
-		case natstopology.IsServerHeader(name):
-		case len(values) == 1:
-			msg.Headers[name] = values[0]
-		default:
-			msg.Headers[name] = values
-		}
-	}
+	msg := transport.MessageOf(from.Subject, from.Header, from.Data, from.Time)
+	msg.ID = from.ID()
+	maps.DeleteFunc(msg.Headers, func(name string, _ any) bool { return natstopology.IsServerHeader(name) })
 	h := m.Headers
 	if shove := natstopology.Headers(topology.Shove); m.Discovery != nil && from.Header[shove.OriginalQueue] != nil {
 		h = shove
