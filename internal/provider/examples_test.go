@@ -8,7 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
@@ -23,6 +26,7 @@ var (
 	actionBlock = regexp.MustCompile(`(?m)^action "`)
 	importLine  = regexp.MustCompile(`(?m)^terraform import (\S+) (?:'%2F/(.*)'|([\w-]+))$`)
 	onSQS       = regexp.MustCompile(`(?m)^resource "redeliver_sqs_`)
+	onNATS      = regexp.MustCompile(`(?m)^resource "redeliver_nats_`)
 )
 
 // TestExamplesAreApplied applies every example of the documentation just as it is written, with the real command line:
@@ -96,6 +100,9 @@ func exampleLine(t *testing.T, path string) *commandLine {
 	if onSQS.MatchString(text) {
 		return sqsExampleLine(t, text)
 	}
+	if onNATS.MatchString(text) {
+		return natsExampleLine(t, text)
+	}
 	b := setup(t)
 	if needs := needsBroker.FindStringSubmatch(text); needs != nil {
 		b.broker = brokertest.AtLeast(t, needs[1])
@@ -127,6 +134,20 @@ func exampleLine(t *testing.T, path string) *commandLine {
 		c.env = append(c.env, config.EnvName(name)+"="+value)
 	}
 	c.env = append(c.env, "TF_VAR_vhost="+b.vhost, "TF_VAR_rabbitmq_password="+b.broker.Password())
+	return c
+}
+
+// natsExampleLine is a working directory with an example for NATS in it, and a server that has the stream EVENTS.
+func natsExampleLine(t *testing.T, text string) *commandLine {
+	t.Helper()
+	t.Parallel()
+	server := natstest.New(t, natstest.Options{})
+	_, js := server.Connect(t)
+	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "EVENTS", Subjects: []string{"events.>"}}); err != nil {
+		t.Fatal(err)
+	}
+	c := (&bundle{t: t}).commandLine(text)
+	c.env = append(c.env, "REDELIVER_NATS_URL="+server.URL())
 	return c
 }
 

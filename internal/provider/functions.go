@@ -16,6 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
@@ -146,11 +147,12 @@ func (buildNamesFunction) Definition(_ context.Context, _ function.DefinitionReq
 			"`dead_letter_queue`, `parked_queue` and `retry_exchange`: null if the convention has none.\n- `hold_queues`: " +
 			"a list in the order of the delays.\n- `work_queues`: the work queue, or all shards of a sequenced topic. " +
 			"`work_queue` is the first shard.\n- `sequence_exchange`: the exchange that distributes messages over the shards, or null.\n\n" +
-			"Amazon SQS (`broker = \"sqs\"`) has no hold queues or exchanges, and FIFO queue names end in `.fifo`.",
+			"Amazon SQS (`broker = \"sqs\"`) has no hold queues or exchanges, and FIFO queue names end in `.fifo`. " +
+			"On NATS (`broker = \"nats\"`), the names are those of streams.",
 		Parameters: []function.Parameter{
 			function.StringParameter{Name: "topic", MarkdownDescription: "The topic's name."},
 			function.StringParameter{Name: "convention", MarkdownDescription: "The convention: `redeliver`, `shove`, `acemq`, `rabbitkit` or `queuey`."},
-			function.DynamicParameter{Name: "options", AllowNullValue: true, MarkdownDescription: "An object with the optional keys `broker` (`rabbitmq` or `sqs`) and `consumer_group`. " +
+			function.DynamicParameter{Name: "options", AllowNullValue: true, MarkdownDescription: "An object with the optional keys `broker` (`rabbitmq`, `sqs` or `nats`) and `consumer_group`. " +
 				"RabbitMQ also takes `delays` (a list of durations), `jitter_shards`, `jitter_factor` and `sequence_shards`; " +
 				"SQS takes `fifo` (a bool). Pass `{}` for no options, because OpenTofu returns null for a `null` argument."},
 		},
@@ -174,7 +176,7 @@ func (buildNamesFunction) Run(ctx context.Context, req function.RunRequest, resp
 
 // setNames answer with the names of a topic on each broker.
 var setNames = map[string]func(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError{
-	rmqtopology.Name: setRabbitMQNames, sqstopology.Name: setSQSNames,
+	rmqtopology.Name: setRabbitMQNames, sqstopology.Name: setSQSNames, natstopology.Name: setNATSNames,
 }
 
 func setRabbitMQNames(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError {
@@ -232,10 +234,29 @@ func setSQSNames(ctx context.Context, topic, convention string, o *options, resu
 	if err := identity.Validate(topology.RoleWork); err != nil {
 		return argumentError(0, err)
 	}
-	work := types.StringValue(identity.WorkQueueName())
+	return setInPlaceNames(ctx, identity.WorkQueueName(), identity.DeadLetterQueueName(), identity.ParkedQueueName(), result)
+}
+
+func setNATSNames(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError {
+	names := topology.Names{Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.text("consumer_group")}
+	if err := o.finish(); err != nil {
+		return argumentError(2, err)
+	}
+	if _, err := topology.ParseConvention(convention); err != nil {
+		return argumentError(1, err)
+	}
+	if err := (natstopology.Spec{Names: names, AllowMessageLoss: true}).Validate(); err != nil {
+		return argumentError(0, err)
+	}
+	return setInPlaceNames(ctx, topic, names.DeadLetterQueue(), names.ParkedQueue(), result)
+}
+
+// setInPlaceNames answers with the names of a topic on a broker without hold queues and exchanges.
+func setInPlaceNames(ctx context.Context, workQueue, deadLetter, parked string, result *function.ResultData) *function.FuncError {
+	work := types.StringValue(workQueue)
 	return result.Set(ctx, types.ObjectValueMust(namesAttrTypes, map[string]attr.Value{
 		"work_queue": work, "work_queues": types.ListValueMust(types.StringType, []attr.Value{work}), "sequence_exchange": types.StringNull(),
-		"dead_letter_queue": textOrNull(identity.DeadLetterQueueName()), "parked_queue": textOrNull(identity.ParkedQueueName()),
+		"dead_letter_queue": textOrNull(deadLetter), "parked_queue": textOrNull(parked),
 		"retry_exchange": types.StringNull(), "hold_queues": types.ListValueMust(types.StringType, []attr.Value{}),
 	}))
 }
@@ -332,7 +353,7 @@ func (buildPermissionsFunction) Definition(_ context.Context, _ function.Definit
 		Summary: "The minimum permissions that a role needs on a topic",
 		MarkdownDescription: "Computes RabbitMQ's three permission patterns, anchored and escaped, for a manifest and a role. " +
 			"The result is an object with `configure`, `write`, `read` and `notes`, which lists caveats of the patterns. For Amazon SQS, " +
-			"use `build_iam_policy`.",
+			"use `build_iam_policy`; on NATS, use the topic's `permissions`.",
 		Parameters: []function.Parameter{
 			function.StringParameter{Name: "manifest", MarkdownDescription: "A topic's `manifest`."},
 			function.StringParameter{Name: "role", MarkdownDescription: "`consumer`, `publisher`, `delayed_publisher` (a publisher that also delays messages) or `operator`."},
@@ -342,7 +363,7 @@ func (buildPermissionsFunction) Definition(_ context.Context, _ function.Definit
 }
 
 func (buildPermissionsFunction) Run(ctx context.Context, req function.RunRequest, resp *function.RunResponse) {
-	manifest, role, ok := manifestAndRole(ctx, req, resp, rmqtopology.Name, "build_iam_policy")
+	manifest, role, ok := manifestAndRole(ctx, req, resp, rmqtopology.Name)
 	if !ok {
 		return
 	}
@@ -357,9 +378,13 @@ func (buildPermissionsFunction) Run(ctx context.Context, req function.RunRequest
 	}))
 }
 
-// manifestAndRole are the arguments of a function about access to a topic on one kind of broker; other is the function for
-// the other kind.
-func manifestAndRole(ctx context.Context, req function.RunRequest, resp *function.RunResponse, broker, other string) (m topology.Manifest, role topology.AccessRole, ok bool) {
+// permissionsOn says where a configuration gets the permissions on each broker.
+var permissionsOn = map[string]string{
+	rmqtopology.Name: "build_permissions", sqstopology.Name: "build_iam_policy", natstopology.Name: "the topic's attribute permissions",
+}
+
+// manifestAndRole are the arguments of a function about access to a topic on one kind of broker.
+func manifestAndRole(ctx context.Context, req function.RunRequest, resp *function.RunResponse, broker string) (m topology.Manifest, role topology.AccessRole, ok bool) {
 	var text, named string
 	if resp.Error = req.Arguments.Get(ctx, &text, &named); resp.Error != nil {
 		return m, "", false
@@ -367,7 +392,7 @@ func manifestAndRole(ctx context.Context, req function.RunRequest, resp *functio
 	m, err := brokers.All.Decode([]byte(text))
 	if err == nil {
 		if err = brokers.All.Require(m, broker); err != nil {
-			err = fmt.Errorf("%w, or use %s", err, other)
+			err = fmt.Errorf("%w, or use %s", err, permissionsOn[m.Broker])
 		}
 	}
 	if err != nil {

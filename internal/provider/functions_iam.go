@@ -36,7 +36,7 @@ func (buildIAMPolicyFunction) Definition(_ context.Context, _ function.Definitio
 }
 
 func (buildIAMPolicyFunction) Run(ctx context.Context, req function.RunRequest, resp *function.RunResponse) {
-	manifest, role, ok := manifestAndRole(ctx, req, resp, sqstopology.Name, "build_permissions")
+	manifest, role, ok := manifestAndRole(ctx, req, resp, sqstopology.Name)
 	if !ok {
 		return
 	}

@@ -109,7 +109,7 @@ func (v consumerView) problemsOn(live consumerView) []string {
 		"expect %d retries, and the queue allows %d", v.Retry.MaxRetries, live.Redeliveries)
 	add(v.NativeDeadLetter && v.Final == FinalBroker && !live.NativeDeadLetter, "expect the queue to dead-letter failed messages, and it does not")
 	add(live.MaxUnacked < v.MaxUnacked, "can hold messages beyond the consumer timeout of %s", live.Retry.ConsumerTimeout)
-	add(live.Retention < v.Retention, "can delay messages beyond the retention of %s", FormatDuration(live.Retention))
+	add(live.Retention > 0 && (live.Retention < v.Retention || v.Retention == 0), "can delay messages beyond the retention of %s", FormatDuration(live.Retention))
 	return problems
 }
 
@@ -136,6 +136,9 @@ func (v consumerView) sources() []string {
 	sources := []string{v.Broker, v.VHost}
 	for _, q := range v.WorkQueues() {
 		sources = append(sources, q.Name, q.URL)
+		if js := q.JetStream; js != nil {
+			sources = append(sources, js.Stream, js.Consumer)
+		}
 	}
 	return sources
 }
@@ -185,5 +188,9 @@ func targetOf(t *ManifestTarget) []target {
 	if t == nil {
 		return nil
 	}
-	return []target{{route: route{t.Name, t.URL, t.Exchange, t.RoutingKey}}}
+	address := t.URL
+	if t.JetStream != nil {
+		address = t.JetStream.Stream
+	}
+	return []target{{route: route{t.Name, address, t.Exchange, t.RoutingKey}}}
 }

@@ -86,3 +86,21 @@ func TestConsumerCannotChangeTopology(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// A message can arrive between a check and the delete.
+func TestDeleteCountsAgainAndRestoresTheSubjects(t *testing.T) {
+	t.Parallel()
+	server, q := natstest.New(t, natstest.Options{}), orders().Queue()
+	server.Provision(t, orders())
+	conn, js := server.Connect(t)
+	for range 2 {
+		_, err := js.Publish(t.Context(), "orders", nil)
+		must(t, err)
+		if admin.Delete(t.Context(), conn, q, false) == nil {
+			t.Fatal("a stream with messages was deleted")
+		}
+	}
+	if d := drift(t, conn, q); len(d) > 0 {
+		t.Errorf("the stream was not restored: %v", d)
+	}
+}

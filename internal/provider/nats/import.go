@@ -31,26 +31,61 @@ func (r *queueResource) IdentitySchema(_ context.Context, _ resource.IdentitySch
 	resp.IdentitySchema = r.identity.Schema()
 }
 
-// ImportState sets the attributes that a configuration has. The Read that follows adds the settings.
+// ImportState sets the id in its full form. The Read that follows sets the rest.
 func (r *queueResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	id := r.identity.ImportText(ctx, req, &resp.Diagnostics)
-	resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("delete_non_empty"), false)...)
-	m := r.load(ctx, resp.State.Get, &resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	id, err := r.parseID(r.identity.ImportText(ctx, req, &resp.Diagnostics))
+	if err != nil {
+		tfutil.AddError(&resp.Diagnostics, "Invalid import id", err)
 		return
 	}
-	conn, err := r.rt.connect(ctx)
-	if err == nil {
-		err = m.importFrom(ctx, conn, id)
+	resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("id"), id.String())...)
+	r.identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+}
+
+// parseID reads STREAM/CONSUMER or TOPIC for a topic, and STREAM for the others.
+func (k kind) parseID(text string) (tfutil.ImportID, error) {
+	form := "STREAM"
+	if k.role == topology.RoleWork && strings.Contains(text, "/") {
+		form = "STREAM/CONSUMER"
+	}
+	id, err := tfutil.ParseImportID(text, form, "convention", "topic")
+	for _, name := range id.Segments {
+		err = cmp.Or(err, natstopology.ValidateName("name", name))
 	}
 	if err != nil {
-		tfutil.AddError(&resp.Diagnostics, "Could not import the "+r.noun, err)
-		return
+		return id, err
 	}
-	m.resolve()
-	m.complete(ctx, true, &diag.Diagnostics{}) // the plan validates the configuration, which may correct what was imported
-	resp.Diagnostics.Append(resp.State.Set(ctx, m)...)
-	r.identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	if convention := topology.Convention(id.Params["convention"]).OrDefault(); !slices.Contains(natstopology.Conventions(), convention) {
+		return id, fmt.Errorf("convention %q does not exist on NATS: use one of %s", convention, topology.QuotedList(natstopology.Conventions()))
+	}
+	if k.role == topology.RoleWork && len(id.Segments) == 1 {
+		id.Segments = append(id.Segments, natstopology.ConsumerName(id.Segments[0]))
+	}
+	return id, nil
+}
+
+// readImport sets the attributes of a state that has only an id.
+func (r *queueResource) readImport(ctx context.Context, state model) error {
+	m := state.shared()
+	id, err := r.parseID(m.ID.ValueString())
+	if err != nil {
+		return err
+	}
+	conn, err := r.rt.connect(ctx)
+	if err != nil {
+		return err
+	}
+	stream, err := conn.Stream(ctx, id.Segments[0])
+	if err != nil {
+		return err
+	}
+	m.Convention, m.DeleteNonEmpty = types.StringValue(cmp.Or(id.Params["convention"], string(topology.Redeliver))), types.BoolValue(false)
+	if err := state.importFrom(ctx, conn, id, stream.Settings()); err != nil {
+		return err
+	}
+	state.resolve()
+	state.complete(ctx, true, &diag.Diagnostics{}) // the plan validates the configuration, which may correct what was imported
+	return nil
 }
 
 // importID writes an id. It names the topic unless the other names imply it.
@@ -72,29 +107,7 @@ func (m *failureModel) id() types.String {
 	return m.importID(m.Topic, name == defaultName(m.role, m.Topic.ValueString()), name)
 }
 
-// parseID reads an import id, sets the convention, and reads the stream that the id starts with.
-func (m *queueModel) parseID(ctx context.Context, conn *api.Conn, text, form string) (tfutil.ImportID, topology.JetStreamSettings, error) {
-	id, err := tfutil.ParseImportID(text, form, "convention", "topic")
-	for _, name := range id.Segments {
-		err = cmp.Or(err, natstopology.ValidateName("name", name))
-	}
-	if err != nil {
-		return id, nil, err
-	}
-	convention := topology.Convention(id.Params["convention"]).OrDefault()
-	if !slices.Contains(natstopology.Conventions(), convention) {
-		return id, nil, fmt.Errorf("convention %q does not exist on NATS: use one of %s", convention, topology.QuotedList(natstopology.Conventions()))
-	}
-	m.Convention = types.StringValue(string(convention))
-	stream, err := conn.Stream(ctx, id.Segments[0])
-	return id, stream.Settings(), err
-}
-
-func (m *failureModel) importFrom(ctx context.Context, conn *api.Conn, text string) error {
-	id, stream, err := m.parseID(ctx, conn, text, "STREAM")
-	if err != nil {
-		return err
-	}
+func (m *failureModel) importFrom(_ context.Context, _ *api.Conn, id tfutil.ImportID, stream topology.JetStreamSettings) error {
 	topic, conventional := strings.CutSuffix(id.Segments[0], defaultName(m.role, ""))
 	if !conventional {
 		topic = ""
@@ -104,16 +117,8 @@ func (m *failureModel) importFrom(ctx context.Context, conn *api.Conn, text stri
 	return nil
 }
 
-func (m *topicModel) importFrom(ctx context.Context, conn *api.Conn, text string) error {
-	form := "STREAM/CONSUMER"
-	if !strings.Contains(text, "/") {
-		form = "TOPIC"
-	}
-	id, stream, err := m.parseID(ctx, conn, text, form)
-	if err != nil {
-		return err
-	}
-	streamName, consumerName := id.Segments[0], append(id.Segments, natstopology.ConsumerName(id.Segments[0]))[1]
+func (m *topicModel) importFrom(ctx context.Context, conn *api.Conn, id tfutil.ImportID, stream topology.JetStreamSettings) error {
+	streamName, consumerName := id.Segments[0], id.Segments[1]
 	live, err := conn.Consumer(ctx, streamName, consumerName)
 	if err != nil {
 		return fmt.Errorf("%w; name a durable consumer with the id STREAM/CONSUMER", err)
@@ -159,7 +164,7 @@ func (m *topicModel) importConsumer(live topology.JetStreamSettings) {
 	if live[natstopology.DeliverPolicy] == natstopology.DeliverNew {
 		m.DeliverPolicy = s.text(natstopology.DeliverPolicy)
 	}
-	m.Retry = tfutil.RetryValue(topology.DefaultMaxRetries, []time.Duration{natstopology.DurationOf(live, natstopology.AckWait)})
+	m.Retry = tfutil.RetryValue(types.Int64Null(), []time.Duration{natstopology.DurationOf(live, natstopology.AckWait)})
 }
 
 // importFailureQueues sets the dead-letter and parked queues that exist under the convention's names.

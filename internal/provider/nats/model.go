@@ -42,8 +42,8 @@ type model interface {
 	wanted(context.Context, *diag.Diagnostics) wanted
 	// complete validates the attributes and sets the id and other outputs. These stay unknown unless known is set.
 	complete(ctx context.Context, known bool, diags *diag.Diagnostics)
-	// importFrom sets the attributes from an import id and the server.
-	importFrom(ctx context.Context, conn *api.Conn, id string) error
+	// importFrom sets the attributes from an import id, the stream that it names, and the server.
+	importFrom(ctx context.Context, conn *api.Conn, id tfutil.ImportID, stream topology.JetStreamSettings) error
 	manifest() types.String
 }
 

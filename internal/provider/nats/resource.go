@@ -47,7 +47,13 @@ func (r *queueResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		return
 	}
 	r.rt.Refreshed.Store(true)
-	tfutil.NoteImported(ctx, state.shared().ConsumerSettings.IsNull(), resp)
+	imported := state.shared().Stream.IsNull()
+	if tfutil.NoteImported(ctx, imported, resp); imported {
+		if err := r.readImport(ctx, state); err != nil {
+			tfutil.AddError(&resp.Diagnostics, "Could not import the "+r.noun, err)
+			return
+		}
+	}
 	switch err := r.refresh(ctx, state); {
 	case errors.Is(err, errUnknown):
 		warnUnchecked(&resp.Diagnostics, err)

@@ -130,5 +130,5 @@ func (m *topicModel) recognise(live sqstopology.Attributes) {
 	spec := sqstopology.SpecOf(m.identityOf(m.Name), live)
 	m.recogniseSettings(spec.QueueSettings)
 	m.DeadLetterQueue, m.AllowMessageLoss = tfutil.OptionalText(spec.DeadLetterQueue), types.BoolValue(spec.AllowMessageLoss)
-	m.Retry = tfutil.RetryValue(spec.Retry.MaxRetries, spec.Retry.Delays[:min(1, len(spec.Retry.Delays))])
+	m.Retry = tfutil.RetryValue(types.Int64Value(int64(spec.Retry.MaxRetries)), spec.Retry.Delays[:min(1, len(spec.Retry.Delays))])
 }

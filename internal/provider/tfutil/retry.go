@@ -87,7 +87,7 @@ func RetryPolicy(ctx context.Context, retry types.Object, diags *diag.Diagnostic
 }
 
 // RetryValue is the [RetryAttribute] of an imported topic.
-func RetryValue(maxRetries int, delays []time.Duration) types.Object {
+func RetryValue(maxRetries types.Int64, delays []time.Duration) types.Object {
 	list := types.ListNull(types.StringType)
 	if len(delays) > 0 {
 		texts := make([]attr.Value, len(delays))
@@ -97,7 +97,7 @@ func RetryValue(maxRetries int, delays []time.Duration) types.Object {
 		list = types.ListValueMust(types.StringType, texts)
 	}
 	return types.ObjectValueMust(RetryTypes, map[string]attr.Value{
-		"max_retries": types.Int64Value(int64(maxRetries)), "delays": list, "give_up_after": types.StringNull(), "jitter": types.Float64Null(),
+		"max_retries": maxRetries, "delays": list, "give_up_after": types.StringNull(), "jitter": types.Float64Null(),
 	})
 }
 

@@ -12,7 +12,9 @@ import (
 var Broker = topology.Broker{
 	Name: Name, Title: "NATS JetStream", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw, Grant: grant,
 	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
-	Limits:   func(topology.Manifest) topology.Limits { return topology.Limits{} },
+	Limits: func(m topology.Manifest) topology.Limits {
+		return topology.Limits{Lease: DurationOf(m.WorkQueue.JetStream.ConsumerSettings, AckWait)}
+	},
 }
 
 func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {

@@ -94,7 +94,7 @@ var Stream = Object{
 	"mirror":            {document, true, "A mirror takes no published messages."},
 }
 
-// Consumer is the settings of consumers.
+// Consumer is the settings of consumers. max_batch is not among them, because a server with max_request_batch sets it.
 var Consumer = Object{
 	AckPolicy:         {text, true, "Without explicit acks, the server drops messages that failed or still wait for a retry."},
 	AckWait:           {duration, false, "Messages of a crashed consumer come back after another time, and waiting retries shift by the difference."},
@@ -108,7 +108,6 @@ var Consumer = Object{
 	DeliverSubject:    {text, true, "A push consumer cannot be pulled from."},
 	HeadersOnly:       {flag, false, "Handlers and dead letters get no message bodies."},
 	MemoryConsumer:    {flag, true, "A restart loses the consumer with its retry counts and delays."},
-	"max_batch":       {limit, false, "The server refuses pull requests for more messages."},
 	"max_expires":     {duration, false, "The server refuses pull requests that wait longer."},
 	MaxBytes:          {limit, false, "The server refuses pull requests for more bytes."},
 	"priority_groups": {list, false, "The server refuses pull requests that name no priority group."},

@@ -1,0 +1,3 @@
+# The topic's name, or STREAM/CONSUMER. Add ?convention=shove for that convention, and topic=... if the consumer is not
+# named after the topic. Only a work-queue stream with the topic's name is managed; any other becomes existing_stream.
+terraform import redeliver_nats_topic.orders orders

@@ -1,0 +1,152 @@
+package nats_test
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/pem"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+)
+
+func TestCredentials(t *testing.T) {
+	testtier.Full(t)
+	t.Parallel()
+	files := &workspace{t: t, dir: t.TempDir()}
+	secret, user := "s"+rand.Text(), newKey(files, nkeys.PrefixByteUser)
+	cert, key := selfSigned(files)
+	certFile, keyFile := files.write("cert.pem", cert), files.write("key.pem", key)
+	tls := fmt.Sprintf("cert_file: %q, key_file: %q, ca_file: %[1]q, verify: true, timeout: 60", certFile, keyFile)
+	client := fmt.Sprintf("ca_cert = %q, client_cert = %q, client_key = %q", certFile, cert, key)
+	operator, creds := operatorMode(files, user)
+	for name, c := range map[string]struct{ server, attributes, secret string }{
+		"password":  {fmt.Sprintf("authorization { timeout: 60, user: me, password: %q }", secret), fmt.Sprintf(`username = "me", password = %q`, secret), secret},
+		"token":     {fmt.Sprintf("authorization { timeout: 60, token: %q }", secret), fmt.Sprintf("token = %q", secret), secret},
+		"nkey":      {fmt.Sprintf("authorization { timeout: 60, users: [{nkey: %s}] }", user.public), fmt.Sprintf("nkey_seed = %q", user.seed), user.seed},
+		"creds":     {operator, fmt.Sprintf("credentials = %q", files.write("user.creds", creds)), user.seed},
+		"creds raw": {operator, fmt.Sprintf("credentials = %q", creds), user.seed},
+		"tls":       {"tls {" + tls + "}", client, strings.Fields(key)[3]},
+		"tls first": {"tls {" + tls + ", handshake_first: true }", client + ", tls_first = true", strings.Fields(key)[3]},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorkspace(t, natstest.Options{NoUsers: true, Config: c.server})
+			w.provider = fmt.Sprintf("nats = { url = %q, %s }", w.server.Address(), c.attributes)
+			w.configure(topic("a")).apply().omits(c.secret)
+			state, err := os.ReadFile(filepath.Join(w.dir, "terraform.tfstate"))
+			w.must(err)
+			output{t, string(state)}.says("a-consumer").omits(c.secret, "127.0.0.1")
+			if name != "tls first" { // without the handshake, the client waits for its timeout
+				w.provider = fmt.Sprintf("nats = { url = %q }", strings.Replace(w.server.Address(), "//", "//me:wrong-secret@", 1))
+				w.configure(topic("a")).planFails().says("Cannot connect to NATS").omits("wrong-secret")
+			}
+		})
+	}
+}
+
+// TestDocumentedPermissions runs Terraform as a user with only the subjects that the guide lists.
+func TestDocumentedPermissions(t *testing.T) {
+	w := full(t)
+	guide, err := os.ReadFile("../../../templates/guides/troubleshooting_nats.md")
+	w.must(err)
+	_, list, _ := strings.Cut(string(guide), "```text")
+	list, _, _ = strings.Cut(list, "```")
+	url, err := w.server.SetUser(t.Context(), "terraform", `{publish: ["`+strings.Join(strings.Fields(list), `", "`)+`"], subscribe: ["_INBOX.>"]}`)
+	w.must(err)
+	w.provider = `nats = { url = "` + url + `" }`
+	w.configure(dlq(), orders()).apply().omits("not checked")
+	w.configure(dlq(), orders(`consumer = "new"`, `subjects = ["x"]`)).apply().omits("not checked")
+	w.apply("-destroy").omits("not checked")
+}
+
+func TestUnusedBrokersAreNotContacted(t *testing.T) {
+	w := full(t)
+	var connections atomic.Int32
+	other := httptest.NewUnstartedServer(http.NotFoundHandler())
+	other.Config.ConnState = func(net.Conn, http.ConnState) { connections.Add(1) }
+	other.Start()
+	defer other.Close()
+	brokers := func(url, host string) string {
+		return fmt.Sprintf(`
+rabbitmq = { endpoints = [%q], amqp_endpoints = ["amqp://%s"], username = "u", password = "p" }
+sqs = { endpoint = %[1]q, region = "eu-west-1", account_id = "000000000000", access_key = "k", secret_key = "s", max_retries = 0 }`, url, host)
+	}
+	w.provider += brokers(other.URL, other.Listener.Addr().String())
+	w.configure(dlq(), orders()).apply()
+	w.apply("-destroy")
+
+	used := httptest.NewServer(http.NotFoundHandler())
+	defer used.Close()
+	w.provider = fmt.Sprintf(`nats = { url = "nats://%s" }`, other.Listener.Addr()) + brokers(used.URL, used.Listener.Addr().String())
+	w.configure(`resource "redeliver_sqs_dead_letter_queue" "a" { topic = "a" }`).run(true, "plan")
+	if n := connections.Load(); n > 0 {
+		t.Errorf("an unused broker saw %d connection events", n)
+	}
+	w.provider = ""
+	w.configure(dlq()).planFails().says("No NATS server is configured")
+}
+
+// selfSigned is a certificate for 127.0.0.1 that serves as CA, server and client.
+func selfSigned(w *workspace) (cert, key string) {
+	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	w.must(err)
+	template := &x509.Certificate{
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour), IsCA: true, BasicConstraintsValid: true,
+		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+	}
+	template.Subject.CommonName = "test"
+	der, err := x509.CreateCertificate(rand.Reader, template, template, &private.PublicKey, private)
+	w.must(err)
+	keyDER, err := x509.MarshalPKCS8PrivateKey(private)
+	w.must(err)
+	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})), string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}))
+}
+
+type nkey struct {
+	nkeys.KeyPair
+	public, seed string
+}
+
+func newKey(w *workspace, kind nkeys.PrefixByte) nkey {
+	pair, err := nkeys.CreatePair(kind)
+	w.must(err)
+	public, err := pair.PublicKey()
+	w.must(err)
+	seed, err := pair.Seed()
+	w.must(err)
+	return nkey{pair, public, string(seed)}
+}
+
+// operatorMode is the configuration of a server that trusts JWTs, and a user's .creds file for it.
+func operatorMode(w *workspace, user nkey) (config, creds string) {
+	jwt := func(issuer, subject nkey, claims string) string {
+		encode := base64.RawURLEncoding.EncodeToString
+		text := encode([]byte(`{"typ":"JWT","alg":"ed25519-nkey"}`)) + "." +
+			encode(fmt.Appendf(nil, `{"iat":1,"iss":%q,"sub":%q,"nats":{"version":2,%s}}`, issuer.public, subject.public, claims))
+		signature, err := issuer.Sign([]byte(text))
+		w.must(err)
+		return text + "." + encode(signature)
+	}
+	const unlimited = `"subs":-1,"data":-1,"payload":-1`
+	operator, system, account := newKey(w, nkeys.PrefixByteOperator), newKey(w, nkeys.PrefixByteAccount), newKey(w, nkeys.PrefixByteAccount)
+	config = fmt.Sprintf("authorization { timeout: 60 }\noperator: %q\nsystem_account: %q\nresolver: MEMORY\nresolver_preload: {%[2]q: %q, %q: %q}",
+		jwt(operator, operator, `"type":"operator"`), system.public, jwt(operator, system, `"type":"account"`), account.public,
+		jwt(operator, account, `"type":"account","limits":{`+unlimited+`,"conn":-1,"mem_storage":-1,"disk_storage":-1,"streams":-1,"consumer":-1}`))
+	return config, fmt.Sprintf("-----BEGIN NATS USER JWT-----\n%s\n------END NATS USER JWT------\n\n-----BEGIN USER NKEY SEED-----\n%s\n------END USER NKEY SEED------\n",
+		jwt(account, user, `"type":"user",`+unlimited), user.seed)
+}
