@@ -111,7 +111,7 @@ func (c *checker) checkConsumerDelete(live liveQueue) {
 	}
 }
 
-// checkLimits finds the new limits to which the server would trim the stream.
+// checkLimits finds the new limits that the stream already exceeds.
 func (c *checker) checkLimits(stream api.Stream) {
 	want, state := c.To.StreamSettings, stream.State
 	for _, d := range natstopology.Stream.Diff(want, stream.Settings()) {
@@ -120,9 +120,9 @@ func (c *checker) checkLimits(stream api.Stream) {
 		}
 		switch limit := uint64(max(0, natstopology.LimitOf(want, d.Key))); d.Key {
 		case natstopology.MaxMessages:
-			add(&c.Losses, state.Msgs > limit, "Stream %q holds %s, and NATS deletes the oldest down to max_messages = %d.", c.To.Stream, messages(state.Msgs), limit)
+			add(&c.Losses, state.Msgs > limit, "Stream %q holds %s. At max_messages = %d it refuses new ones, and the server may delete the oldest.", c.To.Stream, messages(state.Msgs), limit)
 		case natstopology.MaxBytes:
-			add(&c.Losses, state.Bytes > limit, "Stream %q holds %d bytes, and NATS deletes the oldest messages down to max_bytes = %d.", c.To.Stream, state.Bytes, limit)
+			add(&c.Losses, state.Bytes > limit, "Stream %q holds %d bytes. At max_bytes = %d it refuses new messages, and the server may delete the oldest.", c.To.Stream, state.Bytes, limit)
 		case natstopology.MaxAge:
 			age, next, now := time.Since(state.FirstTime), natstopology.DurationOf(want, d.Key), natstopology.DurationOf(stream.Settings(), d.Key)
 			add(&c.Losses, (now == 0 || next < now) && age > topology.WaitsUntil(next),

@@ -74,26 +74,30 @@ func TestDocumentedPermissions(t *testing.T) {
 	w.apply("-destroy").omits("not checked")
 }
 
+// TestUnusedBrokersAreNotContacted is not parallel, because it sets the environment.
 func TestUnusedBrokersAreNotContacted(t *testing.T) {
-	w := full(t)
+	testtier.Full(t)
+	w := newWorkspace(t, natstest.Options{})
 	var connections atomic.Int32
-	other := httptest.NewUnstartedServer(http.NotFoundHandler())
-	other.Config.ConnState = func(net.Conn, http.ConnState) { connections.Add(1) }
-	other.Start()
-	defer other.Close()
-	brokers := func(url, host string) string {
-		return fmt.Sprintf(`
-rabbitmq = { endpoints = [%q], amqp_endpoints = ["amqp://%s"], username = "u", password = "p" }
-sqs = { endpoint = %[1]q, region = "eu-west-1", account_id = "000000000000", access_key = "k", secret_key = "s", max_retries = 0 }`, url, host)
+	unused := httptest.NewUnstartedServer(http.NotFoundHandler())
+	unused.Config.ConnState = func(net.Conn, http.ConnState) { connections.Add(1) }
+	unused.Start()
+	defer unused.Close()
+	for name, value := range map[string]string{"ENDPOINTS": unused.URL, "AMQP_ENDPOINTS": "amqp://" + unused.Listener.Addr().String(), "USERNAME": "u", "PASSWORD": "p"} {
+		t.Setenv("REDELIVER_RABBITMQ_"+name, value)
 	}
-	w.provider += brokers(other.URL, other.Listener.Addr().String())
+	const sqs = `
+sqs = { endpoint = %q, region = "eu-west-1", account_id = "000000000000", access_key = "k", secret_key = "s", max_retries = 0 }`
+	w.provider += fmt.Sprintf(sqs, unused.URL)
 	w.configure(dlq(), orders()).apply()
 	w.apply("-destroy")
 
 	used := httptest.NewServer(http.NotFoundHandler())
 	defer used.Close()
-	w.provider = fmt.Sprintf(`nats = { url = "nats://%s" }`, other.Listener.Addr()) + brokers(used.URL, used.Listener.Addr().String())
+	w.provider = fmt.Sprintf(`nats = { url = "nats://%s" }`+sqs, unused.Listener.Addr(), used.URL)
 	w.configure(`resource "redeliver_sqs_dead_letter_queue" "a" { topic = "a" }`).run(true, "plan")
+	t.Setenv("REDELIVER_RABBITMQ_ENDPOINTS", used.URL)
+	w.configure(`resource "redeliver_rabbitmq_dead_letter_queue" "a" { topic = "a" }`).planFails().says("Invalid RabbitMQ configuration", "REDELIVER_RABBITMQ_ENDPOINTS")
 	if n := connections.Load(); n > 0 {
 		t.Errorf("an unused broker saw %d connection events", n)
 	}

@@ -63,7 +63,7 @@ func TestConflictsFailThePlan(t *testing.T) {
 	w.consumer("taken", jetstream.ConsumerConfig{Durable: "a-consumer"})
 	w.configure(
 		topic("taken", `subjects = ["free"]`), topic("a", `existing_stream = "taken"`), topic("b", `subjects = ["taken.*"]`), topic("c", "replicas = 3"),
-		topic("d", `existing_stream = "jobs"`, `deliver_policy = "new"`), topic("e", `existing_stream = "missing"`), topic("f.g"),
+		topic("d", `existing_stream = "jobs"`, `deliver_policy = "new"`), topic("e", `existing_stream = "missing"`), block("dead_letter_queue", "f", `topic = "f.g"`),
 		topic("h", `subjects = ["same.*"]`), topic("i", `subjects = ["same.x"]`), dlq(), block("dead_letter_queue", "twin", `topic = "orders"`),
 		block("topic", "j", `name = "j"`, `existing_stream = "brief"`, "allow_message_loss = true", `retry = { delays = ["1m"] }`),
 		block("topic", "k", `name = "k"`, `retry = { delays = ["1m"] }`), block("parked_queue", "l", `topic = "l"`, `convention = "shove"`),
@@ -91,11 +91,8 @@ func TestImport(t *testing.T) {
 	if testtier.IsFull() {
 		w.configure(importing("topic.orders", "nothing"), topic("orders")).planFails().says("Could not import the topic", "stream not found")
 		w.configure(importing("topic.orders", "a.b"), topic("orders")).planFails().says("Invalid import id")
-		for i := range imports {
-			imports[i] = strings.Replace(imports[i], "{", "{\nprovider = redeliver", 1)
-		}
-		w.configure(imports...).run(true, "plan", "-generate-config-out=generated.tf")
-		w.apply().says("3 imported, 0 added, 0 changed, 0 destroyed")
+		w.configure(strings.ReplaceAll(strings.Join(imports, ""), "{", "{\nprovider = redeliver")).run(true, "plan", "-generate-config-out=generated.tf")
+		w.configure(imports...).apply().says("3 imported, 0 added, 0 changed, 0 destroyed")
 		w.planIsEmpty()
 	}
 }
@@ -113,7 +110,7 @@ func TestHazardsAreReported(t *testing.T) {
 	w.apply().says("1 added")
 	w.must(w.js.DeleteStream(t.Context(), "events"))
 	w.planFails().says(`Stream "events" does not exist`)
-	w.apply("-destroy")
+	w.apply("-destroy", "-refresh=false") // as the guide says
 }
 
 func TestRedeployAdvice(t *testing.T) {

@@ -23,7 +23,7 @@ func TestLossesFailThePlan(t *testing.T) {
 		topic("wide", `subjects = ["wide.a"]`), topic("busy", `consumer = "new"`), topic("replay", log, `subjects = ["log.r"]`, `consumer = "new"`),
 		topic("filter", log, `subjects = ["log.r"]`), topic("skip", log, `deliver_policy = "new"`), topic("interest", bus, `deliver_policy = "new"`),
 	).planFails("-replace=redeliver_nats_topic.forced").says(
-		"down to max_messages = 1", "down to max_bytes = 10", `"disk" holds 1 message`, `"forced" holds 1 message`, `"removed" holds 1 message`,
+		"At max_messages = 1", "At max_bytes = 10", `"disk" holds 1 message`, `"forced" holds 1 message`, `"removed" holds 1 message`,
 		`"wide" holds 2 messages on subjects`, "resets retry counts", "repeat those that it has acked", "up to 1 message on subjects",
 		"would skip", `"gone-consumer" of stream "log" has not acked 2 messages`, "an interest stream drops with the consumer", "missing for a moment")
 }
@@ -50,7 +50,7 @@ func TestAcceptedLosses(t *testing.T) {
 	w.configure(topic("a", `storage = "memory"`) + topic("b", "max_messages = 1", accept)).planFails()
 	w.run(true, "untaint", "redeliver_nats_topic.a")
 	w.configure(topic("a", `storage = "memory"`, accept), topic("b", "max_messages = 1", accept)).apply().says("so the change is allowed")
-	w.holds(map[string]uint64{"a": 0, "b": 1})
+	w.holds(map[string]uint64{"a": 0, "b": 2}) // 2.15 does not trim a stream that discards new messages
 	w.apply("-destroy")
 	w.holds(nil)
 }

@@ -27,7 +27,7 @@ import (
 // TestMain keeps the developer's brokers away from the provider, which runs in this process, and turns its logs off.
 func TestMain(m *testing.M) {
 	for _, variable := range os.Environ() {
-		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "REDELIVER_NATS_") {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "REDELIVER_NATS_") || strings.HasPrefix(name, "REDELIVER_RABBITMQ_") {
 			_ = os.Unsetenv(name)
 		}
 	}

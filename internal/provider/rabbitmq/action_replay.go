@@ -98,8 +98,8 @@ func (*replayAction) Schema(_ context.Context, _ action.SchemaRequest, resp *act
 	}
 }
 
-func (a *replayAction) Configure(_ context.Context, req action.ConfigureRequest, resp *action.ConfigureResponse) {
-	a.configure(req.ProviderData, &resp.Diagnostics)
+func (a *replayAction) Configure(ctx context.Context, req action.ConfigureRequest, resp *action.ConfigureResponse) {
+	a.configure(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, resp *action.InvokeResponse) {

@@ -60,9 +60,18 @@ func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, g
 		return diags
 	}
 	rt.RabbitMQ.Client = client
-	// The broker is asked now, so that a wrong configuration is reported once. If it does not answer, this very
-	// configuration may be about to start it: the first resource that needs the broker reports that.
-	_, err = client.Ping(ctx)
+	if object.IsNull() { // only the environment names RabbitMQ, and the configuration may not use it
+		rt.RabbitMQ.pending = &settings
+		return diags
+	}
+	rt.ping(ctx, settings, fail)
+	return diags
+}
+
+// ping asks the broker, so that a wrong configuration is reported once. If it does not answer, this very configuration
+// may be about to start it: the first resource that needs the broker reports that.
+func (rt *Runtime) ping(ctx context.Context, settings config.Settings, fail func(setting string, err error)) {
+	_, err := rt.RabbitMQ.Client.Ping(ctx)
 	var answer *rabbitmqadmin.Error
 	switch {
 	case errors.Is(err, rabbitmqadmin.ErrCredentials), errors.Is(err, rabbitmqadmin.ErrPermission), errors.Is(err, rabbitmqadmin.ErrToken):
@@ -72,7 +81,22 @@ func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, g
 	default:
 		rt.RabbitMQ.unreachable = err
 	}
-	return diags
+}
+
+// pingPending asks a broker that only the environment names, once a resource uses it.
+func (rt *Runtime) pingPending(ctx context.Context, diags *diag.Diagnostics) {
+	settings := rt.RabbitMQ.pending
+	if settings == nil {
+		return
+	}
+	rt.RabbitMQ.pinged.Do(func() {
+		rt.ping(ctx, *settings, func(setting string, err error) {
+			rt.RabbitMQ.unreachable = err
+			rt.RabbitMQ.said.Do(func() {
+				diags.AddError("Invalid RabbitMQ configuration", settings.Source(setting)+": "+err.Error()+".")
+			})
+		})
+	})
 }
 
 // RabbitMQSettings are the attributes that are set, and the names of those whose values are not known yet.

@@ -17,8 +17,8 @@ import (
 // dataSource is what the data sources have in common: they read through the view that the run shares.
 type dataSource struct{ configured }
 
-func (d *dataSource) Configure(_ context.Context, req datasource.ConfigureRequest, resp *datasource.ConfigureResponse) {
-	d.configure(req.ProviderData, &resp.Diagnostics)
+func (d *dataSource) Configure(ctx context.Context, req datasource.ConfigureRequest, resp *datasource.ConfigureResponse) {
+	d.configure(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 // view returns the view of the broker, without which a data source has nothing to say.

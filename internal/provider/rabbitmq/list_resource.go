@@ -142,7 +142,7 @@ func (l *listResource) Metadata(ctx context.Context, req resource.MetadataReques
 }
 
 func (l *listResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	l.configure(req.ProviderData, &resp.Diagnostics)
+	l.configure(ctx, req.ProviderData, &resp.Diagnostics)
 	l.managed.Configure(ctx, req, resp)
 }
 

@@ -95,8 +95,8 @@ func (*bindingResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 	}
 }
 
-func (r *bindingResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.configure(req.ProviderData, &resp.Diagnostics)
+func (r *bindingResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	r.configure(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 // binding is the model as a binding; known is false while its arguments are not known.

@@ -102,8 +102,8 @@ func (*exchangeResource) Schema(_ context.Context, _ resource.SchemaRequest, res
 	}
 }
 
-func (r *exchangeResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.configure(req.ProviderData, &resp.Diagnostics)
+func (r *exchangeResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	r.configure(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 func (m *exchangeModel) importID() string {

@@ -101,8 +101,8 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 	maps.Copy(resp.Schema.Attributes, migrateAttributes(ctx, "the queue"))
 }
 
-func (r *failureQueueResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.configure(req.ProviderData, &resp.Diagnostics)
+func (r *failureQueueResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	r.configure(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 // objects computes what the resource owns.

@@ -109,8 +109,8 @@ func ladderTimeouts(ctx context.Context) schema.Attribute {
 	})
 }
 
-func (r *holdLadderResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.configure(req.ProviderData, &resp.Diagnostics)
+func (r *holdLadderResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	r.configure(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 // objects computes what the resource owns.

@@ -48,8 +48,8 @@ func (*topicResource) Metadata(_ context.Context, _ resource.MetadataRequest, re
 	resp.TypeName, resp.ResourceBehavior.MutableIdentity = TopicTypeName, true // see [partModel.relabels]
 }
 
-func (r *topicResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.configure(req.ProviderData, &resp.Diagnostics)
+func (r *topicResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	r.configure(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 // ValidateConfig refuses what is wrong whatever the provider's defaults are.

@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/adopt"
 )
@@ -29,6 +31,9 @@ type Runtime struct {
 		// unreachable is why no broker answered when the provider was configured; said is that a resource reported it.
 		unreachable error
 		said        sync.Once
+		// pending are the settings of a broker that is first asked when a resource uses it.
+		pending *config.Settings
+		pinged  sync.Once
 	}
 
 	// unchecked: that a plan could not ask the broker was said.
@@ -179,8 +184,10 @@ func (rt *Runtime) plannedVHost(config types.String, state *types.String, diags 
 // configured is what the framework hands every resource.
 type configured struct{ rt *Runtime }
 
-func (c *configured) configure(data any, diags *diag.Diagnostics) {
-	tfutil.RuntimeOf(data, &c.rt, diags)
+func (c *configured) configure(ctx context.Context, data any, diags *diag.Diagnostics) {
+	if tfutil.RuntimeOf(data, &c.rt, diags); c.rt != nil {
+		c.rt.pingPending(ctx, diags)
+	}
 }
 
 // canImport refuses an import while no broker can be read: every one of them, since it would otherwise go on with a state in
