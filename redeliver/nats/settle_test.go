@@ -1,0 +1,177 @@
+package nats_test
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+func TestPullsOnlyThePrefetch(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, orders())
+	config := o.durable().Config
+	config.MaxRequestBatch, config.MaxRequestExpires = 3, time.Second
+	_, err := o.js.UpdateConsumer(t.Context(), "orders", config)
+	must(t, err)
+	for i := range 30 {
+		o.publish(strconv.Itoa(i), nil, nil)
+	}
+	release := make(chan struct{})
+	c := o.consume(redeliver.Config{Workers: 2, Prefetch: 3}, func(context.Context, *redeliver.Message) redeliver.Outcome {
+		<-release
+		return redeliver.Ack()
+	})
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.Running == 2 })
+	if n := o.durable().NumAckPending; n > 4 { // and the first message, which comes alone
+		t.Errorf("%d messages are delivered", n)
+	}
+	close(release)
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 30 })
+	must(t, c.Close())
+	if n := o.left(); n > 0 {
+		t.Errorf("%d messages are left", n)
+	}
+}
+
+func TestLostSettlementsAreSentAgain(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, orders())
+	sent := map[string]int{}
+	var naks atomic.Int64
+	o.wires.drop(func(body string) bool {
+		kind := body[:4]
+		if sent[kind]++; kind == "-NAK" {
+			naks.Add(1)
+		}
+		return kind != "+WPI" && sent[kind] == 1
+	})
+	o.publish("ack", nil, nil)
+	o.publish("retry", nil, nil)
+	c := o.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		if m.ID == "retry" {
+			return redeliver.RetryAfter(time.Hour, errBoom)
+		}
+		return redeliver.Ack()
+	})
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 1 && s.Retried == 1 })
+	must(t, c.Close())
+	if s := c.Stats(); o.left() != 1 || naks.Load() < 2 || s.Dropped > 0 {
+		t.Errorf("%d messages are left after %d naks: %+v", o.left(), naks.Load(), s)
+	}
+}
+
+// Running, buffered and deferred messages outlast ack_wait. No heartbeat follows a nak, which would shorten its delay.
+func TestHeartbeats(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	spec := orders()
+	spec.AckWait = 20 * time.Second
+	o := newTopic(t, spec)
+	for _, id := range []string{"deferred", "retried", "running", "buffered"} {
+		o.publish(id, nil, nil)
+	}
+	c := o.consume(redeliver.Config{Workers: 1}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		switch m.ID {
+		case "deferred":
+			return redeliver.DeferFor(time.Hour)
+		case "retried":
+			return redeliver.RetryAfter(time.Hour, errBoom)
+		case "running":
+			time.Sleep(spec.AckWait * 3 / 2)
+		}
+		return redeliver.Ack()
+	})
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 })
+	if n := o.durable().Delivered.Consumer; n != 4 {
+		t.Errorf("%d deliveries of 4 messages: %+v", n, c.Stats())
+	}
+}
+
+func TestLostLeaseCancelsTheHandler(t *testing.T) {
+	t.Parallel()
+	spec := orders()
+	spec.AckWait = time.Second
+	o := newTopic(t, spec)
+	causes := make(chan error, 1)
+	var first atomic.Bool
+	c := o.consume(redeliver.Config{}, func(ctx context.Context, _ *redeliver.Message) redeliver.Outcome {
+		if first.Swap(true) {
+			return redeliver.Ack()
+		}
+		o.wires.drop(func(string) bool { return true })
+		<-ctx.Done()
+		o.wires.drop(nil)
+		causes <- context.Cause(ctx)
+		return redeliver.Reject(errBoom)
+	})
+	o.publish("a", nil, nil)
+	if err := <-causes; !errors.Is(err, redeliver.ErrLeaseLost) {
+		t.Errorf("the handler was cancelled with %v", err)
+	}
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.LeasesLost > 0 && s.Dropped > 0 && o.left() == 0 })
+	if dead := o.stored("orders-dlq"); len(dead) > 0 {
+		t.Errorf("the late outcome was carried out: %+v", dead)
+	}
+}
+
+func TestRetrySurvivesARestart(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	o := newTopic(t, orders())
+	o.publish("a", nil, nil)
+	c := o.consume(redeliver.Config{}, always(redeliver.RetryAfter(3*time.Second, errBoom)))
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.Retried > 0 })
+	must(t, c.Close())
+	o.server.Stop(0)
+	must(t, o.server.Restart(t.Context(), 0))
+	counts := make(chan int, 1)
+	o.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		counts <- m.RetryCount
+		return redeliver.Ack()
+	})
+	if count := <-counts; count == 0 {
+		t.Error("the retry count was lost")
+	}
+}
+
+func TestHealthReportsFullMaxAckPending(t *testing.T) {
+	t.Parallel()
+	spec := orders()
+	spec.MaxAckPending = 2
+	o := newTopic(t, spec)
+	for i := range 3 {
+		o.publish(strconv.Itoa(i), nil, nil)
+	}
+	later := always(redeliver.RetryAfter(time.Hour, errBoom))
+	c := o.consume(redeliver.Config{}, later)
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.Retried == 2 })
+	if !testtier.IsFull() { // a new consumer knows at once
+		c = o.consume(redeliver.Config{}, later)
+	}
+	untilHealth(t, c, redeliver.HealthDegraded, "max_ack_pending")
+}
+
+// The manifest does not state the max_age of an existing stream.
+func TestRetryBeyondLiveMaxAgeIsDeadLettered(t *testing.T) {
+	t.Parallel()
+	spec := orders()
+	spec.ExistingStream, spec.Subjects, spec.Retry.Delays = "events", []string{"events.orders"}, []time.Duration{2 * time.Hour}
+	o := newTopic(t, spec)
+	o.changeStream("events", func(c *jetstream.StreamConfig) { c.MaxAge = time.Hour })
+	o.publish("a", nil, nil)
+	c := o.consume(redeliver.Config{}, always(redeliver.Retry(errBoom)))
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 1 && s.TooOld == 1 })
+	untilHealth(t, c, redeliver.HealthDegraded, "max_age")
+	if cause := o.dead()[0].Cause; !strings.Contains(cause, "retention") {
+		t.Errorf("the cause is %q", cause)
+	}
+}

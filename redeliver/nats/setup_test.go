@@ -1,0 +1,253 @@
+package nats_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	natsgo "github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
+)
+
+var errBoom = errors.New("boom")
+
+// topic is a provisioned topic on a server of its own.
+type topic struct {
+	t      *testing.T
+	server *natstest.Server
+	js     jetstream.JetStream
+	doc    topology.Manifest
+	wires  wires
+	urls   map[topology.AccessRole]string
+}
+
+// orders is the usual topic. Its leases outlast a test.
+func orders() natstopology.Spec {
+	return natstopology.Spec{
+		Names: topology.Names{Topic: "orders"}, DeadLetterQueue: "orders-dlq", AckWait: 5 * time.Minute,
+		Retry: topology.RetryPolicy{Strategy: topology.InPlace, MaxRetries: 3, Delays: []time.Duration{20 * time.Millisecond}},
+	}
+}
+
+func newTopic(t *testing.T, spec natstopology.Spec) *topic {
+	t.Helper()
+	return newTopicOn(t, natstest.New(t, natstest.Options{}), spec)
+}
+
+func newTopicOn(t *testing.T, server *natstest.Server, spec natstopology.Spec) *topic {
+	t.Helper()
+	o := &topic{t: t, server: server, urls: map[topology.AccessRole]string{}}
+	_, o.js = server.Connect(t)
+	if spec.ExistingStream != "" {
+		_, err := o.js.CreateStream(t.Context(), jetstream.StreamConfig{Name: spec.ExistingStream, Subjects: []string{spec.ExistingStream + ".>"}})
+		must(t, err)
+	}
+	o.doc = server.Provision(t, spec)
+	return o
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// config connects as a user with exactly the computed permissions of a role.
+func (o *topic) config(role topology.AccessRole) nats.Config {
+	o.t.Helper()
+	m, err := redeliver.ParseManifest(o.doc.Encode())
+	must(o.t, err)
+	if o.urls[role] == "" {
+		o.urls[role] = o.server.As(o.t, o.doc, role)
+	}
+	return nats.Config{URL: o.urls[role], Manifest: m, Options: []natsgo.Option{natsgo.SetCustomDialer(&o.wires)}}
+}
+
+// consume runs a consumer until the test ends.
+func (o *topic) consume(settings redeliver.Config, handler redeliver.HandlerFunc) *nats.Consumer {
+	o.t.Helper()
+	cfg, log := o.config(topology.AccessConsumer), &lockedBuffer{}
+	cfg.Handler, cfg.Consumer = handler, settings
+	cfg.Consumer.Logger, cfg.Consumer.DrainTimeout = slog.New(slog.NewTextHandler(log, nil)), time.Minute
+	o.t.Cleanup(func() {
+		if text := log.String(); o.t.Failed() {
+			o.t.Logf("the consumer's log ends with\n%s", text[max(0, len(text)-4000):])
+		}
+	})
+	return o.run(nats.Open(o.t.Context(), cfg))
+}
+
+func (o *topic) run(c *nats.Consumer, err error) *nats.Consumer {
+	o.t.Helper()
+	must(o.t, err)
+	go func() { _ = c.Run(context.Background()) }() // Close returns the same
+	o.t.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+func (o *topic) publish(id string, body []byte, header natsgo.Header) {
+	o.t.Helper()
+	_, err := o.js.PublishMsg(o.t.Context(), &natsgo.Msg{Subject: o.doc.WorkQueue.JetStream.Subjects[0], Data: body, Header: header}, jetstream.WithMsgID(id))
+	must(o.t, err)
+}
+
+func (o *topic) stream(name string) jetstream.Stream {
+	o.t.Helper()
+	s, err := o.js.Stream(o.t.Context(), name)
+	must(o.t, err)
+	return s
+}
+
+func (o *topic) changeStream(name string, change func(*jetstream.StreamConfig)) {
+	o.t.Helper()
+	config := o.stream(name).CachedInfo().Config
+	change(&config)
+	_, err := o.js.UpdateStream(o.t.Context(), config)
+	must(o.t, err)
+}
+
+func (o *topic) durable() *jetstream.ConsumerInfo {
+	o.t.Helper()
+	c, err := o.js.Consumer(o.t.Context(), o.doc.WorkQueue.JetStream.Stream, o.doc.WorkQueue.JetStream.Consumer)
+	must(o.t, err)
+	return c.CachedInfo()
+}
+
+// left counts the messages that the durable consumer has not had acked.
+func (o *topic) left() int {
+	o.t.Helper()
+	info := o.durable()
+	return int(info.NumPending) + info.NumAckPending
+}
+
+func (o *topic) stored(name string) []redeliver.Message {
+	o.t.Helper()
+	s := o.stream(name)
+	var all []redeliver.Message
+	for seq := max(1, s.CachedInfo().State.FirstSeq); seq <= s.CachedInfo().State.LastSeq; seq++ {
+		m, err := s.GetMsg(o.t.Context(), seq)
+		if !errors.Is(err, jetstream.ErrMsgNotFound) {
+			must(o.t, err)
+			all = append(all, transport.MessageOf(m.Subject, m.Header, m.Data, m.Time))
+		}
+	}
+	return all
+}
+
+func until(t *testing.T, condition func() (bool, string)) {
+	t.Helper()
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		if ok, state := condition(); ok {
+			return
+		} else if time.Now().After(deadline) {
+			t.Fatal(state)
+		}
+	}
+}
+
+func untilStats(t *testing.T, c *nats.Consumer, holds func(redeliver.Stats) bool) {
+	t.Helper()
+	until(t, func() (bool, string) { s := c.Stats(); return holds(s), fmt.Sprintf("%+v", s) })
+}
+
+func untilHealth(t *testing.T, c *nats.Consumer, status redeliver.HealthStatus, reason string) {
+	t.Helper()
+	until(t, func() (bool, string) {
+		h := c.Health()
+		return h.Status == status && strings.Contains(strings.Join(h.Reasons, "; "), reason), fmt.Sprintf("health is %+v, want %s: %s", h, status, reason)
+	})
+}
+
+func always(o redeliver.Outcome) redeliver.HandlerFunc {
+	return func(context.Context, *redeliver.Message) redeliver.Outcome { return o }
+}
+
+// wires dials the library's connections, so that a test can cut them or lose what they send.
+type wires struct {
+	mu    sync.Mutex
+	conns []net.Conn
+	// drops, if set, selects the protocol messages that never reach the server, by their bodies.
+	drops func(body string) bool
+}
+
+func (w *wires) Dial(network, address string) (net.Conn, error) {
+	conn, err := (&net.Dialer{}).DialContext(context.Background(), network, address)
+	if err != nil {
+		return nil, err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.conns = append(w.conns, conn)
+	return lossy{conn, w}, nil
+}
+
+func (w *wires) cut() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, conn := range w.conns {
+		_ = conn.Close()
+	}
+}
+
+func (w *wires) drop(drops func(body string) bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.drops = drops
+}
+
+type lossy struct {
+	net.Conn
+	w *wires
+}
+
+// Write relies on the client to write whole protocol messages.
+func (c lossy) Write(p []byte) (int, error) {
+	c.w.mu.Lock()
+	kept := p
+	if c.w.drops != nil {
+		kept = nil
+		lines := bytes.SplitAfter(p, []byte("\r\n"))
+		for i := 0; i < len(lines); i++ {
+			if bytes.HasPrefix(lines[i], []byte("PUB $JS.ACK.")) && c.w.drops(string(bytes.TrimSpace(lines[i+1]))) {
+				i++
+			} else {
+				kept = append(kept, lines[i]...)
+			}
+		}
+	}
+	c.w.mu.Unlock()
+	_, err := c.Conn.Write(kept)
+	return len(p), err
+}
+
+type lockedBuffer struct {
+	mu sync.Mutex
+	b  bytes.Buffer
+}
+
+func (b *lockedBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.b.Write(p)
+}
+
+func (b *lockedBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.b.String()
+}
