@@ -156,6 +156,11 @@ bench-sqs: emulators ## requests per message and idle requests on Amazon SQS: a 
 	@go build -o bin/bench-sqs ./bench/sqs
 	bin/bench-sqs $(or $(BENCHFLAGS),-o bench/sqs.json)
 
+.PHONY: bench-nats
+bench-nats: ## the NATS consumer beside bare nats.go loops, and with 50,000 retries waiting, in 2 minutes
+	@go build -o bin/bench-streams ./bench/streams
+	bin/bench-streams -broker nats $(BENCHFLAGS)
+
 .PHONY: fuzz
 fuzz: ## every fuzz target for FUZZTIME each
 	scripts/fuzz.sh $(FUZZTIME)

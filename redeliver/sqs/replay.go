@@ -69,7 +69,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	if o.Progress != nil {
 		t.Progress = func(moved transfer.Report) {
 			so := redeliver.ReplayReport{From: source.Name, DryRun: o.DryRun, RoutingKey: target.Name}
-			fill(&so, moved)
+			consumer.FillReplay(&so, moved)
 			o.Progress(so)
 		}
 	}
@@ -83,12 +83,8 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	}
 	log.Info("replaying", "dry_run", o.DryRun, "limit", o.Limit)
 	moved, err := move(ctx, t)
-	fill(&report, moved)
-	for _, f := range report.Failures {
-		log.Warn("messages were not replayed and stay in the queue", "count", f.Count, "first_message_id", f.MessageID, "error", f.Err)
-	}
-	log.Info("replayed", "dry_run", o.DryRun, "found", report.Found, "replayed", report.Replayed, "skipped", report.Skipped,
-		"failed", report.Failed, "doubtful", report.Doubtful, "left", report.Left)
+	consumer.FillReplay(&report, moved)
+	consumer.LogReplay(log, report)
 	if err != nil {
 		return report, fmt.Errorf("replaying queue %q of topic %q: %w", source.Name, doc.Topic, err)
 	}
@@ -110,14 +106,5 @@ func targetOf(doc topology.Manifest, o redeliver.ReplayOptions) (sqstransfer.Que
 		return sqstransfer.Queue{
 			Name: o.RoutingKey, URL: strings.TrimSuffix(work.URL, work.Name) + o.RoutingKey, ARN: strings.TrimSuffix(work.ARN, work.Name) + o.RoutingKey,
 		}, nil
-	}
-}
-
-func fill(report *redeliver.ReplayReport, moved transfer.Report) {
-	report.Found, report.Replayed, report.Skipped = max(0, moved.Found), moved.Moved, moved.Skipped
-	report.Failed, report.Doubtful, report.Left = moved.Failed, moved.Doubtful, moved.Left
-	report.Failures = nil
-	for _, f := range moved.Failures {
-		report.Failures = append(report.Failures, redeliver.ReplayFailure{Err: f.Err, MessageID: f.MessageID, Count: f.Count, Unknown: f.Unknown})
 	}
 }

@@ -116,12 +116,12 @@ func (b *Broker) inspect(ctx context.Context, conn *api.Conn) (*live, error) {
 func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session, error) {
 	conn, err := b.cfg.dial(ctx)
 	if err != nil {
-		return nil, b.cfg.bindError(b.queue, err)
+		return nil, b.cfg.BindError(b.queue, err)
 	}
 	s, err := b.subscribe(ctx, conn, prefetch)
 	if err != nil {
 		conn.Close()
-		return nil, b.cfg.bindError(b.queue, err)
+		return nil, b.cfg.BindError(b.queue, err)
 	}
 	return s, nil
 }

@@ -38,8 +38,8 @@ func kindOf(err error) error {
 	}
 }
 
-// bindError says why a queue cannot be used.
-func (cfg Config) bindError(queue topology.ManifestQueue, err error) error {
+// BindError says why a queue cannot be used.
+func (cfg Config) BindError(queue topology.ManifestQueue, err error) error {
 	if errors.Is(err, context.Canceled) { // that says nothing about the server
 		return fmt.Errorf("binding to queue %q: %w", queue.Name, err)
 	}

@@ -75,14 +75,17 @@ func (l *link) publish(ctx context.Context, stream string, msg *nats.Msg) error 
 		return fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, err)
 	}
 	var answer struct {
-		Error  *jetstream.APIError `json:"error"`
-		Stream string              `json:"stream"`
+		Error    *jetstream.APIError `json:"error"`
+		Stream   string              `json:"stream"`
+		Sequence uint64              `json:"seq"`
 	}
 	switch {
 	case json.Unmarshal(reply.Data, &answer) != nil || answer.Error == nil && answer.Stream == "":
 		return fmt.Errorf("%w: a subscriber of subject %q answered instead of stream %q", redeliver.ErrUnconfirmed, msg.Subject, stream)
 	case answer.Error != nil:
 		return answer.Error
+	case answer.Sequence == 0: // a cluster can report a duplicate that it has not stored
+		return fmt.Errorf("%w: stream %q has not stored it yet", redeliver.ErrUnconfirmed, stream)
 	case answer.Stream != stream:
 		return settingsError{fmt.Sprintf("subject %q belongs to stream %q instead of %q", msg.Subject, answer.Stream, stream)}
 	}

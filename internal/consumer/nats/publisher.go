@@ -26,7 +26,7 @@ func NewPublisher(cfg Config) Publisher { return Publisher{newLink(cfg)} }
 func (p Publisher) Check(ctx context.Context, targets []*topology.ManifestTarget) error {
 	for _, target := range targets {
 		if err := p.check(ctx, target); err != nil {
-			return p.cfg.bindError(target.ManifestQueue, err)
+			return p.cfg.BindError(target.ManifestQueue, err)
 		}
 	}
 	return nil

@@ -28,7 +28,7 @@ func OpenSender(ctx context.Context, cfg Config) (Sender, error) {
 	}
 	if err != nil {
 		_ = s.Close(ctx) // it has sent nothing
-		return s, cfg.bindError(queue, err)
+		return s, cfg.BindError(queue, err)
 	}
 	return s, nil
 }

@@ -1,0 +1,180 @@
+// Command streams compares the consumer with bare client loops on a private server, and measures it while many retries
+// wait. Each run consumes a backlog until the server has confirmed the last ack.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"os/signal"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/bench/results"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+const (
+	bodySize = 256
+	// workers and prefetch are the library's defaults. The bare loops use the same.
+	workers  = redeliver.DefaultWorkers
+	prefetch = redeliver.DefaultWorkers + redeliver.DefaultMaxHeld
+)
+
+// server is a private broker.
+type server interface {
+	// Topic creates a topic.
+	Topic(ctx context.Context, name string) (topic, error)
+	Close()
+}
+
+// topic is a topic on a server. Each bare loop consumes n messages, and returns when their acks are confirmed.
+type topic struct {
+	publisher redeliver.Publisher
+	open      func(context.Context, redeliver.Config, redeliver.Handler) (redeliver.Runner, error)
+	bare      map[string]loop
+}
+
+type loop func(ctx context.Context, n int) (time.Duration, error)
+
+var servers = map[string]func(context.Context) (server, error){"nats": startNATS}
+
+type options struct {
+	broker, output          string
+	messages, waiting, runs int
+	limit                   time.Duration
+}
+
+func main() {
+	var o options
+	flag.StringVar(&o.broker, "broker", "nats", fmt.Sprintf("one of %q", slices.Sorted(maps.Keys(servers))))
+	flag.IntVar(&o.messages, "messages", 30_000, "messages in each run")
+	flag.IntVar(&o.waiting, "waiting", 50_000, "retries that wait")
+	flag.IntVar(&o.runs, "runs", 9, "runs of each case")
+	flag.DurationVar(&o.limit, "limit", 100*time.Second, "start no further round after this time")
+	flag.StringVar(&o.output, "o", "", "write the figures to this JSON file")
+	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	err := run(ctx, o)
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+const library, libraryWaiting = "library", "library with retries waiting"
+
+func run(ctx context.Context, o options) error {
+	start, known := servers[o.broker]
+	if !known || o.messages < 1 || o.waiting < 1 || o.runs < 1 {
+		return errors.New("name a known broker and positive numbers; see -help")
+	}
+	s, err := start(ctx)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	rates, err := measure(ctx, s, o)
+	if err != nil {
+		return err
+	}
+	var figures []results.Figure
+	for _, name := range slices.Sorted(maps.Keys(rates)) {
+		if name != library && name != libraryWaiting {
+			figures = append(figures, compare("library / "+name, rates[library], rates[name]))
+		}
+	}
+	figures = append(figures, compare(fmt.Sprintf("%d retries waiting / none", o.waiting), rates[libraryWaiting], rates[library]))
+	fmt.Printf("%s: medians of %d runs of %d messages; load average %s\n", o.broker, len(rates[library]), o.messages, results.LoadAverage())
+	for _, f := range figures {
+		fmt.Printf("%-45s %8.0f / %8.0f %s = %.2f\n", f.Name, f.Value, f.Baseline, f.Unit, f.Ratio)
+	}
+	if o.output == "" {
+		return nil
+	}
+	return results.Write(o.output, figures)
+}
+
+// measure returns the rates of each case. The cases take turns, and each round starts with another one.
+func measure(ctx context.Context, s server, o options) (map[string][]float64, error) {
+	deadline := time.Now().Add(o.limit)
+	plain, err := s.Topic(ctx, "plain")
+	if err != nil {
+		return nil, err
+	}
+	burdened, err := s.Topic(ctx, "burdened")
+	if err == nil {
+		err = burdened.fill(ctx, o.waiting)
+	}
+	if err == nil { // a retry without an error is no sign of an outage
+		_, err = burdened.library(redeliver.RetryAfter(time.Hour, nil))(ctx, o.waiting)
+	}
+	if err != nil {
+		return nil, err
+	}
+	loops := maps.Clone(plain.bare)
+	loops[library], loops[libraryWaiting] = plain.library(redeliver.Ack()), burdened.library(redeliver.Ack())
+	names, rates := slices.Sorted(maps.Keys(loops)), map[string][]float64{}
+	for round := 0; round < o.runs && (round == 0 || time.Now().Before(deadline)); round++ {
+		for i := range names {
+			name, on := names[(round+i)%len(names)], plain
+			if name == libraryWaiting {
+				on = burdened
+			}
+			if err := on.fill(ctx, o.messages); err != nil {
+				return nil, err
+			}
+			took, err := loops[name](ctx, o.messages)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", name, err)
+			}
+			rates[name] = append(rates[name], float64(o.messages)/took.Seconds())
+		}
+	}
+	return rates, nil
+}
+
+func (t topic) fill(ctx context.Context, n int) error {
+	return t.publisher.Publish(ctx, slices.Repeat([]redeliver.Outgoing{{Body: make([]byte, bodySize)}}, n)...)
+}
+
+// library is the consumer with its defaults. Its time includes the shutdown, which waits for the confirmations.
+func (t topic) library(outcome redeliver.Outcome) loop {
+	return func(ctx context.Context, n int) (time.Duration, error) {
+		running, stop := context.WithCancel(ctx)
+		defer stop()
+		var handled atomic.Int64
+		c, err := t.open(ctx, redeliver.Config{Logger: slog.New(slog.DiscardHandler)}, redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
+			if handled.Add(1) == int64(n) {
+				stop()
+			}
+			return outcome
+		}))
+		if err != nil {
+			return 0, err
+		}
+		begun := time.Now()
+		err = c.Run(running)
+		return time.Since(begun), errors.Join(err, ctx.Err())
+	}
+}
+
+// compare takes the median of the ratios within each round, so that a change in the machine's load cancels out.
+func compare(name string, values, baselines []float64) results.Figure {
+	ratios := make([]float64, len(values))
+	for i := range values {
+		ratios[i] = values[i] / baselines[i]
+	}
+	return results.Figure{Name: name, Unit: "messages/s", Value: median(values), Baseline: median(baselines), Ratio: median(ratios)}
+}
+
+func median(values []float64) float64 {
+	sorted := slices.Sorted(slices.Values(values))
+	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
+}

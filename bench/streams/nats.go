@@ -1,0 +1,124 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	natsgo "github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
+)
+
+type natsServer struct{ *natstest.Server }
+
+func startNATS(ctx context.Context) (server, error) {
+	s, err := natstest.Start(ctx, natstest.Options{})
+	return natsServer{s}, err
+}
+
+func (s natsServer) Topic(ctx context.Context, name string) (topic, error) {
+	doc, err := s.Apply(ctx, natstopology.Spec{
+		Names: topology.Names{Topic: name}, DeadLetterQueue: name + "-dlq", MaxAckPending: -1,
+		Retry: topology.RetryPolicy{Strategy: topology.InPlace, MaxRetries: 1, Delays: []time.Duration{time.Hour}},
+	})
+	if err != nil {
+		return topic{}, err
+	}
+	m, err := redeliver.ParseManifest(doc.Encode())
+	if err != nil {
+		return topic{}, err
+	}
+	publisher, err := nats.OpenPublisher(ctx, nats.Config{URL: s.URL(), Manifest: m})
+	return topic{
+		publisher: publisher,
+		open: func(ctx context.Context, cfg redeliver.Config, handler redeliver.Handler) (redeliver.Runner, error) {
+			return nats.Open(ctx, nats.Config{URL: s.URL(), Manifest: m, Consumer: cfg, Handler: handler})
+		},
+		bare: map[string]loop{
+			"bare, DoubleAck in workers":     s.bare(doc.WorkQueue.JetStream, doubleAck),
+			"bare, pipelined confirmed acks": s.bare(doc.WorkQueue.JetStream, pipelinedAck),
+		},
+	}, err
+}
+
+// acker returns a handler that acks each message and reports the confirmation. It ends with ctx.
+type acker func(ctx context.Context, conn *natsgo.Conn, confirmed func(error)) (jetstream.MessageHandler, error)
+
+// doubleAck uses the client's own confirmed ack.
+func doubleAck(ctx context.Context, _ *natsgo.Conn, confirmed func(error)) (jetstream.MessageHandler, error) {
+	messages := make(chan jetstream.Msg, prefetch)
+	for range workers {
+		go func() {
+			for {
+				select {
+				case m := <-messages:
+					confirmed(m.DoubleAck(ctx))
+				case <-ctx.Done():
+					return
+				}
+			}
+		}()
+	}
+	return func(m jetstream.Msg) { messages <- m }, nil
+}
+
+// pipelinedAck does the least work that confirms every ack: it has no workers and waits for no reply.
+func pipelinedAck(_ context.Context, conn *natsgo.Conn, confirmed func(error)) (jetstream.MessageHandler, error) {
+	inbox, ack := conn.NewInbox(), []byte("+ACK")
+	_, err := conn.Subscribe(inbox, func(*natsgo.Msg) { confirmed(nil) })
+	return func(m jetstream.Msg) {
+		if err := conn.PublishRequest(m.Reply(), inbox, ack); err != nil {
+			confirmed(err)
+		}
+	}, err
+}
+
+func (s natsServer) bare(q *topology.JetStreamQueue, acker acker) loop {
+	return func(ctx context.Context, n int) (time.Duration, error) {
+		conn, err := natsgo.Connect(s.URL())
+		if err != nil {
+			return 0, err
+		}
+		defer conn.Close()
+		js, err := jetstream.New(conn)
+		if err != nil {
+			return 0, err
+		}
+		durable, err := js.Consumer(ctx, q.Stream, q.Consumer)
+		if err != nil {
+			return 0, err
+		}
+		ctx, end := context.WithCancelCause(ctx)
+		defer end(nil)
+		var acked atomic.Int64
+		handler, err := acker(ctx, conn, func(err error) {
+			if err != nil {
+				end(err)
+			} else if acked.Add(1) == int64(n) {
+				end(errDone)
+			}
+		})
+		if err != nil {
+			return 0, err
+		}
+		begun := time.Now()
+		consuming, err := durable.Consume(handler, jetstream.PullMaxMessages(prefetch))
+		if err != nil {
+			return 0, err
+		}
+		defer consuming.Stop()
+		if <-ctx.Done(); !errors.Is(context.Cause(ctx), errDone) {
+			return 0, context.Cause(ctx)
+		}
+		return time.Since(begun), nil
+	}
+}
+
+var errDone = errors.New("all acks are confirmed")
