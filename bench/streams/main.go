@@ -33,13 +33,14 @@ type server interface {
 	Close()
 }
 
-// topic is a topic on a server. Each bare loop consumes n messages, and returns when their acks are confirmed.
+// topic is a topic on a server. A server fills loops with its bare loops.
 type topic struct {
 	publisher redeliver.Publisher
 	open      func(context.Context, redeliver.Config, redeliver.Handler) (redeliver.Runner, error)
-	bare      map[string]loop
+	loops     map[string]loop
 }
 
+// loop consumes n messages, and returns when their acks are confirmed.
 type loop func(ctx context.Context, n int) (time.Duration, error)
 
 var servers = map[string]func(context.Context) (server, error){"nats": startNATS}
@@ -56,7 +57,7 @@ func main() {
 	flag.IntVar(&o.messages, "messages", 30_000, "messages in each run")
 	flag.IntVar(&o.waiting, "waiting", 50_000, "retries that wait")
 	flag.IntVar(&o.runs, "runs", 9, "runs of each case")
-	flag.DurationVar(&o.limit, "limit", 100*time.Second, "start no further round after this time")
+	flag.DurationVar(&o.limit, "limit", 90*time.Second, "start no further round after this time")
 	flag.StringVar(&o.output, "o", "", "write the figures to this JSON file")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -68,7 +69,10 @@ func main() {
 	}
 }
 
-const library, libraryWaiting = "library", "library with retries waiting"
+const library = "library"
+
+// rates are the messages per second of each loop, by its name and round.
+type rates map[string][]float64
 
 func run(ctx context.Context, o options) error {
 	start, known := servers[o.broker]
@@ -80,20 +84,20 @@ func run(ctx context.Context, o options) error {
 		return err
 	}
 	defer s.Close()
-	rates, err := measure(ctx, s, o)
+	plain, burdened, err := measure(ctx, s, o)
 	if err != nil {
 		return err
 	}
 	var figures []results.Figure
-	for _, name := range slices.Sorted(maps.Keys(rates)) {
-		if name != library && name != libraryWaiting {
-			figures = append(figures, compare("library / "+name, rates[library], rates[name]))
+	for _, name := range slices.Sorted(maps.Keys(plain)) {
+		if name != library {
+			figures = append(figures, compare("library / "+name, plain[library], plain[name]))
 		}
+		figures = append(figures, compare(fmt.Sprintf("%s: %d waiting / none", name, o.waiting), burdened[name], plain[name]))
 	}
-	figures = append(figures, compare(fmt.Sprintf("%d retries waiting / none", o.waiting), rates[libraryWaiting], rates[library]))
-	fmt.Printf("%s: medians of %d runs of %d messages; load average %s\n", o.broker, len(rates[library]), o.messages, results.LoadAverage())
+	fmt.Printf("%s: medians of %d runs of %d messages; load average %s\n", o.broker, len(plain[library]), o.messages, results.LoadAverage())
 	for _, f := range figures {
-		fmt.Printf("%-45s %8.0f / %8.0f %s = %.2f\n", f.Name, f.Value, f.Baseline, f.Unit, f.Ratio)
+		fmt.Printf("%-55s %8.0f / %8.0f %s = %.2f\n", f.Name, f.Value, f.Baseline, f.Unit, f.Ratio)
 	}
 	if o.output == "" {
 		return nil
@@ -101,47 +105,41 @@ func run(ctx context.Context, o options) error {
 	return results.Write(o.output, figures)
 }
 
-// measure returns the rates of each case. The cases take turns, and each round starts with another one.
-func measure(ctx context.Context, s server, o options) (map[string][]float64, error) {
+// measure runs each loop on a plain topic and on one with waiting retries. The loops take turns.
+func measure(ctx context.Context, s server, o options) (plain, burdened rates, err error) {
 	deadline := time.Now().Add(o.limit)
-	plain, err := s.Topic(ctx, "plain")
-	if err != nil {
-		return nil, err
+	var topics [2]topic
+	for i, name := range []string{"plain", "burdened"} {
+		if topics[i], err = s.Topic(ctx, name); err != nil {
+			return nil, nil, err
+		}
+		topics[i].loops[library] = topics[i].library(redeliver.Ack())
 	}
-	burdened, err := s.Topic(ctx, "burdened")
-	if err == nil {
-		err = burdened.fill(ctx, o.waiting)
+	// A retry without an error is no sign of an outage.
+	if _, err := topics[1].rate(ctx, topics[1].library(redeliver.RetryAfter(time.Hour, nil)), o.waiting); err != nil {
+		return nil, nil, err
 	}
-	if err == nil { // a retry without an error is no sign of an outage
-		_, err = burdened.library(redeliver.RetryAfter(time.Hour, nil))(ctx, o.waiting)
-	}
-	if err != nil {
-		return nil, err
-	}
-	loops := maps.Clone(plain.bare)
-	loops[library], loops[libraryWaiting] = plain.library(redeliver.Ack()), burdened.library(redeliver.Ack())
-	names, rates := slices.Sorted(maps.Keys(loops)), map[string][]float64{}
+	names, all := slices.Sorted(maps.Keys(topics[0].loops)), [2]rates{{}, {}}
 	for round := 0; round < o.runs && (round == 0 || time.Now().Before(deadline)); round++ {
-		for i := range names {
-			name, on := names[(round+i)%len(names)], plain
-			if name == libraryWaiting {
-				on = burdened
-			}
-			if err := on.fill(ctx, o.messages); err != nil {
-				return nil, err
-			}
-			took, err := loops[name](ctx, o.messages)
+		for i := range len(names) * len(topics) {
+			name, on := names[(round+i/len(topics))%len(names)], (round+i)%len(topics)
+			rate, err := topics[on].rate(ctx, topics[on].loops[name], o.messages)
 			if err != nil {
-				return nil, fmt.Errorf("%s: %w", name, err)
+				return nil, nil, fmt.Errorf("%s: %w", name, err)
 			}
-			rates[name] = append(rates[name], float64(o.messages)/took.Seconds())
+			all[on][name] = append(all[on][name], rate)
 		}
 	}
-	return rates, nil
+	return all[0], all[1], nil
 }
 
-func (t topic) fill(ctx context.Context, n int) error {
-	return t.publisher.Publish(ctx, slices.Repeat([]redeliver.Outgoing{{Body: make([]byte, bodySize)}}, n)...)
+// rate publishes n messages, and returns how many a loop consumes per second.
+func (t topic) rate(ctx context.Context, consume loop, n int) (float64, error) {
+	if err := t.publisher.Publish(ctx, slices.Repeat([]redeliver.Outgoing{{Body: make([]byte, bodySize)}}, n)...); err != nil {
+		return 0, err
+	}
+	took, err := consume(ctx, n)
+	return float64(n) / took.Seconds(), err
 }
 
 // library is the consumer with its defaults. Its time includes the shutdown, which waits for the confirmations.

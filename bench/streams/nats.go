@@ -41,7 +41,7 @@ func (s natsServer) Topic(ctx context.Context, name string) (topic, error) {
 		open: func(ctx context.Context, cfg redeliver.Config, handler redeliver.Handler) (redeliver.Runner, error) {
 			return nats.Open(ctx, nats.Config{URL: s.URL(), Manifest: m, Consumer: cfg, Handler: handler})
 		},
-		bare: map[string]loop{
+		loops: map[string]loop{
 			"bare, DoubleAck in workers":     s.bare(doc.WorkQueue.JetStream, doubleAck),
 			"bare, pipelined confirmed acks": s.bare(doc.WorkQueue.JetStream, pipelinedAck),
 		},
