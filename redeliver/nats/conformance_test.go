@@ -20,10 +20,11 @@ func TestConformance(t *testing.T) {
 
 type conforming struct{ *topic }
 
-func (c conforming) Now() time.Time                            { return time.Now() }
-func (c conforming) Exact() bool                               { return false }
-func (c conforming) Disconnect()                               { c.wires.cut() }
-func (c conforming) Remove(string)                             { c.t.Fatal("no scene on NATS removes a queue") }
+func (c conforming) Now() time.Time { return time.Now() }
+func (c conforming) Exact() bool    { return false }
+func (c conforming) Disconnect()    { c.wires.cut() }
+func (c conforming) Remove(string)  { c.t.Fatal("no scene on NATS removes a queue") }
+
 func (c conforming) Restore(string)                            { c.t.Fatal("no scene on NATS restores a queue") }
 func (c conforming) Until(condition func() (bool, string))     { until(c.t, condition) }
 func (c conforming) Messages(queue string) []redeliver.Message { return c.stored(queue) }
