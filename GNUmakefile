@@ -212,6 +212,12 @@ demo-sqs: emulators ## the demonstration on Amazon SQS, without an AWS account
 	@go build -o bin/demo-sqs ./examples/demo-sqs
 	bin/demo-sqs
 
+.PHONY: demo-nats
+demo-nats: ## the demonstration on a private NATS server
+	@echo 'building the demo ...'
+	@go build -o bin/demo-nats ./examples/demo-nats
+	bin/demo-nats
+
 .PHONY: demo-ui
 demo-ui: ## redeliver ui with live traffic on a private broker, until Ctrl-C
 	@echo 'building the demo ...'

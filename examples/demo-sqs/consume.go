@@ -11,6 +11,7 @@ import (
 	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/examples/internal/demo"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
@@ -72,7 +73,7 @@ func consume(ctx context.Context, service *sqstest.Service, manifest redeliver.M
 				if e.Message == nil {
 					return
 				}
-				tell(start, names[e.Message.ID], e)
+				demo.Tell(start, names[e.Message.ID], e)
 				switch e.Kind {
 				case redeliver.EventAcked, redeliver.EventDeadLettered:
 					ended <- struct{}{}
@@ -127,18 +128,6 @@ func send(ctx context.Context, client *awssqs.Client, manifest redeliver.Manifes
 	}
 	fmt.Println()
 	return names, nil
-}
-
-// tell prints what happened to a message.
-func tell(start time.Time, name string, e redeliver.Event) {
-	text := string(e.Kind)
-	if e.Delay > 0 {
-		text += " in " + e.Delay.String()
-	}
-	if e.Err != nil {
-		text += " (" + e.Err.Error() + ")"
-	}
-	fmt.Printf("%7.3fs  %-11s attempt %d  %s\n", time.Since(start).Seconds(), name, e.Message.Attempt(), text)
 }
 
 // count waits until each queue has the expected number of messages.

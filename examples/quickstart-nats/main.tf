@@ -1,0 +1,34 @@
+# One topic on NATS JetStream: a stream with its durable consumer, and a stream for dead letters.
+terraform {
+  required_providers {
+    redeliver = { source = "redeliver/redeliver" }
+  }
+}
+
+provider "redeliver" {} # reads REDELIVER_NATS_URL
+
+variable "delays" {
+  description = "How long a message waits before each retry; the last one repeats."
+  type        = list(string)
+  default     = ["5s", "30s", "2m"]
+}
+
+locals { topic = "orders" }
+
+resource "redeliver_nats_dead_letter_queue" "orders" { topic = local.topic }
+
+resource "redeliver_nats_topic" "orders" {
+  name              = local.topic
+  dead_letter_queue = redeliver_nats_dead_letter_queue.orders.name
+  retry             = { max_retries = 3, delays = var.delays }
+}
+
+output "manifest" {
+  description = "The topic's manifest, for consumers and publishers."
+  value       = redeliver_nats_topic.orders.manifest
+}
+
+output "permissions" {
+  description = "The least permissions of a consumer, a publisher and an operator."
+  value       = redeliver_nats_topic.orders.permissions
+}
