@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -57,7 +58,7 @@ func selectorFlags() (flags []string) {
 
 // selectors lists other flags and the selecting flags as alternatives, such as "--vhost, --sqs or --nats".
 func selectors(others ...string) string {
-	flags := append(others, selectorFlags()...)
+	flags := slices.Concat(others, selectorFlags())
 	return strings.Join(flags[:len(flags)-1], ", ") + " or " + flags[len(flags)-1]
 }
 
