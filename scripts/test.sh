@@ -12,7 +12,9 @@ cd "$(dirname "$0")/.."
 TF_ACC_TERRAFORM_PATH=$(scripts/terraform.sh)
 export TF_ACC=1 TF_ACC_TERRAFORM_PATH CHECKPOINT_DISABLE=1
 unset TF_CLI_CONFIG_FILE
-scripts/nats-server.sh >/dev/null # built once, before several packages need it
+# The servers are installed once, before several packages need them.
+scripts/redis-server.sh >/dev/null
+scripts/nats-server.sh >/dev/null
 # Every terraform ends before collecting garbage pays: that is a fifth of its CPU time.
 export GOGC=${GOGC:-400}
 

@@ -13,7 +13,7 @@ import (
 )
 
 // ownBroker matches the files that may ask which broker they are on: those of one broker, and the type of the table of brokers.
-var ownBroker = regexp.MustCompile(`(^|/)(rabbitmq|sqs|nats|sqstest|brokertest)/|_test\.go$|^internal/topology/(kind|manifest_decode)\.go$`)
+var ownBroker = regexp.MustCompile(`(^|/)(rabbitmq|sqs|nats|redis|sqstest|brokertest)/|_test\.go$|^internal/topology/(kind|manifest_decode)\.go$`)
 
 // TestBrokersAreNotCompared: everything else asks a table or a capability, so that a new broker is new packages and an entry
 // in each table.

@@ -22,6 +22,7 @@ const (
 	amqp       = "github.com/rabbitmq/amqp091-go"
 	aws        = "github.com/aws/"
 	natsClient = "github.com/nats-io/"
+	goRedis    = "github.com/redis/"
 	otel       = "go.opentelemetry.io/"
 	cobra      = "github.com/spf13/cobra"
 )
@@ -38,12 +39,12 @@ var rules = []rule{
 	{
 		why:  "topology is pure: it knows no broker client and nothing else of this module",
 		dirs: []string{"internal/topology"},
-		deny: []string{terraform, rabbitHole, amqp, aws, natsClient, module},
+		deny: []string{terraform, rabbitHole, amqp, aws, natsClient, goRedis, module},
 	},
 	{
 		why:  "every client may load certificates, so what loads them links no client",
 		dirs: []string{"internal/tlsconfig"},
-		deny: []string{terraform, rabbitHole, amqp, aws, natsClient},
+		deny: []string{terraform, rabbitHole, amqp, aws, natsClient, goRedis},
 	},
 	{
 		why:  "brokertest is what the others are tested with",
@@ -52,7 +53,7 @@ var rules = []rule{
 	},
 	{
 		why:  "the administration of a broker knows neither Terraform nor its own users",
-		dirs: []string{"internal/rabbitmq/admin", "internal/rabbitmq/config", "internal/sqs/admin", "internal/nats/admin", "internal/nats/config"},
+		dirs: []string{"internal/rabbitmq/admin", "internal/rabbitmq/config", "internal/sqs/admin", "internal/nats/admin", "internal/nats/config", "internal/redis/admin", "internal/redis/config"},
 		deny: []string{terraform, module + "internal/provider", module + "internal/rabbitmq/migration", module + "internal/rabbitmq/transfer", module + "internal/consumer", module + "redeliver"},
 	},
 	{
@@ -91,7 +92,7 @@ var rules = []rule{
 	{
 		why:  "the web page reaches brokers only through ops",
 		dirs: []string{"internal/web"},
-		deny: []string{terraform, rabbitHole, amqp, aws, natsClient, cobra, module + "internal/command"},
+		deny: []string{terraform, rabbitHole, amqp, aws, natsClient, goRedis, cobra, module + "internal/command"},
 	},
 	{
 		why:  "the provider does not consume",
@@ -103,7 +104,8 @@ var rules = []rule{
 		dirs: []string{"redeliver", "internal/consumer"},
 		deny: []string{
 			terraform, rabbitHole, module + "internal/provider",
-			module + "internal/rabbitmq/admin", module + "internal/sqs/admin", module + "internal/nats/admin", module + "internal/brokertest",
+			module + "internal/rabbitmq/admin", module + "internal/sqs/admin", module + "internal/nats/admin", module + "internal/redis/admin",
+			module + "internal/brokertest",
 		},
 	},
 	{
@@ -148,17 +150,28 @@ var rules = []rule{
 	{
 		why:  "brokers know nothing of each other",
 		dirs: []string{"internal/rabbitmq", "internal/topology/rabbitmq", "internal/provider/rabbitmq", "internal/ops/rabbitmq", "internal/importconfig/rabbitmq", "internal/consumer/rabbitmq"},
-		deny: []string{module + "internal/sqs/", module + "internal/provider/sqs", aws, natsClient},
+		deny: []string{module + "internal/sqs/", module + "internal/provider/sqs", aws, natsClient, goRedis},
 	},
 	{
 		why:  "brokers know nothing of each other",
 		dirs: []string{"internal/sqs", "internal/topology/sqs", "internal/provider/sqs", "internal/ops/sqs", "internal/importconfig/sqs", "internal/consumer/sqs"},
-		deny: []string{module + "internal/rabbitmq/", module + "internal/provider/rabbitmq", amqp, natsClient},
+		deny: []string{module + "internal/rabbitmq/", module + "internal/provider/rabbitmq", amqp, natsClient, goRedis},
 	},
 	{
 		why:  "brokers know nothing of each other",
 		dirs: []string{"internal/nats", "internal/topology/nats", "internal/provider/nats", "internal/ops/nats", "internal/importconfig/nats", "internal/consumer/nats"},
-		deny: []string{module + "internal/rabbitmq/", module + "internal/sqs/", amqp, aws},
+		deny: []string{module + "internal/rabbitmq/", module + "internal/sqs/", amqp, aws, goRedis},
+	},
+	{
+		why:  "brokers know nothing of each other",
+		dirs: []string{"internal/redis", "internal/topology/redis", "internal/provider/redis", "internal/ops/redis", "internal/importconfig/redis", "internal/consumer/redis"},
+		deny: []string{module + "internal/rabbitmq/", module + "internal/sqs/", amqp, aws, natsClient},
+	},
+	{
+		why:    "an application that does not use Redis does not link its client",
+		dirs:   []string{"redeliver", "internal/consumer"},
+		except: []string{"redis"},
+		deny:   []string{goRedis},
 	},
 	{
 		why:    "an application that does not use NATS does not link its client",

@@ -81,6 +81,16 @@ func (p *Process) Await(ctx context.Context, ready func() error) error {
 	}
 }
 
+// AwaitLog waits until the process has printed a text so many times.
+func (p *Process) AwaitLog(ctx context.Context, text string, times int) error {
+	return p.Await(ctx, func() error {
+		if strings.Count(p.Log(), text) < times {
+			return fmt.Errorf("its log does not say %q", text)
+		}
+		return nil
+	})
+}
+
 // Script runs one of the repository's scripts and returns what it prints. Its progress goes to standard error.
 func Script(ctx context.Context, name string, args ...string) (string, error) {
 	gomod, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()

@@ -29,8 +29,9 @@ type PermissionSet struct {
 	Notes []string
 }
 
-// Grant is the least that a role needs on a topic, as its broker takes it: Policy, a JSON document, or else the patterns.
+// Grant is the least that a role needs on a topic, as its broker takes it: Policy, a JSON document; Rules, a line of text; or
+// else the patterns.
 type Grant struct {
 	PermissionSet
-	Policy string
+	Policy, Rules string
 }

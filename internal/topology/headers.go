@@ -1,9 +1,11 @@
 package topology
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Headers that RabbitMQ itself gives a meaning. They belong to one delivery of
@@ -97,6 +99,20 @@ func HeaderText(value any) string {
 		return string(v)
 	default:
 		return ""
+	}
+}
+
+// ScalarText writes a header's value for a broker that has only text; ok is false for a list or a table.
+func ScalarText(value any) (text string, ok bool) {
+	switch v := value.(type) {
+	case string, []byte:
+		return HeaderText(v), true
+	case bool, int, int8, int16, int32, int64, uint, uint8, uint16, uint32, uint64, float32, float64:
+		return fmt.Sprint(v), true
+	case time.Time:
+		return v.Format(time.RFC3339Nano), true
+	default:
+		return "", false
 	}
 }
 

@@ -23,7 +23,7 @@ const ManifestVersion = 1
 type Manifest struct {
 	// Version is the manifest's version, 1.
 	Version int `json:"version"`
-	// Broker is the kind of broker: "rabbitmq", "sqs" or "nats".
+	// Broker is the kind of broker: "rabbitmq", "sqs", "nats" or "redis".
 	Broker string `json:"broker"`
 	// VHost is the virtual host that holds the topology; absent on other brokers than RabbitMQ.
 	VHost string `json:"vhost,omitempty"`
@@ -93,6 +93,29 @@ type ManifestQueue struct {
 	Attributes SQSAttributes `json:"attributes,omitempty"`
 	// JetStream is the queue's stream and consumer on NATS; absent on other brokers.
 	JetStream *JetStreamQueue `json:"jetstream,omitempty"`
+	// Redis is the queue's stream and consumer group on Redis; absent on other brokers.
+	Redis *RedisQueue `json:"redis,omitempty"`
+}
+
+// RedisQueue is a queue on Redis: a stream and a consumer group of it.
+type RedisQueue struct {
+	// Stream is the stream's key.
+	Stream string `json:"stream"`
+	// Existing says that the stream is managed elsewhere: only the group belongs to the topic, and nothing is trimmed.
+	Existing bool `json:"existing,omitempty"`
+	// Group is the consumer group's name.
+	Group string `json:"group"`
+	// BodyField is the field of an entry that holds the message's body. The other fields are its headers.
+	BodyField string `json:"body_field"`
+	// Lease is how soon the entries of a crashed consumer are claimed by another.
+	Lease Duration `json:"lease"`
+	// KeepAcked is the age until which entries stay in the stream after every group has acked them; absent is not at all.
+	KeepAcked Duration `json:"keep_acked,omitempty"`
+}
+
+// String describes the queue on one line.
+func (q RedisQueue) String() string {
+	return fmt.Sprintf("stream=%s group=%s body_field=%s lease=%s keep_acked=%s", q.Stream, q.Group, q.BodyField, q.Lease, q.KeepAcked)
 }
 
 // JetStreamQueue is a queue on NATS JetStream: a stream and a durable pull consumer of it.

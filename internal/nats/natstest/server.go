@@ -117,16 +117,7 @@ func (s *Server) launch(ctx context.Context, node int) error {
 	s.mu.Lock()
 	s.nodes[node] = p
 	s.mu.Unlock()
-	return awaitLog(ctx, p, "Server is ready", 1)
-}
-
-func awaitLog(ctx context.Context, p *testproc.Process, line string, times int) error {
-	return p.Await(ctx, func() error {
-		if strings.Count(p.Log(), line) < times {
-			return fmt.Errorf("its log does not say %q", line)
-		}
-		return nil
-	})
+	return p.AwaitLog(ctx, "Server is ready", 1)
 }
 
 // awaitJetStream waits until a stream can be placed on all nodes.
@@ -184,7 +175,7 @@ func (s *Server) SetUser(ctx context.Context, name, permissions string) (string,
 	for _, p := range s.nodes {
 		const reloaded = "Reloaded server configuration"
 		before := strings.Count(p.Log(), reloaded)
-		err = errors.Join(err, p.Signal(syscall.SIGHUP), awaitLog(ctx, p, reloaded, before+1))
+		err = errors.Join(err, p.Signal(syscall.SIGHUP), p.AwaitLog(ctx, reloaded, before+1))
 	}
 	return s.url(name + ":" + s.password + "@"), err
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
@@ -185,7 +186,7 @@ func byBroker() []*jsonschema.Schema {
 		if s.Required = required; types != nil {
 			s.Properties["type"] = &jsonschema.Schema{Enum: types}
 		}
-		for _, name := range []string{"arguments", "url", "arn", "attributes", "jetstream"} {
+		for _, name := range []string{"arguments", "url", "arn", "attributes", "jetstream", "redis"} {
 			if !slices.Contains(required, name) && !slices.Contains(optional, name) {
 				s.Properties[name] = never()
 			}
@@ -206,11 +207,12 @@ func byBroker() []*jsonschema.Schema {
 	}
 	rabbitMQ := queue(values(rmqtopology.Classic, rmqtopology.Quorum), []string{"arguments"})
 	types := values(sqstopology.Standard, sqstopology.FIFO)
-	nats := queue(nil, []string{"jetstream"})
+	nats, redis := queue(nil, []string{"jetstream"}), queue(nil, []string{"redis"})
 	return []*jsonschema.Schema{
 		on(rmqtopology.Name, true, rabbitMQ, rabbitMQ),
 		on(sqstopology.Name, false, queue(types, []string{"url", "arn", "attributes"}), queue(types, []string{"url", "arn"}, "attributes")),
 		on(natstopology.Name, false, nats, nats),
+		on(redistopology.Name, false, redis, redis),
 	}
 }
 

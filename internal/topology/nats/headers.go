@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -90,11 +89,11 @@ func EncodeHeaders(id string, headers map[string]any) (map[string][]string, erro
 			values = []any{value}
 		}
 		for _, value := range values {
-			text, ok := headerText(value)
+			text, ok := topology.ScalarText(value)
 			if !ok {
 				return nil, fmt.Errorf("header %q: NATS has no header for a %T; use text or a number", name, value)
 			}
-			wire[name] = append(wire[name], text)
+			wire[name] = append(wire[name], oneLine(text))
 		}
 	}
 	if id != oneLine(id) {
@@ -138,19 +137,6 @@ func validName(name string) string {
 		}
 		return '_'
 	}, name)
-}
-
-func headerText(value any) (string, bool) {
-	switch v := value.(type) {
-	case string, []byte:
-		return oneLine(topology.HeaderText(v)), true
-	case bool, int, int8, int16, int32, int64, uint, uint8, uint16, uint32, uint64, float32, float64:
-		return fmt.Sprint(v), true
-	case time.Time:
-		return v.Format(time.RFC3339Nano), true
-	default:
-		return "", false
-	}
 }
 
 var lineBreaks = strings.NewReplacer("\r", " ", "\n", " ")

@@ -16,7 +16,7 @@ func (s Spec) Validate() error {
 	if err := validateNames(s.Names); err != nil {
 		return err
 	}
-	if err := errors.Join(s.validateStream(), s.validateConsumer(), s.validateFailureQueues(), s.validateRetry()); err != nil {
+	if err := errors.Join(s.validateStream(), s.validateConsumer(), s.validateFailureQueues(), s.Retry.ValidateDelayedRequeue(s.Names, "NATS", MaxDelay)); err != nil {
 		return err
 	}
 	return CheckMaxAge(s.Topic, s.MaxAge, s.Retry.InPlaceManifest(MaxDelay))
@@ -43,16 +43,7 @@ func CheckMaxAge(topic string, maxAge time.Duration, retry topology.ManifestRetr
 }
 
 func validateNames(n topology.Names) error {
-	if !slices.Contains(Conventions(), n.Convention.OrDefault()) {
-		return fmt.Errorf("convention %q does not exist on NATS: use one of %s", n.Convention, topology.QuotedList(Conventions()))
-	}
-	if n.ConsumerGroup != "" {
-		return fmt.Errorf("consumer_group %q does not apply to NATS: bind one topic for each group to an existing stream", n.ConsumerGroup)
-	}
-	if _, ending := n.Convention.Reserved(n.Topic); ending != "" {
-		return fmt.Errorf("topic %q: the %s convention reserves names that end in %q; rename the topic", n.Topic, n.Convention.OrDefault(), ending)
-	}
-	return ValidateName("topic", n.Topic)
+	return cmp.Or(n.ValidateOn("NATS", Conventions()), ValidateName("topic", n.Topic))
 }
 
 func validateFailureName(n topology.Names, role topology.Role, name string) error {
@@ -114,14 +105,8 @@ func (s Spec) validateConsumer() error {
 }
 
 func (s Spec) validateFailureQueues() error {
-	switch {
-	case s.DeadLetterQueue == "" && !s.AllowMessageLoss:
-		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue "+
-			"(%q is its name under this convention), or accept the loss with allow_message_loss = true", s.Topic, s.Names.DeadLetterQueue())
-	case s.ParkedQueue != "" && !s.Convention.HasParkedQueue():
-		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, and unreadable messages go to the dead-letter queue", s.ParkedQueue, s.Convention)
-	case s.DeadLetterQueue != "" && s.DeadLetterQueue == s.ParkedQueue:
-		return fmt.Errorf("topic %q: %q is both the dead-letter queue and the parked queue; leave parked_queue out to have unreadable messages dead-lettered", s.Topic, s.ParkedQueue)
+	if err := s.ValidateFailureQueues(s.DeadLetterQueue, s.ParkedQueue, s.Names.DeadLetterQueue(), s.AllowMessageLoss); err != nil {
+		return err
 	}
 	work := s.Queue()
 	check := func(role topology.Role, name string) error {
@@ -134,19 +119,4 @@ func (s Spec) validateFailureQueues() error {
 		return validateFailureName(s.Names, role, name)
 	}
 	return errors.Join(check(topology.RoleDeadLetter, s.DeadLetterQueue), check(topology.RoleParked, s.ParkedQueue))
-}
-
-func (s Spec) validateRetry() error {
-	if err := s.Retry.ValidateInPlace(s.Topic, "NATS"); err != nil {
-		return err
-	}
-	if err := s.Convention.ValidateDelays(s.Retry.Delays); err != nil {
-		return fmt.Errorf("retry.delays: %w", err)
-	}
-	for _, delay := range s.Retry.Delays {
-		if float64(delay)*(1+s.Retry.Jitter) > float64(MaxDelay) {
-			return fmt.Errorf("retry.delays: delay %s with its jitter is longer than %s; shorten it", topology.FormatDuration(delay), topology.FormatDuration(MaxDelay))
-		}
-	}
-	return nil
 }

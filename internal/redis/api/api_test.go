@@ -1,0 +1,54 @@
+package api_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+)
+
+func TestConsumerInspectsAndCannotPublishWork(t *testing.T) {
+	t.Parallel()
+	redistest.Each(t, func(t *testing.T, opts redistest.Options) {
+		t.Helper()
+		server := redistest.New(t, opts)
+		m := server.Provision(t, redistopology.Spec{Identity: redistopology.Identity{Names: topology.Names{Topic: "orders"}}, DeadLetterQueue: "{orders}-dlq"})
+		conn, err := api.Dial(t.Context(), api.Config{URL: server.As(t, m, topology.AccessConsumer)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		key, err := conn.Inspect(t.Context(), "orders")
+		if _, found := key.Group("redeliver"); err != nil || !found || conn.Cluster != opts.Cluster {
+			t.Errorf("got %+v, cluster %v: %v", key, conn.Cluster, err)
+		}
+		add := redis.NewScript(`return redis.call('XADD', KEYS[tonumber(ARGV[1])], '*', 'a', 'b')`)
+		keys := []string{"orders", "{orders}-dlq"}
+		if err := add.Run(t.Context(), conn, keys, 1).Err(); !api.IsDenied(err) {
+			t.Errorf("publishing work: %v", err)
+		}
+		if err := add.Run(t.Context(), conn, keys, 2).Err(); err != nil {
+			t.Errorf("publishing a dead letter: %v", err)
+		}
+		if settings, err := conn.ServerSettings(t.Context()); err != nil || len(settings[server.Address()]) > 0 {
+			t.Errorf("a forbidden CONFIG gave %v, %v", settings, err)
+		}
+		if settings, err := server.Connect(t).ServerSettings(t.Context()); err != nil || settings[server.Address()][redistopology.AppendOnly] != "yes" {
+			t.Errorf("got %v, %v", settings, err)
+		}
+	})
+}
+
+func TestInvalidURLIsNotQuoted(t *testing.T) {
+	t.Parallel()
+	for _, url := range []string{"", "redis://u:secret/x@host", "redis://u:1#secret@host", "u:secret@host", "redis://u:secret%zz@host", "redis://host?secret=1"} {
+		if _, err := (api.Config{URL: url}).Options(); err == nil || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%q: %v", url, err)
+		}
+	}
+}

@@ -1,0 +1,123 @@
+// Package api is a connection to Redis or Valkey for consumers, publishers and administration. It keeps secrets out of
+// errors, and finds out by itself whether the server is a cluster.
+package api
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/go-version"
+	"github.com/redis/go-redis/v9"
+
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+)
+
+// RequestTimeout bounds a command that does not block.
+const RequestTimeout = 15 * time.Second
+
+// Config says how to connect.
+type Config struct {
+	// URL is a redis://, rediss:// or unix:// URL, and may hold credentials. In a cluster it names any node.
+	URL string
+	// Username and Password, if set, replace those in URL.
+	Username, Password string
+	// TLS, if set, makes TLS mandatory.
+	TLS *tls.Config
+}
+
+// Conn is a pool of connections. It is safe for concurrent use.
+type Conn struct {
+	redis.UniversalClient
+	// Address is the server's, without credentials.
+	Address string
+	// Cluster says that the keys of one command must have the same hash tag.
+	Cluster bool
+}
+
+// Options reads the configuration. Its error quotes nothing of the URL, because any part may be a password.
+func (cfg Config) Options() (*redis.Options, error) {
+	o, err := redis.ParseURL(cfg.URL)
+	if u, _ := url.Parse(cfg.URL); err != nil || u.Scheme != "unix" && u.Host == "" || u.User == nil && strings.Contains(cfg.URL, "@") {
+		return nil, errors.New("the Redis URL is empty or invalid: use redis://HOST:6379 or rediss://HOST:6379, " +
+			"and percent-encode special characters in a user or password")
+	}
+	if cfg.Username != "" || cfg.Password != "" {
+		o.Username, o.Password = cfg.Username, cfg.Password
+	}
+	if cfg.TLS != nil {
+		o.TLSConfig = cfg.TLS.Clone()
+	}
+	// A command that is sent twice could add an entry twice, so callers decide what to repeat.
+	o.MaxRetries, o.DialerRetries, o.DisableIdentity, o.ContextTimeoutEnabled, o.Protocol = -1, 1, true, true, 2
+	if o.ReadTimeout == 0 {
+		o.ReadTimeout = RequestTimeout
+	}
+	return o, nil
+}
+
+// Dial connects, and refuses a server that is too old.
+func Dial(ctx context.Context, cfg Config) (*Conn, error) {
+	o, err := cfg.Options()
+	if err != nil {
+		return nil, err
+	}
+	single := redis.NewClient(o)
+	c, err := Wrap(ctx, single, o.Addr)
+	if err != nil || c.Cluster {
+		_ = single.Close()
+	}
+	if err == nil && c.Cluster {
+		c.UniversalClient = redis.NewClusterClient(&redis.ClusterOptions{
+			Addrs: []string{o.Addr}, Username: o.Username, Password: o.Password, TLSConfig: o.TLSConfig, ReadTimeout: o.ReadTimeout,
+			MaxRetries: -1, DialerRetries: 1, DisableIdentity: true, ContextTimeoutEnabled: true, Protocol: o.Protocol,
+		})
+	}
+	return c, err
+}
+
+// Wrap asks the server behind a client what it is. HELLO needs no permission.
+func Wrap(ctx context.Context, client redis.UniversalClient, address string) (*Conn, error) {
+	hello := redis.NewMapStringInterfaceCmd(ctx, "hello")
+	if err := client.Process(ctx, hello); err != nil {
+		return nil, fmt.Errorf("cannot connect to Redis at %s: %w%s", address, err, hint(err))
+	}
+	text, _ := hello.Val()["version"].(string)
+	if have, err := version.NewVersion(text); err == nil && have.LessThan(version.Must(version.NewVersion(redistopology.MinServerVersion))) {
+		return nil, fmt.Errorf("the Redis server at %s has version %s: upgrade it to %s or later", address, have, redistopology.MinServerVersion)
+	}
+	return &Conn{UniversalClient: client, Address: address, Cluster: hello.Val()["mode"] == "cluster"}, nil
+}
+
+func hint(err error) string {
+	switch text := err.Error(); {
+	case strings.Contains(text, "WRONGPASS"), strings.Contains(text, "NOAUTH"):
+		return "; check the user and password"
+	case strings.Contains(text, "unknown authority"):
+		return "; provide the server's CA certificate"
+	case strings.Contains(text, "certificate required"):
+		return "; provide a client certificate"
+	case strings.Contains(text, "connection refused"):
+		return "; check the host and port"
+	}
+	return ""
+}
+
+// IsDenied reports whether an ACL refused a command, also one inside a script.
+func IsDenied(err error) bool {
+	var reply redis.Error
+	return errors.As(err, &reply) && (strings.Contains(reply.Error(), "NOPERM") || strings.Contains(reply.Error(), "ACL failure") ||
+		strings.Contains(reply.Error(), "The user executing the script can't"))
+}
+
+// EachMaster calls do for the server, or concurrently for every master of a cluster.
+func (c *Conn) EachMaster(ctx context.Context, do func(ctx context.Context, node redis.UniversalClient, address string) error) error {
+	if cluster, ok := c.UniversalClient.(*redis.ClusterClient); ok {
+		return cluster.ForEachMaster(ctx, func(ctx context.Context, node *redis.Client) error { return do(ctx, node, node.Options().Addr) })
+	}
+	return do(ctx, c.UniversalClient, c.Address)
+}

@@ -1,0 +1,49 @@
+package redis
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Broker is the broker's entry in the table of brokers.
+var Broker = topology.Broker{
+	Name: Name, Title: "Redis Streams", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw, Grant: grant,
+	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
+	Limits: func(m topology.Manifest) topology.Limits {
+		return topology.Limits{Lease: time.Duration(m.WorkQueue.Redis.Lease)}
+	},
+}
+
+func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {
+	c := topology.Capabilities{
+		Counts: topology.CountsDeliveries, DelayStep: time.Millisecond, Defers: topology.DefersByHandBack, DiscardByAck: true, MaxUnacked: MaxDelay,
+	}
+	if role == topology.RoleWork {
+		c.DeliveryLimit = int64(m.Retry.MaxRetries) + topology.DeliveryHeadroom
+	}
+	return c
+}
+
+// route sends a new message to the work stream.
+func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, error) {
+	q := m.WorkQueue.Redis
+	to := topology.Destination{Queue: m.WorkQueue.Name, RoutingKey: q.Stream}
+	if p.Delay > 0 {
+		return to, fmt.Errorf("%w of %s: a topic on Redis cannot delay a new message; publish it at once, and let the handler return DeferFor",
+			topology.ErrUnsupportedDelay, p.Delay)
+	}
+	if _, taken := p.Headers[q.BodyField]; taken {
+		return to, fmt.Errorf("%w: header %q has the name of the body's field; rename it", topology.ErrInvalidMessage, q.BodyField)
+	}
+	p.Headers[topology.HeaderMessageID] = p.ID
+	return to, nil
+}
+
+func draw(g *topology.Graph, m topology.Manifest, details []string) {
+	q := m.WorkQueue.Redis
+	work := g.Node(m.WorkQueue.Name, "work queue", topology.ShapeQueue, "work", "stream "+q.Stream, "group "+q.Group)
+	g.Edge(g.Node("publishers", "", topology.ShapeRound, "client", details...), work, "")
+	g.DrawInPlace(m, work, details)
+}

@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# redis-server.sh [redis-server=VERSION | valkey-server=VERSION]
+#
+# Prints the path of the server that tests and demos run: $REDELIVER_TEST_REDIS_SERVER, else a redis-server or
+# valkey-server on PATH, else Debian's, which it installs as root. With an argument it is that package of conda-forge,
+# which it installs into the user's cache directory; without micromamba it then prints nothing.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+if [ $# -gt 0 ]; then
+	dir=${XDG_CACHE_HOME:-$HOME/.cache}/redeliver/${1/-server=/-}
+	if [ ! -x "$dir/bin/${1%=*}" ]; then
+		command -v micromamba >/dev/null || exit 0
+		echo "installing $1 from conda-forge into $dir" >&2
+		micromamba create -y -q -p "$dir" -c conda-forge "$1" >&2
+	fi
+	echo "$dir/bin/${1%=*}"
+	exit
+fi
+
+for name in "${REDELIVER_TEST_REDIS_SERVER:-redis-server}" valkey-server; do
+	command -v "$name" && exit
+done
+if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
+	echo "redis-server is not on PATH. Install it: sudo apt-get install redis-server, or brew install redis" >&2
+	exit 1
+fi
+echo "installing Debian's redis-server, without starting a service" >&2
+sh internal/brokertest/scripts/apt-install.sh redis-server >&2
+command -v redis-server
