@@ -1,9 +1,12 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -26,6 +29,34 @@ type Key struct {
 	// Length and Groups are those of a stream. The length includes acked entries. A group's Lag is -1 if it is unknown.
 	Length int64
 	Groups []redis.XInfoGroup
+	// LastID is the highest id that the stream ever had. Only [Conn.InspectStream] reads it.
+	LastID string
+}
+
+// Skips reports whether a group's position is so far beyond the stream's end that it would skip a new entry.
+func (k Key) Skips(g redis.XInfoGroup) bool {
+	next := strconv.FormatInt(time.Now().Add(time.Minute).UnixMilli(), 10) + "-0" // clocks differ
+	return CompareIDs(g.LastDeliveredID, k.LastID) > 0 && CompareIDs(g.LastDeliveredID, next) > 0
+}
+
+// CompareIDs orders two entry ids as the server writes them.
+func CompareIDs(a, b string) int {
+	aTime, aCount, _ := strings.Cut(a, "-")
+	bTime, bCount, _ := strings.Cut(b, "-")
+	return cmp.Or(len(aTime)-len(bTime), strings.Compare(aTime, bTime), len(aCount)-len(bCount), strings.Compare(aCount, bCount))
+}
+
+// EntryOf reads an entry in a reply. fields are its names and values, alternating.
+func EntryOf(reply any) (id string, fields []string) {
+	if pair, _ := reply.([]any); len(pair) == 2 {
+		id, _ = pair[0].(string)
+		values, _ := pair[1].([]any)
+		fields = make([]string, len(values))
+		for i, value := range values {
+			fields[i], _ = value.(string)
+		}
+	}
+	return id, fields
 }
 
 // Group returns a consumer group of the stream.
@@ -44,6 +75,30 @@ func (c *Conn) Inspect(ctx context.Context, name string) (Key, error) {
 		return Key{}, fmt.Errorf("reading key %q: %w", name, err)
 	}
 	return Key{Name: name, Type: kind.Val(), Expiry: max(0, ttl.Val()), Length: length.Val(), Groups: groups.Val()}, nil
+}
+
+// NoStream is the error for a stream that is missing.
+func NoStream(name string) error {
+	return fmt.Errorf("stream %q does not exist: check the name and the database, or run terraform apply", name)
+}
+
+// InspectStream reads a key with its last id, and refuses one that is no stream.
+func (c *Conn) InspectStream(ctx context.Context, name string) (Key, error) {
+	key, err := c.Inspect(ctx, name)
+	switch {
+	case err != nil:
+		return key, err
+	case key.Type == TypeNone:
+		return key, NoStream(name)
+	case key.Type != TypeStream:
+		return key, fmt.Errorf("key %q is a %s, not a stream: check the name", name, key.Type)
+	}
+	info, err := c.XInfoStream(ctx, name).Result()
+	if err != nil {
+		return key, fmt.Errorf("reading stream %q: %w", name, err)
+	}
+	key.Length, key.LastID = info.Length, info.LastGeneratedID
+	return key, nil
 }
 
 // ServerSettings reads the settings of each master, by address. A server that forbids CONFIG has none.

@@ -1,0 +1,99 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+)
+
+// Selection says which messages of a stream a run takes, and how fast.
+type Selection[M any] struct {
+	// Own selects the topic's messages, and Filter selects among those. Nil selects all.
+	Own, Filter func(M) bool
+	// Limit is the most messages to move, and Rate the most per second; 0 is no limit.
+	Limit int
+	Rate  float64
+	// Discard deletes the messages without copying them. DryRun only counts them as moved.
+	Discard, DryRun bool
+	// Progress, if set, is called a few times a second.
+	Progress func(Report)
+}
+
+// Stream is a queue that can be read without changing it. Its functions take no context, because a run must know what
+// became of each message.
+type Stream[M any] struct {
+	// Window is the most messages that are read at once.
+	Window int
+	// Done reports whether all messages were read, and Read returns up to n of the next ones.
+	Done func() bool
+	Read func(n int) ([]M, error)
+	// Move moves messages and counts each in the report. Its error ends the run.
+	Move func([]M) error
+}
+
+// Run moves the selected messages. If ctx ends, it finishes the messages in flight.
+func (s Selection[M]) Run(ctx context.Context, from Stream[M], r *Report) error {
+	batch, paced := from.Window, s.Rate > 0 && !s.DryRun
+	if paced {
+		batch = int(min(float64(batch), max(1, s.Rate/10)))
+	}
+	var told, due time.Time
+	for !from.Done() && !s.full(r, 0) {
+		if sleep.For(ctx, time.Until(due)) != nil { // before the read, so that no stale message is moved
+			return context.Cause(ctx)
+		}
+		begun, before := time.Now(), r.Moved
+		messages, err := from.Read(batch)
+		if err != nil {
+			return err
+		}
+		for len(messages) > 0 && !s.full(r, 0) { // a failure frees a place under the limit
+			var chosen []M
+			if chosen, messages = s.choose(ctx, messages, r); len(chosen) > 0 {
+				err = from.Move(chosen)
+			}
+			if err = cmp.Or(err, context.Cause(ctx)); err != nil {
+				return err
+			}
+		}
+		if paced {
+			due = begun.Add(time.Duration(float64(r.Moved-before) / s.Rate * float64(time.Second)))
+		}
+		if time.Since(told) >= ProgressEvery {
+			told = time.Now()
+			s.Tell(*r)
+		}
+	}
+	return nil
+}
+
+// Tell reports progress.
+func (s Selection[M]) Tell(r Report) {
+	if s.Progress != nil {
+		s.Progress(r.Clone())
+	}
+}
+
+func (s Selection[M]) full(r *Report, chosen int) bool {
+	return s.Limit > 0 && r.Moved+r.Doubtful+chosen >= s.Limit
+}
+
+// choose returns the messages to move and those that it did not reach. It counts the others.
+func (s Selection[M]) choose(ctx context.Context, messages []M, r *Report) (chosen, rest []M) {
+	for i, m := range messages {
+		switch {
+		case ctx.Err() != nil || s.full(r, len(chosen)):
+			return chosen, messages[i:]
+		case s.Own != nil && !s.Own(m):
+			r.Skipped++
+			r.Others++
+		case s.Filter != nil && !s.Filter(m):
+			r.Skipped++
+		default:
+			chosen = append(chosen, m)
+		}
+	}
+	return chosen, nil
+}
