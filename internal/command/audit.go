@@ -37,7 +37,8 @@ scope is the vhost or the region, if any. --ignore takes a whole id, RULE:OBJECT
 
 On RabbitMQ, audit needs the user tag "management" and any permission in the vhost.
 On Amazon SQS, it needs sqs:ListQueues and sqs:GetQueueAttributes.
-On NATS, it needs to publish to $JS.API.STREAM.LIST and $JS.API.CONSUMER.LIST.*.
+On NATS, it needs to publish to $JS.API.STREAM.LIST and $JS.API.CONSUMER.LIST.*, and to subscribe
+to _INBOX.redeliver.discovery.>.
 
 The exit code is 0 without findings, 1 with findings, and 2 if a vhost or queue cannot be read.`,
 		Example: `  redeliver audit --definitions definitions.json

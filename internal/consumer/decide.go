@@ -242,6 +242,9 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
 	case !a.Fate.waits():
 		a.Tries++
 		delay := p.delay(f.RetryCount, f.Random)
+		if p.DeliveryLimit > 0 { // only this copy can save the message, so it does not wait out a long tier
+			delay = min(delay, time.Second<<min(a.Tries-1, 5))
+		}
 		if p.Retention > 0 && p.NativeDeadLetter && (a.Tries >= mostTries || delay > p.remainingHold(f)) {
 			return p.reject(a.Cause, a.Reason)
 		}

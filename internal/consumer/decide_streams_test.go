@@ -31,3 +31,15 @@ func TestCrashLoop(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusedDeadLetterIsSoonPublishedAgain(t *testing.T) {
+	t.Parallel()
+	p := Policy{Delays: []time.Duration{time.Hour}, DeadLetter: &topology.ManifestTarget{}, PublishFinal: true}
+	p.Capabilities = topology.Capabilities{DeliveryLimit: 13, DelayStep: time.Millisecond, MaxUnacked: topology.Day}
+	a := p.Decide(Facts{}, redeliver.Reject(nil))
+	for _, want := range []time.Duration{1, 2, 4, 8, 16, 32, 32} {
+		if a = p.DecideUnpublished(Facts{}, a, ErrNoQueue); a.Hold != want*time.Second || a.Verb != VerbPublish {
+			t.Errorf("try %d: %+v, want a wait of %d s", a.Tries, a, want)
+		}
+	}
+}

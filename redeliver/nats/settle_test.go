@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -40,6 +41,38 @@ func TestPullsOnlyThePrefetch(t *testing.T) {
 	if n := o.left(); n > 0 {
 		t.Errorf("%d messages are left", n)
 	}
+}
+
+func TestPullsWithinTheServersLimits(t *testing.T) {
+	t.Parallel()
+	const messages = 40
+	for name, size := range map[string]int{"max_batch": 1, "max_pending": 1_000_000} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			opts := natstest.Options{Config: "max_pending: 20MB\nwrite_deadline: \"5m\""}
+			if name == "max_batch" {
+				opts.JetStream = "limits { max_request_batch: 2 }"
+			}
+			o := newTopicOn(t, natstest.New(t, opts), orders())
+			o.wires.latency = time.Millisecond
+			for i := range messages {
+				o.publish(strconv.Itoa(i), make([]byte, size), nil)
+			}
+			c := o.consume(redeliver.Config{}, always(redeliver.Ack()))
+			untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked >= messages })
+			if n := o.durable().Delivered.Consumer; n != messages {
+				t.Errorf("%d deliveries of %d messages: %+v", n, messages, c.Stats())
+			}
+		})
+	}
+}
+
+func TestHealthReportsAPausedConsumer(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, orders())
+	_, err := o.js.PauseConsumer(t.Context(), "orders", "orders-consumer", time.Now().Add(time.Hour))
+	must(t, err)
+	untilHealth(t, o.consume(redeliver.Config{}, always(redeliver.Ack())), redeliver.HealthDegraded, "is paused")
 }
 
 func TestLostSettlementsAreSentAgain(t *testing.T) {
@@ -127,20 +160,24 @@ func TestRetrySurvivesARestart(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
 	o := newTopic(t, orders())
-	o.publish("a", nil, nil)
-	c := o.consume(redeliver.Config{}, always(redeliver.RetryAfter(3*time.Second, errBoom)))
+	o.publish("later", nil, nil)
+	c := o.consume(redeliver.Config{}, always(redeliver.RetryAfter(time.Hour, errBoom)))
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.Retried > 0 })
+	must(t, c.Close())
+	o.publish("soon", nil, nil)
+	c = o.consume(redeliver.Config{}, always(redeliver.RetryAfter(3*time.Second, errBoom)))
 	untilStats(t, c, func(s redeliver.Stats) bool { return s.Retried > 0 })
 	must(t, c.Close())
 	o.server.Stop(0)
 	must(t, o.server.Restart(t.Context(), 0))
-	counts := make(chan int, 1)
-	o.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
-		counts <- m.RetryCount
+	c = o.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		if m.ID != "soon" || m.RetryCount == 0 {
+			t.Errorf("the delay or the count was lost: %q came with %d retries", m.ID, m.RetryCount)
+		}
 		return redeliver.Ack()
 	})
-	if count := <-counts; count == 0 {
-		t.Error("the retry count was lost")
-	}
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked > 0 })
+	must(t, c.Close())
 }
 
 func TestHealthReportsFullMaxAckPending(t *testing.T) {

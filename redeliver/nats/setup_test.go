@@ -181,6 +181,8 @@ func always(o redeliver.Outcome) redeliver.HandlerFunc {
 type wires struct {
 	mu    sync.Mutex
 	conns []net.Conn
+	// latency delays every read. It is set before the first connection.
+	latency time.Duration
 	// drops, if set, selects the protocol messages that never reach the server, by their bodies.
 	drops func(body string) bool
 }
@@ -213,6 +215,11 @@ func (w *wires) drop(drops func(body string) bool) {
 type lossy struct {
 	net.Conn
 	w *wires
+}
+
+func (c lossy) Read(p []byte) (int, error) {
+	time.Sleep(c.w.latency)
+	return c.Conn.Read(p)
 }
 
 // Write relies on the client to write whole protocol messages.

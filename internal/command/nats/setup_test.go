@@ -92,12 +92,13 @@ func (f *fixture) discovering(manifests ...topology.Manifest) {
 	f.t.Helper()
 	var p map[string]map[string][]string
 	publish := []string{"$JS.API.STREAM.LIST", "$JS.API.CONSUMER.LIST.*"}
+	subscribe := []string{natstopology.DiscoveryInbox + ".>"}
 	for _, m := range manifests {
 		grant, err := natstopology.Broker.Grant(m, topology.AccessOperator)
 		f.must(errors.Join(err, json.Unmarshal([]byte(grant.Policy), &p)))
-		publish = append(publish, p["publish"]["allow"]...)
+		publish, subscribe = append(publish, p["publish"]["allow"]...), append(subscribe, p["subscribe"]["allow"]...)
 	}
-	p["publish"]["allow"] = publish
+	p["publish"]["allow"], p["subscribe"]["allow"] = publish, subscribe
 	text, err := json.Marshal(p)
 	f.must(err)
 	userURL, err := f.server.SetUser(f.t.Context(), "oncall", strings.ReplaceAll(string(text), `\u003e`, ">"))

@@ -66,6 +66,7 @@ type live struct {
 	created                     time.Time
 	ackWait, maxAge, maxExpires time.Duration
 	maxBatch                    int
+	maxBytes                    int64
 	degraded                    []string
 }
 
@@ -99,7 +100,11 @@ func (b *Broker) inspect(ctx context.Context, conn *api.Conn) (*live, error) {
 	l := &live{
 		created: durable.Created, ackWait: natstopology.DurationOf(settings, natstopology.AckWait),
 		maxAge:     natstopology.DurationOf(stream.Settings(), natstopology.MaxAge),
-		maxExpires: natstopology.DurationOf(settings, natstopology.MaxExpires), maxBatch: int(natstopology.LimitOf(settings, natstopology.MaxBatch)),
+		maxExpires: natstopology.DurationOf(settings, natstopology.MaxExpires), maxBatch: durable.Config.MaxBatch(),
+		maxBytes: natstopology.LimitOf(settings, natstopology.MaxBytes),
+	}
+	if paused := durable.Pause(); paused != "" {
+		l.degraded = append(l.degraded, paused)
 	}
 	if limit := natstopology.LimitOf(settings, natstopology.MaxAckPending); limit > 0 && int64(durable.NumAckPending) >= limit {
 		l.degraded = append(l.degraded, fmt.Sprintf("consumer %q has %d messages that are unacked or wait for a retry, which is its %s, so NATS delivers "+

@@ -17,6 +17,9 @@ import (
 // pullExpires is how long a pull request waits on the server. One that is not answered within twice that time is lost.
 const pullExpires = 5 * time.Second
 
+// pullBytes bounds one pull request. The server has no flow control for pulls, and drops a client that lags by 64 MiB.
+const pullBytes = 8 << 20
+
 // window bounds the unsettled deliveries.
 type window struct {
 	size int
@@ -25,8 +28,9 @@ type window struct {
 	before     uint64
 	used, held int
 	// asked is how many messages the open pull requests may still deliver, and pulled is when the last one was sent.
-	asked  int
-	pulled time.Time
+	// counted is when asked was last known to be exact, which is at 0.
+	asked           int
+	pulled, counted time.Time
 	// paused: the server refused a pull request, so the next one waits for the session's clock.
 	paused bool
 }
@@ -37,11 +41,19 @@ func (s *session) pull() {
 	if s.stopped || s.paused || free < max(1, (s.size-s.held-s.b.workers)/2) || len(s.unconfirmed) >= maxUnconfirmed {
 		return
 	}
+	now := time.Now()
+	if s.asked == 0 {
+		s.counted = now
+	} else if now.Sub(s.counted) > 2*pullExpires {
+		return // the open requests end first, so that a lost one does not shrink the window for good
+	}
 	limits := s.b.live.Load()
+	bytes := max(pullBytes, 2*s.conn.MaxPayload())
 	expires := min(pullExpires, cmp.Or(limits.maxExpires, pullExpires))
 	batch := min(free, cmp.Or(limits.maxBatch, free))
-	s.asked, s.pulled = s.asked+batch, time.Now()
-	s.send(s.b.pullSubject(), s.inbox+kindPull+strconv.Itoa(batch), fmt.Appendf(nil, `{"batch":%d,"expires":%d}`, batch, expires))
+	s.asked, s.pulled = s.asked+batch, now
+	s.send(s.b.pullSubject(), s.inbox+kindPull+strconv.Itoa(batch),
+		fmt.Appendf(nil, `{"batch":%d,"expires":%d,"max_bytes":%d}`, batch, expires, min(bytes, cmp.Or(limits.maxBytes, bytes))))
 }
 
 // pullAgain replaces pull requests that were refused or lost. s.mu is held.
@@ -66,6 +78,9 @@ func (s *session) onPulled(m *nats.Msg) {
 	if r, ok := parseReceipt(m.Reply); ok {
 		s.asked = max(0, s.asked-1)
 		s.admit(m, r)
+		if s.asked == 0 {
+			s.pull()
+		}
 		s.changed.Broadcast()
 		return
 	}
@@ -73,7 +88,7 @@ func (s *session) onPulled(m *nats.Msg) {
 	unserved, _ := strconv.Atoi(cmp.Or(m.Header.Get(natstopology.HeaderPendingMessages), strings.TrimPrefix(m.Subject, s.inbox+kindPull)))
 	s.asked = max(0, s.asked-unserved)
 	switch {
-	case status == "408", description == "Batch Completed":
+	case status == "408", description == "Batch Completed", description == "Message Size Exceeds MaxBytes" && s.b.live.Load().maxBytes == 0:
 		s.pull()
 	case description == "Consumer Deleted":
 		s.kill(&consumer.LostError{Reason: consumer.LostQueueDeleted, Err: errors.New("the durable consumer was deleted")})

@@ -75,7 +75,7 @@ func (c *checker) checkFrom(ctx context.Context) error {
 		c.checkConsumerDelete(live)
 	}
 	if !c.To.Existing {
-		c.checkLimits(*live.stream)
+		c.checkLimits(live)
 	}
 	return c.checkSubjects(ctx, live)
 }
@@ -104,6 +104,7 @@ func (c *checker) checkConsumerDelete(live liveQueue) {
 			"messages that arrive then; a consumer with a new name has no such gap.", consumer)
 	case c.To.ConsumerSettings[natstopology.DeliverPolicy] == natstopology.DeliverNew:
 		add(&c.Losses, backlog > 0, "%s has not acked %s, which the new consumer would skip.", consumer, messages(backlog))
+		add(&c.Losses, backlog == 0, "%s would be replaced by one that starts after the last message, and skips those that arrive meanwhile.", consumer)
 	default:
 		add(&c.Losses, live.unacked() > 0, "%s has %s in progress or waiting for a retry, and a new consumer resets retry counts and delays.", consumer, messages(live.unacked()))
 		add(&c.Losses, live.has(natstopology.RetentionLimits) && live.stream.State.Msgs > backlog,
@@ -112,7 +113,8 @@ func (c *checker) checkConsumerDelete(live liveQueue) {
 }
 
 // checkLimits finds the new limits that the stream already exceeds.
-func (c *checker) checkLimits(stream api.Stream) {
+func (c *checker) checkLimits(live liveQueue) {
+	stream := live.stream
 	want, state := c.To.StreamSettings, stream.State
 	for _, d := range natstopology.Stream.Diff(want, stream.Settings()) {
 		if d.Want == "" || state.Msgs == 0 {
@@ -125,7 +127,12 @@ func (c *checker) checkLimits(stream api.Stream) {
 			add(&c.Losses, state.Bytes > limit, "Stream %q holds %d bytes. At max_bytes = %d it refuses new messages, and the server may delete the oldest.", c.To.Stream, state.Bytes, limit)
 		case natstopology.MaxAge:
 			age, next, now := time.Since(state.FirstTime), natstopology.DurationOf(want, d.Key), natstopology.DurationOf(stream.Settings(), d.Key)
-			add(&c.Losses, (now == 0 || next < now) && age > topology.WaitsUntil(next),
+			lowered := now == 0 || next < now
+			if lowered && live.consumer != nil {
+				add(&c.Losses, live.unacked() > 0, "Stream %q has %s in progress or waiting for a retry. NATS does not tell when a retry is due, "+
+					"and deletes one that waits beyond max_age = %q.", c.To.Stream, messages(live.unacked()), d.Want)
+			}
+			add(&c.Losses, lowered && age > topology.WaitsUntil(next),
 				"The oldest message of stream %q is %s old, and NATS deletes it at max_age = %q.", c.To.Stream, topology.FormatDuration(age.Round(time.Second)), d.Want)
 		}
 	}

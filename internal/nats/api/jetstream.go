@@ -40,6 +40,15 @@ type Consumer struct {
 // Settings are the consumer's settings in canonical form.
 func (c Consumer) Settings() topology.JetStreamSettings { return natstopology.Consumer.Read(c.Config) }
 
+// Pause describes the pause of a consumer; "" if it delivers.
+func (c Consumer) Pause() string {
+	if !c.Paused {
+		return ""
+	}
+	return fmt.Sprintf("consumer %q of stream %q is paused for another %s, so NATS delivers nothing; resume it with `nats consumer resume`",
+		c.Name, c.Stream, topology.FormatDuration(topology.RoundUp(c.PauseRemaining, time.Second)))
+}
+
 // Call sends a request to the JetStream API, such as "STREAM.INFO.orders". body is JSON or empty. The server's errors
 // are [*jetstream.APIError], and match that package's variables.
 func Call[T any](ctx context.Context, c *Conn, operation string, body []byte) (T, error) {

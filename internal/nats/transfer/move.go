@@ -87,6 +87,9 @@ func (r *run) open(ctx context.Context) error {
 	}
 	r.Found = Count(stream)
 	r.source = source{conn: r.Conn, stream: r.Source, next: max(1, stream.State.FirstSeq), last: stream.State.LastSeq, width: Window}
+	if stream.State.Bytes > readBytes { // until the size of its messages is known
+		r.source.width = 1
+	}
 	if r.DryRun && r.Target.Stream == "" {
 		return nil
 	}

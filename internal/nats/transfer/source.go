@@ -20,7 +20,12 @@ type source struct {
 	next, last uint64
 	// width follows the density of the stream: in a gap, all requests return the same message.
 	width uint64
+	// largest is the size of the largest message so far.
+	largest int
 }
+
+// readBytes bounds the messages that one read asks for. The server drops a client that lags by 64 MiB.
+const readBytes = 16 << 20
 
 func (s *source) done() bool { return s.next > s.last }
 
@@ -47,10 +52,11 @@ func (s *source) read(n uint64) ([]*Message, error) {
 					m.Header = nats.Header{natstopology.HeaderUnreadable: {strconv.Quote(string(stored.Header))}}
 				}
 			}
+			s.largest = max(s.largest, len(stored.Header)+len(stored.Data))
 			messages, s.next = append(messages, m), stored.Sequence+1
 		}
 	}
-	s.width = min(Window, 2*uint64(len(messages))+1)
+	s.width = uint64(max(1, min(Window, 2*len(messages)+1, readBytes/(s.largest+1))))
 	return messages, nil
 }
 

@@ -36,6 +36,9 @@ func Manifest(ctx context.Context, conn *api.Conn, m topology.Manifest) (verify.
 		}
 		o = verify.Object{Kind: Consumer, Name: q.Stream + "/" + q.Consumer, Role: role}
 		consumer, err := conn.Consumer(ctx, q.Stream, q.Consumer)
+		if paused := consumer.Pause(); paused != "" {
+			r.Warnings = append(r.Warnings, "The "+paused+".")
+		}
 		if err == nil && q.ConsumerSettings != nil {
 			o.Differences = natstopology.Consumer.Diff(q.ConsumerSettings, consumer.Settings())
 		} else if err == nil {

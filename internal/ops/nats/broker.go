@@ -27,36 +27,41 @@ type Access struct {
 type Broker struct {
 	access Access
 
-	mu   sync.Mutex
-	conn *api.Conn
+	mu sync.Mutex
+	// conns are the connections by their inbox prefix.
+	conns map[string]*api.Conn
 }
 
 // New does not connect.
-func New(access Access) *Broker { return &Broker{access: access} }
+func New(access Access) *Broker { return &Broker{access: access, conns: map[string]*api.Conn{}} }
 
 // Open binds a manifest to the connection.
 func (b *Broker) Open(ctx context.Context, m topology.Manifest) (ops.Topic, error) {
-	conn, err := b.connect(ctx)
+	inbox := natstopology.DiscoveryInbox
+	if m.Discovery == nil {
+		inbox = natstopology.InboxPrefix(m.Topic, topology.AccessOperator)
+	}
+	conn, err := b.connect(ctx, inbox)
 	if err != nil {
 		return nil, err
 	}
 	return &topic{conn: conn, m: m}, nil
 }
 
-// Close ends the connection.
+// Close ends the connections.
 func (b *Broker) Close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.conn != nil {
-		b.conn.Close()
+	for _, conn := range b.conns {
+		conn.Close()
 	}
 }
 
-func (b *Broker) connect(ctx context.Context) (*api.Conn, error) {
+func (b *Broker) connect(ctx context.Context, inbox string) (*api.Conn, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.conn != nil && !b.conn.IsClosed() {
-		return b.conn, nil
+	if conn := b.conns[inbox]; conn != nil && !conn.IsClosed() {
+		return conn, nil
 	}
 	settings := config.Settings{Getenv: os.Getenv}
 	switch url := b.access.URL; {
@@ -72,9 +77,12 @@ func (b *Broker) connect(ctx context.Context) (*api.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg.Name, cfg.Inbox = "redeliver command", natstopology.InboxPrefix("", topology.AccessOperator)
-	b.conn, err = api.Dial(ctx, cfg)
-	return b.conn, err
+	cfg.Name, cfg.Inbox = "redeliver command", inbox
+	conn, err := api.Dial(ctx, cfg)
+	if err == nil {
+		b.conns[inbox] = conn
+	}
+	return conn, err
 }
 
 type topic struct {

@@ -40,7 +40,7 @@ func (a Account) notes() (notes []string) {
 
 // Read reads the streams and their durable consumers. It leaves out key-value and object stores.
 func (b *Broker) Read(ctx context.Context) (Account, error) {
-	conn, err := b.connect(ctx)
+	conn, err := b.connect(ctx, natstopology.DiscoveryInbox)
 	if err != nil {
 		return Account{}, err
 	}

@@ -63,6 +63,15 @@ func TestMaxAgeBelowTheOldestMessage(t *testing.T) {
 	w.configure(topic("a", `max_age = "1s"`)).planFails().says(`NATS deletes it at max_age = "1s"`)
 	w.configure(topic("a", `max_age = "1d"`)).apply()
 	w.holds(map[string]uint64{"a": 1})
+	w.must(w.next("a", "a-consumer").NakWithDelay(2 * time.Hour))
+	w.configure(topic("a", `max_age = "1h"`)).planFails().says("does not tell when a retry is due")
+}
+
+func TestNewConsumerAtTheEndHasAGap(t *testing.T) {
+	w := full(t)
+	w.stream(jetstream.StreamConfig{Name: "log"})
+	w.configure(topic("a", `existing_stream = "log"`)).apply()
+	w.configure(topic("a", `existing_stream = "log"`, `deliver_policy = "new"`)).planFails().says("skips those that arrive meanwhile")
 }
 
 func TestSafeChangesKeepMessages(t *testing.T) {

@@ -25,7 +25,6 @@ const (
 
 // Settings of a consumer, and a value, that a pulling client acts on.
 const (
-	MaxBatch       = "max_batch"
 	MaxExpires     = "max_expires"
 	PriorityGroups = "priority_groups"
 	AckExplicit    = "explicit"

@@ -78,6 +78,7 @@ func TestSpecRefused(t *testing.T) {
 		"max_age 2m is too short":   func(s *nats.Spec) { s.MaxAge = 2 * time.Minute },
 		"would come back":           func(s *nats.Spec) { s.ExistingStream, s.Subjects = "all", []string{"*"} },
 		"server's own requests":     func(s *nats.Spec) { s.Subjects = []string{"*.a"} },
+		`subject ">" also matches`:  func(s *nats.Spec) { s.ExistingStream, s.Subjects = "all", []string{">"} },
 		"overlaps another":          func(s *nats.Spec) { s.Subjects = []string{"a.*", "a.b"} },
 		"does not manage existing_": func(s *nats.Spec) { s.ExistingStream, s.Replicas = "all", 3 },
 		"needs existing_stream":     func(s *nats.Spec) { s.DeliverPolicy = nats.DeliverNew },

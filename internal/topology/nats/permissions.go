@@ -9,13 +9,13 @@ import (
 )
 
 // InboxPrefix is where a role's connections get their replies. Roles and topics have their own, so that no user can read
-// another one's messages. An operator's connection serves all topics.
+// another one's messages.
 func InboxPrefix(topic string, role topology.AccessRole) string {
-	if role == topology.AccessOperator {
-		return "_INBOX.redeliver.operator"
-	}
 	return "_INBOX.redeliver." + string(role) + "." + topic
 }
+
+// DiscoveryInbox is where the command gets its replies if it has no manifest.
+const DiscoveryInbox = "_INBOX.redeliver.discovery"
 
 // permissions has the form of a user's permissions in the server's configuration.
 type permissions struct {
@@ -53,7 +53,8 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 			publish = append(publish, q.Stream, streamAPI("MSG.GET", q), streamAPI("MSG.DELETE", q), streamAPI("PURGE", q))
 			publish = append(publish, consuming(q)...)
 		}
-		g.Notes = append(g.Notes, "To find topics without a manifest and to audit, also allow $JS.API.STREAM.LIST and $JS.API.CONSUMER.LIST.*.")
+		g.Notes = append(g.Notes, "To find topics without a manifest and to audit, also allow publishing to $JS.API.STREAM.LIST and "+
+			"$JS.API.CONSUMER.LIST.*, and subscribing to "+DiscoveryInbox+".>.")
 	default:
 		return g, fmt.Errorf("role %q does not exist on NATS, where topic %q cannot delay a new message; use %q", role, m.Topic, topology.AccessPublisher)
 	}

@@ -48,6 +48,9 @@ const (
 // Config is a stream's or consumer's configuration as the JetStream API has it, with fields that this package does not know.
 type Config map[string]json.RawMessage
 
+// MaxBatch is the most messages that one pull request may ask a consumer for; 0 is no limit.
+func (c Config) MaxBatch() int { return int(decode[int64](c["max_batch"])) }
+
 // Object is a kind of JetStream object with the settings that affect messages. Its other fields are left alone.
 type Object map[string]setting
 

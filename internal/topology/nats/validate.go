@@ -76,16 +76,16 @@ func (s Spec) validateStream() error {
 			return fmt.Errorf("subject %q overlaps another of the topic's subjects, which NATS refuses; remove one", subject)
 		}
 	}
+	for _, subject := range s.Queue().Subjects {
+		if slices.ContainsFunc([]string{"$JS.>", "$JSC.>", "$NRG.>", "$SYS.>", "_INBOX.>"}, func(own string) bool { return Overlap(own, subject) }) {
+			return fmt.Errorf("subject %q also matches the server's own requests and replies: start it with a word of your own, such as %q", subject, "orders.>")
+		}
+	}
 	if s.ExistingStream != "" {
 		if s.StreamOptions != (StreamOptions{}) {
 			return fmt.Errorf("topic %q does not manage existing_stream %q: remove replicas, storage, duplicate_window and the stream's limits", s.Topic, s.ExistingStream)
 		}
 		return ValidateName("existing_stream", s.ExistingStream)
-	}
-	for _, subject := range s.Queue().Subjects {
-		if slices.ContainsFunc([]string{"$JS.>", "$JSC.>", "$NRG.>", "$SYS.>", "_INBOX.>"}, func(own string) bool { return Overlap(own, subject) }) {
-			return fmt.Errorf("subject %q also matches the server's own requests and replies: start it with a word of your own, such as %q", subject, "orders.>")
-		}
 	}
 	return s.validate()
 }
