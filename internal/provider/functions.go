@@ -18,6 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
@@ -148,13 +149,13 @@ func (buildNamesFunction) Definition(_ context.Context, _ function.DefinitionReq
 			"a list in the order of the delays.\n- `work_queues`: the work queue, or all shards of a sequenced topic. " +
 			"`work_queue` is the first shard.\n- `sequence_exchange`: the exchange that distributes messages over the shards, or null.\n\n" +
 			"Amazon SQS (`broker = \"sqs\"`) has no hold queues or exchanges, and FIFO queue names end in `.fifo`. " +
-			"On NATS (`broker = \"nats\"`), the names are those of streams.",
+			"On NATS (`broker = \"nats\"`) and Redis (`broker = \"redis\"`), the names are those of streams.",
 		Parameters: []function.Parameter{
 			function.StringParameter{Name: "topic", MarkdownDescription: "The topic's name."},
 			function.StringParameter{Name: "convention", MarkdownDescription: "The convention: `redeliver`, `shove`, `acemq`, `rabbitkit` or `queuey`."},
-			function.DynamicParameter{Name: "options", AllowNullValue: true, MarkdownDescription: "An object with the optional keys `broker` (`rabbitmq`, `sqs` or `nats`) and `consumer_group`. " +
+			function.DynamicParameter{Name: "options", AllowNullValue: true, MarkdownDescription: "An object with the optional keys `broker` (`rabbitmq`, `sqs`, `nats` or `redis`) and `consumer_group`. " +
 				"RabbitMQ also takes `delays` (a list of durations), `jitter_shards`, `jitter_factor` and `sequence_shards`; " +
-				"SQS takes `fifo` (a bool). Pass `{}` for no options, because OpenTofu returns null for a `null` argument."},
+				"SQS takes `fifo` (a bool), and Redis `existing_stream`. Pass `{}` for no options, because OpenTofu returns null for a `null` argument."},
 		},
 		Return: function.ObjectReturn{AttributeTypes: namesAttrTypes},
 	}
@@ -176,7 +177,7 @@ func (buildNamesFunction) Run(ctx context.Context, req function.RunRequest, resp
 
 // setNames answer with the names of a topic on each broker.
 var setNames = map[string]func(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError{
-	rmqtopology.Name: setRabbitMQNames, sqstopology.Name: setSQSNames, natstopology.Name: setNATSNames,
+	rmqtopology.Name: setRabbitMQNames, sqstopology.Name: setSQSNames, natstopology.Name: setNATSNames, redistopology.Name: setRedisNames,
 }
 
 func setRabbitMQNames(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError {
@@ -249,6 +250,22 @@ func setNATSNames(ctx context.Context, topic, convention string, o *options, res
 		return argumentError(0, err)
 	}
 	return setInPlaceNames(ctx, topic, names.DeadLetterQueue(), names.ParkedQueue(), result)
+}
+
+func setRedisNames(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError {
+	id := redistopology.Identity{
+		Names: topology.Names{Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.text("consumer_group")}, ExistingStream: o.text("existing_stream"),
+	}
+	if err := o.finish(); err != nil {
+		return argumentError(2, err)
+	}
+	if _, err := topology.ParseConvention(convention); err != nil {
+		return argumentError(1, err)
+	}
+	if err := (redistopology.Spec{Identity: id, AllowMessageLoss: true}).Validate(); err != nil {
+		return argumentError(0, err)
+	}
+	return setInPlaceNames(ctx, id.Key(), id.FailureKey(topology.RoleDeadLetter), id.FailureKey(topology.RoleParked), result)
 }
 
 // setInPlaceNames answers with the names of a topic on a broker without hold queues and exchanges.
@@ -353,7 +370,7 @@ func (buildPermissionsFunction) Definition(_ context.Context, _ function.Definit
 		Summary: "The minimum permissions that a role needs on a topic",
 		MarkdownDescription: "Computes RabbitMQ's three permission patterns, anchored and escaped, for a manifest and a role. " +
 			"The result is an object with `configure`, `write`, `read` and `notes`, which lists caveats of the patterns. For Amazon SQS, " +
-			"use `build_iam_policy`; on NATS, use the topic's `permissions`.",
+			"use `build_iam_policy`; on NATS and Redis, use the topic's `permissions`.",
 		Parameters: []function.Parameter{
 			function.StringParameter{Name: "manifest", MarkdownDescription: "A topic's `manifest`."},
 			function.StringParameter{Name: "role", MarkdownDescription: "`consumer`, `publisher`, `delayed_publisher` (a publisher that also delays messages) or `operator`."},
@@ -381,6 +398,7 @@ func (buildPermissionsFunction) Run(ctx context.Context, req function.RunRequest
 // permissionsOn says where a configuration gets the permissions on each broker.
 var permissionsOn = map[string]string{
 	rmqtopology.Name: "build_permissions", sqstopology.Name: "build_iam_policy", natstopology.Name: "the topic's attribute permissions",
+	redistopology.Name: "the topic's attribute permissions",
 }
 
 // manifestAndRole are the arguments of a function about access to a topic on one kind of broker.

@@ -16,6 +16,7 @@ import (
 
 	natsprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/nats"
 	rmqprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/rabbitmq"
+	redisprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/redis"
 	sqsprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -45,7 +46,7 @@ type redeliverProvider struct {
 
 // services are the brokers. A new one adds its entry here.
 func services() []tfutil.Service {
-	return []tfutil.Service{rmqprovider.Service(), sqsprovider.Service(), natsprovider.Service()}
+	return []tfutil.Service{rmqprovider.Service(), sqsprovider.Service(), natsprovider.Service(), redisprovider.Service()}
 }
 
 func (p *redeliverProvider) Metadata(_ context.Context, _ provider.MetadataRequest, resp *provider.MetadataResponse) {
@@ -55,7 +56,7 @@ func (p *redeliverProvider) Metadata(_ context.Context, _ provider.MetadataReque
 
 func (p *redeliverProvider) Schema(_ context.Context, _ provider.SchemaRequest, resp *provider.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Manages retry topology on RabbitMQ, Amazon SQS and NATS JetStream: topics, hold-queue ladders, dead-letter queues and parked queues. " +
+		MarkdownDescription: "Manages retry topology on RabbitMQ, Amazon SQS, NATS JetStream and Redis Streams: topics, hold-queue ladders, dead-letter queues and parked queues. " +
 			"The provider computes names and arguments from the configuration, and plans show drift in every argument.",
 		Attributes: map[string]schema.Attribute{
 			"convention": schema.StringAttribute{

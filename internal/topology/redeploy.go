@@ -110,6 +110,9 @@ func (v consumerView) problemsOn(live consumerView) []string {
 	add(v.NativeDeadLetter && v.Final == FinalBroker && !live.NativeDeadLetter, "expect the queue to dead-letter failed messages, and it does not")
 	add(live.MaxUnacked < v.MaxUnacked, "can hold messages beyond the consumer timeout of %s", live.Retry.ConsumerTimeout)
 	add(live.Retention > 0 && (live.Retention < v.Retention || v.Retention == 0), "can delay messages beyond the retention of %s", FormatDuration(live.Retention))
+	if q, on := v.WorkQueue.Redis, live.WorkQueue.Redis; q != nil && on != nil {
+		add(!q.Existing && on.Existing, "trim a stream that is managed elsewhere")
+	}
 	return problems
 }
 
@@ -119,7 +122,15 @@ func (v consumerView) settings() string {
 	if v.Counts == CountsDeliveries {
 		receives = v.Redeliveries
 	}
-	return fmt.Sprint(CanonicalJSON(v.Retry), v.Headers, v.Capabilities, receives, v.Lease, v.Sequence != nil, v.targets(), v.deadLetter())
+	return fmt.Sprint(CanonicalJSON(v.Retry), v.Headers, v.Capabilities, receives, v.Lease, v.Sequence != nil, v.targets(), v.deadLetter(), v.WorkQueue.Redis.settings())
+}
+
+// settings are those of a queue on Redis, which may be nil.
+func (q *RedisQueue) settings() string {
+	if q == nil {
+		return ""
+	}
+	return fmt.Sprint(q.String(), q.Existing)
 }
 
 // route is how a queue is reached.
@@ -138,6 +149,9 @@ func (v consumerView) sources() []string {
 		sources = append(sources, q.Name, q.URL)
 		if js := q.JetStream; js != nil {
 			sources = append(sources, js.Stream, js.Consumer)
+		}
+		if r := q.Redis; r != nil {
+			sources = append(sources, r.Stream, r.Group)
 		}
 	}
 	return sources
@@ -191,6 +205,9 @@ func targetOf(t *ManifestTarget) []target {
 	address := t.URL
 	if t.JetStream != nil {
 		address = t.JetStream.Stream
+	}
+	if t.Redis != nil {
+		address = t.Redis.Stream
 	}
 	return []target{{route: route{t.Name, address, t.Exchange, t.RoutingKey}}}
 }

@@ -46,11 +46,15 @@ func ValidateName(what, name string) error {
 
 // CheckCluster refuses a topic whose streams a cluster would put into different slots.
 func CheckCluster(m topology.Manifest) error {
-	work := m.WorkQueue.Redis.Stream
-	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
-		if target != nil && HashTag(target.Name) != HashTag(work) {
+	return CheckSlots(m.WorkQueue.Redis.Stream, m.QueueOf(topology.RoleDeadLetter).Name, m.QueueOf(topology.RoleParked).Name)
+}
+
+// CheckSlots is [CheckCluster] for keys. It ignores empty ones.
+func CheckSlots(work string, failureQueues ...string) error {
+	for _, key := range failureQueues {
+		if key != "" && HashTag(key) != HashTag(work) {
 			return fmt.Errorf("streams %q and %q have different hash tags, so a Redis cluster cannot move a message between them atomically; "+
-				"give the second a name that contains %q", work, target.Name, "{"+HashTag(work)+"}")
+				"give the second a name that contains %q", work, key, "{"+HashTag(work)+"}")
 		}
 	}
 	return nil

@@ -1,0 +1,147 @@
+package redis
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+)
+
+// change is what a plan or an apply does to one resource. To is nil in a destroy, and while the queue is not known.
+type change struct {
+	admin.Change
+	wanted wanted
+	// model is the plan, or the state in a destroy.
+	model *queueModel
+	// planned is set unless the resource is destroyed.
+	planned bool
+}
+
+func changeTo(plan model) change {
+	m, w := plan.shared(), plan.wanted()
+	c := change{
+		Change: admin.Change{Start: w.start, FailureQueue: m.role != topology.RoleWork, AcceptLoss: m.DeleteNonEmpty.ValueBool()},
+		wanted: w, model: m, planned: true,
+	}
+	if !m.Stream.IsUnknown() && !m.Group.IsUnknown() {
+		c.To = &w.RedisQueue
+	}
+	return c
+}
+
+func deletionOf(state model) change {
+	c := changeTo(state)
+	c.From, c.To, c.planned, c.wanted.failureQueues = c.To, nil, false, nil
+	return c
+}
+
+// check reports what the server has against a change. Plan and apply both call it.
+func (r *queueResource) check(ctx context.Context, conn *api.Conn, c change, diags *diag.Diagnostics) error {
+	if c.To == nil && c.planned && !c.Replace {
+		return nil
+	}
+	report, err := admin.Check(ctx, conn, c.Change)
+	if err != nil {
+		return err
+	}
+	stream := c.wanted.Stream
+	if c.From != nil {
+		stream = c.From.Stream
+	}
+	if report.Taken != "" {
+		r.refuseTaken(c, report.Taken, diags)
+	}
+	if report.NoStream {
+		streams.RefuseNoStream(c.To.Stream, diags)
+	}
+	if others := r.rt.staying(ctx, stream, report.OtherGroups); len(others) > 0 {
+		report.Conflicts = append(report.Conflicts, fmt.Sprintf("Stream %q has other groups, which would be deleted with it: %s. "+
+			"Delete them first, or keep the stream with a removed block.", stream, topology.QuotedList(others)))
+	}
+	if conn.Cluster && c.To != nil {
+		if err := redistopology.CheckSlots(c.To.Stream, c.wanted.failureQueues...); err != nil {
+			report.Conflicts = append(report.Conflicts, tfutil.Sentence(err))
+		}
+	}
+	streams.RefuseConflicts(stream, report.Conflicts, diags)
+	if len(report.Notes) > 0 {
+		diags.AddWarning(fmt.Sprintf("The change affects the group of stream %q", c.To.Stream), strings.Join(report.Notes, "\n"))
+	}
+	streams.ReportLosses(stream, report.Losses, c.AcceptLoss, c.planned, diags)
+	return nil
+}
+
+// refuseTaken offers an id that imports the resource as it is configured, even if the stream has no group yet.
+func (r *queueResource) refuseTaken(c change, object string, diags *diag.Diagnostics) {
+	id, err := r.ParseID(c.model.ID.ValueString())
+	if err != nil {
+		id = tfutil.ImportID{Segments: []string{c.To.Stream}, Params: map[string]string{}}
+	}
+	if !c.FailureQueue && !c.To.Existing {
+		id.Params["existing"] = "false"
+		object += ", which consumers would trim unless you set existing_stream,"
+	}
+	m := streams.Model{Name: c.model.Name, ID: types.StringNull()}
+	m.RefuseTaken(r.TypeName, object, id.String(), diags)
+}
+
+// staying lists the groups that the same plan does not destroy.
+func (rt *runtime) staying(ctx context.Context, stream string, groups []string) []string {
+	return slices.DeleteFunc(groups, func(group string) bool {
+		key := groupKey(stream, group)
+		return !rt.Applying.Load() && rt.Claims.Await(ctx, func() bool { return rt.Claims.Has(key, tfutil.Destroys) })
+	})
+}
+
+// failureQueueCheck refuses a dead-letter or parked queue that is no stream.
+func (c change) failureQueueCheck(ctx context.Context, conn *api.Conn) func(string) error {
+	return func(name string) error {
+		key, err := conn.Inspect(ctx, name)
+		if err == nil && key.Type != api.TypeStream {
+			return fmt.Errorf("topic %q sends failed messages to %q, but no stream has that key; %w", c.wanted.topic.Topic, name, streams.ErrNoFailureQueue)
+		}
+		return err
+	}
+}
+
+// The warnings that only a plan gives.
+const (
+	ruleExpiry      topology.AuditRule = "redis-expiry"
+	ruleSharedGroup topology.AuditRule = "redis-shared-group"
+)
+
+// audit reports how the queue can lose messages in ways that an apply does not repair.
+func (c change) audit(ctx context.Context, conn *api.Conn, diags *diag.Diagnostics) error {
+	settings, err := conn.ServerSettings(ctx)
+	var findings []topology.Finding
+	for _, address := range slices.Sorted(maps.Keys(settings)) {
+		findings = append(findings, redistopology.AuditServer(address, settings[address])...)
+	}
+	if err == nil && c.To.Existing {
+		var key api.Key
+		if key, err = conn.Inspect(ctx, c.To.Stream); key.Expiry > 0 {
+			findings = append(findings, topology.Finding{
+				Rule: ruleExpiry, Consequence: "The stream has an expiry, so Redis will delete it with all its messages and groups.", Fix: "Remove the expiry with PERSIST.",
+			})
+		}
+	}
+	if !c.FailureQueue && c.wanted.topic.Convention == topology.Shove {
+		findings = append(findings, topology.Finding{
+			Rule: ruleSharedGroup, Fix: "Stop all shove consumers of the group before you start redeliver's.",
+			Consequence: fmt.Sprintf("Consumers that use shove must not share group %q with redeliver's: they claim waiting retries early and do not see their counts.", c.To.Group),
+		})
+	}
+	c.model.WarnOfFindings(ctx, findings, diags)
+	return err
+}

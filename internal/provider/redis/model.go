@@ -1,0 +1,96 @@
+package redis
+
+import (
+	"context"
+	"maps"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+)
+
+// kind is what tells the three resources apart.
+type kind struct {
+	streams.Kind
+	noun, description string
+	role              topology.Role
+	// attributes are those beyond the shared ones.
+	attributes func() map[string]schema.Attribute
+	newModel   func() model
+}
+
+// model is a resource's configuration, plan or state.
+type model interface {
+	shared() *queueModel
+	// resolve sets the stream, the group and the defaults of a configuration. before is the state, which may be empty.
+	resolve(before *queueModel)
+	// wanted computes what the attributes ask for. Unknown attributes count as unset.
+	wanted() wanted
+	// complete validates attributes that are all known, and sets the id and other outputs.
+	complete(context.Context, *diag.Diagnostics)
+	// importFrom sets the attributes from an import id, the stream that it names, and the server.
+	importFrom(ctx context.Context, conn *api.Conn, id tfutil.ImportID, stream api.Key) error
+	manifest() types.String
+}
+
+// wanted is what a resource asks of the server.
+type wanted struct {
+	topology.RedisQueue
+	// topic is the topic that the queue belongs to. Only a topic has failureQueues and start.
+	topic         redistopology.Identity
+	failureQueues []string
+	start         string
+}
+
+// queueModel has the attributes of all three resources.
+type queueModel struct {
+	streams.Model
+	Group          types.String `tfsdk:"group"`
+	StreamSettings types.Map    `tfsdk:"stream_settings"`
+
+	role topology.Role
+}
+
+func (k kind) schema(ctx context.Context) schema.Schema {
+	attributes := streams.Attributes(ctx, redistopology.Conventions())
+	attributes["acknowledge_warnings"] = tfutil.WarningsAttribute(
+		string(redistopology.RuleEviction), string(redistopology.RuleNoPersistence), string(ruleExpiry), string(ruleSharedGroup))
+	attributes["stream_settings"] = schema.MapAttribute{
+		Computed: true, ElementType: types.StringType,
+		MarkdownDescription: "The key's `type`, whether the `group` is present and, unless the stream is managed elsewhere, whether it has an `expiry`. " +
+			"They mirror the server, so a plan shows drift in each.",
+	}
+	maps.Copy(attributes, k.attributes())
+	return schema.Schema{MarkdownDescription: k.description, Attributes: attributes}
+}
+
+// load reads a configuration, a plan or a state.
+func (k kind) load(ctx context.Context, get func(context.Context, any) diag.Diagnostics, diags *diag.Diagnostics) model {
+	m := k.newModel()
+	diags.Append(get(ctx, m)...)
+	m.shared().role = k.role
+	return m
+}
+
+func (m *queueModel) shared() *queueModel { return m }
+
+func (m *queueModel) queue(existing bool) topology.RedisQueue {
+	return topology.RedisQueue{Stream: m.Stream.ValueString(), Group: m.Group.ValueString(), Existing: existing}
+}
+
+// groupKey identifies a group across the run. No name contains a space.
+func groupKey(stream, group string) string { return stream + " " + group }
+
+// ownedKey identifies what a resource owns: its stream, or only its group.
+func ownedKey(q topology.RedisQueue) string {
+	if q.Existing {
+		return groupKey(q.Stream, q.Group)
+	}
+	return q.Stream
+}

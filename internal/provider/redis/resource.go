@@ -1,0 +1,122 @@
+package redis
+
+import (
+	"context"
+	"errors"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/admin"
+)
+
+// queueResource is the lifecycle of a topic, a dead-letter queue or a parked queue.
+type queueResource struct {
+	kind
+	rt *runtime
+}
+
+var (
+	_ resource.ResourceWithConfigure   = (*queueResource)(nil)
+	_ resource.ResourceWithModifyPlan  = (*queueResource)(nil)
+	_ resource.ResourceWithImportState = (*queueResource)(nil)
+	_ resource.ResourceWithIdentity    = (*queueResource)(nil)
+)
+
+func (r *queueResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
+	resp.Schema = r.schema(ctx)
+}
+
+func (r *queueResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	tfutil.RuntimeOf(req.ProviderData, &r.rt, &resp.Diagnostics)
+}
+
+func (r *queueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	defer r.Identity.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	state := r.load(ctx, req.State.Get, &resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	r.rt.Refreshed.Store(true)
+	imported := state.shared().Stream.IsNull()
+	if tfutil.NoteImported(ctx, imported, resp); imported {
+		if err := r.readImport(ctx, state); err != nil {
+			tfutil.AddError(&resp.Diagnostics, "Could not import the "+r.noun, err)
+			return
+		}
+	}
+	switch err := r.refresh(ctx, state); {
+	case errors.Is(err, errUnknown):
+		warnUnchecked(&resp.Diagnostics, err)
+	case err != nil:
+		tfutil.AddError(&resp.Diagnostics, "Could not read the "+r.noun, err)
+	default:
+		resp.Diagnostics.Append(resp.State.Set(ctx, state)...)
+	}
+}
+
+// refresh mirrors the server. A resource whose stream or group is gone stays in the state, so that the plan explains the
+// loss and the repair ignores start_at.
+func (r *queueResource) refresh(ctx context.Context, state model) error {
+	conn, err := r.rt.connect(ctx)
+	if err != nil {
+		return err
+	}
+	q := state.wanted().RedisQueue
+	key, err := conn.Inspect(ctx, q.Stream)
+	state.shared().StreamSettings = tfutil.StringMap(liveMirror(q, key))
+	r.rt.See(ownedKey(q), groupKey(q.Stream, q.Group))
+	return err
+}
+
+func (r *queueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	defer r.Identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	plan := r.load(ctx, req.Plan.Get, &resp.Diagnostics)
+	if r.apply(ctx, "create", changeTo(plan), &resp.Diagnostics) {
+		resp.State.Raw = req.Plan.Raw
+	}
+}
+
+func (r *queueResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	defer r.Identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	plan, state := r.load(ctx, req.Plan.Get, &resp.Diagnostics), r.load(ctx, req.State.Get, &resp.Diagnostics)
+	c := changeTo(plan)
+	c.From = new(state.wanted().RedisQueue)
+	if r.apply(ctx, "update", c, &resp.Diagnostics) {
+		resp.State.Raw = req.Plan.Raw
+	}
+}
+
+func (r *queueResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	c := deletionOf(r.load(ctx, req.State.Get, &resp.Diagnostics))
+	c.AcceptLoss = tfutil.DeleteAnyway(ctx, req.Private, c.model.DeleteNonEmpty)
+	if !r.apply(ctx, "delete", c, &resp.Diagnostics) {
+		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
+	}
+}
+
+// apply repeats the plan's checks, and writes if they pass.
+func (r *queueResource) apply(ctx context.Context, operation string, c change, diags *diag.Diagnostics) (written bool) {
+	if diags.HasError() {
+		return false
+	}
+	r.rt.Applying.Store(true)
+	ctx, cancel := c.model.WithTimeout(ctx, operation)
+	defer cancel()
+	conn, err := r.rt.connect(ctx)
+	if err == nil {
+		err = streams.AwaitFailureQueues(ctx, c.wanted.failureQueues, c.failureQueueCheck(ctx, conn))
+	}
+	if err == nil {
+		var found diag.Diagnostics
+		err = r.check(ctx, conn, c, &found)
+		diags.Append(found.Errors()...) // the plan has shown the warnings
+	}
+	if err == nil && !diags.HasError() {
+		err = admin.Write(ctx, conn, c.Change)
+	}
+	tfutil.AddError(diags, "Could not "+operation+" the "+r.noun, err)
+	return !diags.HasError()
+}

@@ -1,0 +1,78 @@
+// Package redis is the provider's resources for Redis Streams. Each is a stream and a consumer group, so all share one
+// lifecycle.
+package redis
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/provider/schema"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/redis/go-redis/v9/logging"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+)
+
+// Service is the part of the provider for Redis Streams.
+func Service() tfutil.Service {
+	service := tfutil.Service{Name: redistopology.Name, Schema: configSchema, Configure: configure}
+	for _, kind := range []kind{topicKind(), failureKind(topology.RoleDeadLetter, "dead_letter_queue"), failureKind(topology.RoleParked, "parked_queue")} {
+		service.Resources = append(service.Resources, func() resource.Resource { return &queueResource{kind: kind} })
+	}
+	return service
+}
+
+func configSchema() schema.Attribute {
+	return schema.SingleNestedAttribute{
+		Optional: true,
+		Attributes: streams.ConnectionAttributes(config.EnvName, streams.Setting{
+			Name: "url", Secret: true,
+			Description: "The server or any node of a cluster, such as `redis://localhost:6379/0` or `rediss://redis.example.com`. It may contain credentials.",
+		}),
+		MarkdownDescription: "The connection to Redis or Valkey. A configuration without Redis resources does not need it and never contacts Redis.",
+	}
+}
+
+// runtime is what the Redis resources of one run share. The first resource that needs the server connects.
+type runtime struct {
+	*streams.Run
+	settings config.Settings
+
+	dialing sync.Mutex
+	conn    *api.Conn
+}
+
+func configure(_ context.Context, object types.Object, setup tfutil.Setup) (any, diag.Diagnostics) {
+	return &runtime{Run: streams.NewRun(object, setup), settings: config.Settings{Given: streams.Given(object), Getenv: setup.Getenv}}, nil
+}
+
+var errUnknown = errors.New("the provider's Redis configuration is not known yet, because it depends on a resource that has not been applied")
+
+// silenceClient turns off the client's global log, which repeats errors on standard error.
+var silenceClient = sync.OnceFunc(logging.Disable)
+
+// connect returns the run's pool of connections.
+func (rt *runtime) connect(ctx context.Context) (*api.Conn, error) {
+	if rt.Unknown {
+		return nil, errUnknown
+	}
+	rt.dialing.Lock()
+	defer rt.dialing.Unlock()
+	if rt.conn != nil {
+		return rt.conn, nil
+	}
+	silenceClient()
+	cfg, err := rt.settings.Read()
+	if err == nil {
+		rt.conn, err = api.Dial(ctx, cfg)
+	}
+	return rt.conn, err
+}

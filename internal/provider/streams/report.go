@@ -1,0 +1,69 @@
+package streams
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// RefuseTaken reports an object that the resource would take over. id imports it if the resource's own is unknown.
+func (m *Model) RefuseTaken(typeName, object, id string, diags *diag.Diagnostics) {
+	diags.AddError(fmt.Sprintf("Queue %q already exists", m.Name.ValueString()), fmt.Sprintf("%s exists, and this resource does not manage it. %s\n"+
+		"Choose another name, or import it:\n%s", object, tfutil.ExistsCause, tfutil.ImportBlock(typeName, cmp.Or(m.ID.ValueString(), id))))
+}
+
+// RefuseNoStream reports that existing_stream does not exist.
+func RefuseNoStream(stream string, diags *diag.Diagnostics) {
+	diags.AddError(fmt.Sprintf("Stream %q does not exist", stream), "Create the stream first, or correct existing_stream. "+
+		"If this configuration creates it, refer to an attribute that is unknown until then, such as its id.")
+}
+
+// RefuseConflicts reports what no setting allows, if there is any.
+func RefuseConflicts(stream string, conflicts []string, diags *diag.Diagnostics) {
+	if len(conflicts) > 0 {
+		diags.AddError(fmt.Sprintf("Stream %q cannot be changed as planned", stream), strings.Join(conflicts, "\n"))
+	}
+}
+
+// ReportLosses refuses losses unless they are accepted. planned is false if the resource is destroyed.
+func ReportLosses(stream string, losses []string, accepted, planned bool, diags *diag.Diagnostics) {
+	switch text := strings.Join(losses, "\n") + "\n"; {
+	case len(losses) == 0:
+	case accepted:
+		diags.AddWarning(fmt.Sprintf("Messages of stream %q are at risk", stream), text+"delete_non_empty is true, so the change is allowed.")
+	case planned:
+		diags.AddError(fmt.Sprintf("Messages of stream %q are at risk", stream), text+"Drain the queue first, or set delete_non_empty = true to accept this.")
+	default:
+		diags.AddError(fmt.Sprintf("Messages of stream %q are at risk", stream), text+"Drain the queue first. If only the resource's address "+
+			"changed, add a moved block. To accept the loss, set delete_non_empty = true in an apply before the destroy.")
+	}
+}
+
+// WarnOfFindings reports the findings that the resource does not acknowledge.
+func (m *Model) WarnOfFindings(ctx context.Context, findings []topology.Finding, diags *diag.Diagnostics) {
+	acknowledged := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
+	var lines []string
+	for _, f := range findings {
+		if !slices.Contains(acknowledged, string(f.Rule)) {
+			lines = append(lines, fmt.Sprintf("%s %s To accept this, add %q to acknowledge_warnings.", f.Consequence, f.Fix, f.Rule))
+		}
+	}
+	if len(lines) > 0 {
+		diags.AddWarning(fmt.Sprintf("Stream %q can lose messages", m.Stream.ValueString()), strings.Join(lines, "\n"))
+	}
+}
+
+// WarnOfDrift reports differences, one on each line, if there are any.
+func (m *Model) WarnOfDrift(lines []string, diags *diag.Diagnostics) {
+	if len(lines) > 0 {
+		diags.AddWarning(fmt.Sprintf("Queue %q differs from the configuration", m.Name.ValueString()),
+			"The server has other settings than this configuration, and apply will repair them:\n"+strings.Join(lines, "\n"))
+	}
+}

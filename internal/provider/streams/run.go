@@ -1,0 +1,96 @@
+package streams
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/provider/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+)
+
+// Setting is a text attribute of the provider that says how to connect.
+type Setting struct {
+	Name, Description string
+	Secret            bool
+}
+
+// ConnectionAttributes describes a broker's settings, and those for a password and for TLS.
+func ConnectionAttributes(envName func(string) string, settings ...Setting) map[string]schema.Attribute {
+	attributes := map[string]schema.Attribute{}
+	for _, s := range append(settings,
+		Setting{"username", "The user's name.", false},
+		Setting{"password", "The user's password.", true},
+		Setting{"ca_cert", "The CA bundle that verifies the server, as PEM or a path.", false},
+		Setting{"client_cert", "The client certificate, as PEM or a path.", false},
+		Setting{"client_key", "The client certificate's key, as PEM or a path.", true},
+	) {
+		attributes[s.Name] = schema.StringAttribute{
+			Optional: true, Sensitive: s.Secret, MarkdownDescription: s.Description + " Defaults to `" + envName(s.Name) + "`.",
+		}
+	}
+	return attributes
+}
+
+// Given returns the settings that the provider's attribute has.
+func Given(object types.Object) map[string]string {
+	given := map[string]string{}
+	for name, value := range object.Attributes() {
+		if value.IsNull() {
+			continue
+		}
+		switch value := value.(type) {
+		case types.String:
+			given[name] = value.ValueString()
+		case types.Bool:
+			given[name] = strconv.FormatBool(value.ValueBool())
+		}
+	}
+	return given
+}
+
+// Run is what the resources of one broker share during a plan or an apply.
+type Run struct {
+	*tfutil.Run
+	// Unknown says that the provider's configuration depends on a resource that is not applied yet.
+	Unknown bool
+	Claims  tfutil.Claims
+}
+
+// NewRun starts a run with the provider's attribute for the broker.
+func NewRun(object types.Object, setup tfutil.Setup) *Run {
+	return &Run{Run: tfutil.NewRun(setup.Convention, setup.ConsumerGroup), Unknown: !tfutil.FullyKnown(object)}
+}
+
+// ClaimDelete notes that the plan deletes a stream, and refuses that if a topic uses it.
+func (r *Run) ClaimDelete(stream string, diags *diag.Diagnostics) {
+	if r.Claims.Add(stream, tfutil.Destroys)&tfutil.Uses != 0 {
+		refuseInUse(stream, diags)
+	}
+}
+
+// ClaimUse notes a topic's dead-letter and parked queues, and refuses those that the plan deletes.
+func (r *Run) ClaimUse(streams []string, diags *diag.Diagnostics) {
+	for _, stream := range streams {
+		if r.Claims.Add(stream, tfutil.Uses)&tfutil.Destroys != 0 {
+			refuseInUse(stream, diags)
+		}
+	}
+}
+
+func refuseInUse(stream string, diags *diag.Diagnostics) {
+	diags.AddError(fmt.Sprintf("Stream %q is still in use", stream), "This plan deletes the stream, but a topic still names it as its "+
+		"dead_letter_queue or parked_queue. Change the topic too, or keep the queue.")
+}
+
+// ClaimOwn notes the object that a resource owns, and refuses the second resource that creates it. reader is the
+// broker's word for what reads a stream.
+func (r *Run) ClaimOwn(key, reader string, creates bool, diags *diag.Diagnostics) {
+	if !creates {
+		r.Claims.Add(key, tfutil.Keeps)
+	} else if r.Claims.Add(key, tfutil.Creates)&tfutil.Creates != 0 {
+		diags.AddError(fmt.Sprintf("Two resources create %q", key), "Each stream and each "+reader+" belongs to one resource. Rename or remove one of them.")
+	}
+}

@@ -1,0 +1,165 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Change turns one queue into another. From is nil if it creates a queue, and To if it deletes one.
+type Change struct {
+	From, To *topology.RedisQueue
+	// Replace deletes From and then creates To. Without it, both have the same stream.
+	Replace bool
+	// Start is where the group starts if it is created on an existing stream.
+	Start string
+	// FailureQueue says that every entry counts as a message, because handlers delete what they ack.
+	FailureQueue bool
+	// AcceptLoss allows what [Report.Losses] lists.
+	AcceptLoss bool
+}
+
+// Deletes reports whether From is deleted.
+func (c Change) Deletes() bool { return c.From != nil && (c.To == nil || c.Replace) }
+
+// Report is what the server has against a change, in sentences.
+type Report struct {
+	// Taken names a stream or group that the change would take over.
+	Taken string
+	// NoStream says that the existing stream is missing.
+	NoStream bool
+	// OtherGroups read the stream that the change deletes.
+	OtherGroups []string
+	// Conflicts always forbid the change, Losses do unless they are accepted, and Notes do not.
+	Conflicts, Losses, Notes []string
+}
+
+// Check reads what a change would do. It changes nothing.
+func Check(ctx context.Context, conn *api.Conn, c Change) (r Report, err error) {
+	if c.Deletes() {
+		if err := r.checkDelete(ctx, conn, c); err != nil {
+			return r, err
+		}
+	}
+	if c.To == nil {
+		return r, nil
+	}
+	key, err := conn.Inspect(ctx, c.To.Stream)
+	switch {
+	case err != nil:
+	case key.Type == api.TypeNone:
+		r.NoStream = c.To.Existing
+	case key.Type != api.TypeStream:
+		r.Conflicts = append(r.Conflicts, fmt.Sprintf("Key %q is a %s, so nothing can be added to it or read from it as a stream. "+
+			"The provider deletes no such key: rename or delete it, or choose another name.", key.Name, key.Type))
+	case c.From == nil || c.Replace:
+		r.checkCreate(key, c)
+	default:
+		err = r.checkUpdate(ctx, conn, key, c)
+	}
+	return r, err
+}
+
+func (r *Report) checkDelete(ctx context.Context, conn *api.Conn, c Change) error {
+	key, err := conn.Inspect(ctx, c.From.Stream)
+	if err != nil || key.Type != api.TypeStream {
+		return err
+	}
+	if !c.From.Existing {
+		for _, g := range key.Groups {
+			if g.Name != c.From.Group {
+				r.OtherGroups = append(r.OtherGroups, g.Name)
+			}
+		}
+		if _, found := key.Group(c.From.Group); key.Length > 0 && (!found || c.FailureQueue) {
+			r.Losses = append(r.Losses, fmt.Sprintf("Stream %q holds %s.", key.Name, messages(key.Length)))
+			return nil
+		}
+	}
+	return r.checkBacklog(ctx, conn, key, c.From.Group)
+}
+
+// checkBacklog counts unread entries itself: a stream's length includes acked ones, and a group's lag can be unknown.
+func (r *Report) checkBacklog(ctx context.Context, conn *api.Conn, key api.Key, name string) error {
+	const limit = 100
+	group, found := key.Group(name)
+	if !found {
+		return nil
+	}
+	entries, err := conn.XRangeN(ctx, key.Name, "("+group.LastDeliveredID, "+", limit).Result()
+	if err != nil {
+		return fmt.Errorf("reading stream %q: %w", key.Name, err)
+	}
+	unread := strconv.Itoa(len(entries))
+	if len(entries) == limit {
+		unread = "at least " + unread
+	}
+	if len(entries) > 0 || group.Pending > 0 {
+		r.Losses = append(r.Losses, fmt.Sprintf("Group %q of stream %q has messages: %s unread, and %d in progress or waiting for a retry.",
+			name, key.Name, unread, group.Pending))
+	}
+	return nil
+}
+
+func (r *Report) checkCreate(key api.Key, c Change) {
+	_, found := key.Group(c.To.Group)
+	sameStream := c.From != nil && c.From.Stream == key.Name
+	switch {
+	case sameStream && !c.From.Existing: // the stream is deleted first
+		r.NoStream = c.To.Existing
+	case !c.To.Existing && len(key.Groups) > 0:
+		r.Taken = fmt.Sprintf("Stream %q", key.Name)
+	case !c.To.Existing && key.Length > 0:
+		r.Taken = fmt.Sprintf("Stream %q with %s and no group", key.Name, messages(key.Length))
+	case !c.To.Existing: // an empty stream without groups has nothing to lose
+	case found && (!sameStream || c.From.Group != c.To.Group):
+		r.Taken = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
+	case c.Start == StartAtEnd && sameStream:
+		r.Losses = append(r.Losses, fmt.Sprintf("Group %q would skip the messages that arrive while it is replaced, because it starts at the end.", c.To.Group))
+	case c.Start != StartAtEnd:
+		r.noteRepeats(key, c.To.Group)
+	}
+}
+
+func (r *Report) checkUpdate(ctx context.Context, conn *api.Conn, key api.Key, c Change) error {
+	old, hadGroup := key.Group(c.From.Group)
+	renames := c.From.Group != c.To.Group
+	if _, found := key.Group(c.To.Group); found && renames {
+		r.Taken = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
+		return nil
+	}
+	if !hadGroup || renames && old.Pending > 0 {
+		r.noteRepeats(key, c.To.Group)
+	}
+	if hadGroup && c.From.Existing && !c.To.Existing {
+		read, err := conn.XRangeN(ctx, key.Name, "-", old.LastDeliveredID, old.Pending+1).Result()
+		if err != nil {
+			return fmt.Errorf("reading stream %q: %w", key.Name, err)
+		}
+		if int64(len(read)) > old.Pending {
+			r.Losses = append(r.Losses, fmt.Sprintf("Without existing_stream, consumers trim stream %q. It has entries that group %q "+
+				"has acked or skipped, and readers without a group would lose them.", key.Name, old.Name))
+		}
+	}
+	if renames {
+		return r.checkBacklog(ctx, conn, key, c.From.Group)
+	}
+	return nil
+}
+
+func (r *Report) noteRepeats(key api.Key, group string) {
+	if key.Length > 0 {
+		r.Notes = append(r.Notes, fmt.Sprintf("Group %q starts at the first entry, so it skips nothing. It receives the %s in the stream, "+
+			"and repeats any that were already handled.", group, messages(key.Length)))
+	}
+}
+
+func messages(n int64) string {
+	if n == 1 {
+		return "1 message"
+	}
+	return fmt.Sprintf("%d messages", n)
+}

@@ -1,0 +1,82 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
+)
+
+// script checks and writes atomically. It returns why it refuses, or "". It creates before it deletes, because Redis does
+// not undo a script that fails.
+var script = redis.NewScript(`
+local key, from, to, start = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
+local own, byLength, force = ARGV[4] == '1', ARGV[5] == '1', ARGV[6] == '1'
+local kind = redis.call('TYPE', key).ok
+if kind ~= 'stream' and to == '' then return '' end
+if kind ~= 'stream' and kind ~= 'none' then return 'the key is a ' .. kind end
+if kind == 'none' and not own then return 'the stream does not exist' end
+
+local length, old, others, taken = 0, nil, 0, false
+if kind == 'stream' then
+  length = redis.call('XLEN', key)
+  for _, fields in ipairs(redis.call('XINFO', 'GROUPS', key)) do
+    local group = {}
+    for i = 1, #fields, 2 do group[fields[i]] = fields[i + 1] end
+    if from ~= '' and group.name == from then
+      old = group
+    else
+      others, taken = others + 1, taken or group.name == to
+    end
+  end
+end
+if to ~= '' and taken then return 'the group exists' end
+if from == '' and own and length + others > 0 then return 'the stream exists' end
+if to == '' and own then
+  if others > 0 then return 'the stream has other groups' end
+  if length > 0 and (byLength or not old) and not force then return 'the stream has messages' end
+end
+if old and from ~= to and not force then
+  if old.pending > 0 or #redis.call('XRANGE', key, '(' .. old['last-delivered-id'], '+', 'COUNT', 1) > 0 then
+    return 'the group has messages'
+  end
+end
+
+if to ~= '' and not (old and from == to) then
+  if from ~= '' or own then start = '0' end
+  if old and old.pending == 0 then start = old['last-delivered-id'] end
+  redis.call('XGROUP', 'CREATE', key, to, start, 'MKSTREAM')
+end
+if to ~= '' and own then redis.call('PERSIST', key) end
+if to == '' and own then
+  redis.call('UNLINK', key)
+elseif old and from ~= to then
+  redis.call('XGROUP', 'DESTROY', key, from)
+end
+return ''
+`)
+
+// Write creates, updates or deletes a queue; a replacement is two calls. It refuses, without changing anything, if
+// messages or groups have appeared since [Check]. A group that it repairs or renames skips no message.
+func Write(ctx context.Context, conn *api.Conn, c Change) error {
+	var from, to string
+	q := c.To
+	if c.From != nil {
+		from = c.From.Group
+	}
+	if q != nil {
+		to = q.Group
+	} else {
+		q = c.From
+	}
+	refusal, err := script.Eval(ctx, conn, []string{q.Stream}, from, to, c.Start, !q.Existing, c.FailureQueue, c.AcceptLoss).Text()
+	if err != nil {
+		return fmt.Errorf("changing group %q of stream %q: %w", q.Group, q.Stream, err)
+	}
+	if refusal != "" {
+		return fmt.Errorf("group %q of stream %q was not changed, because %s; plan again", q.Group, q.Stream, refusal)
+	}
+	return nil
+}
