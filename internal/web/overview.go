@@ -19,7 +19,11 @@ type pollView struct {
 }
 
 func (s *Server) pollView(r reading[snapshot]) pollView {
-	return pollView{r.At, r.Error, time.Since(r.At).Seconds(), s.cfg.Interval.Seconds(), s.cfg.AllowWrites, s.cfg.AcceptLoss}
+	var age time.Duration
+	if !r.At.IsZero() {
+		age = time.Since(r.At)
+	}
+	return pollView{r.At, r.Error, age.Seconds(), s.cfg.Interval.Seconds(), s.cfg.AllowWrites, s.cfg.AcceptLoss}
 }
 
 type overviewView struct {

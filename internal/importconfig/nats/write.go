@@ -103,9 +103,8 @@ func (w *configWriter) topic(t discover.Topic) {
 		body.SetAttributeValue("allow_message_loss", cty.True)
 		w.Note(t.Name, "no stream is called %q: set dead_letter_queue, and remove allow_message_loss", s.Names.DeadLetterQueue())
 	}
-	body.SetAttributeValue("retry", cty.ObjectVal(map[string]cty.Value{
-		"max_retries": cty.NumberIntVal(int64(s.Retry.MaxRetries)), "delays": importconfig.Durations(s.Retry.Delays),
-	}))
+	body.SetAttributeValue("retry", cty.ObjectVal(map[string]cty.Value{"delays": importconfig.Durations(s.Retry.Delays)}))
+	w.Note(t.Name, "the server does not know the retry policy, so retry is a guess: set the delays and max_retries that you want")
 	w.Topics, w.Adopted = append(w.Topics, t.Name), append(w.Adopted, id)
 }
 

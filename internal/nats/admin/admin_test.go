@@ -104,3 +104,18 @@ func TestDeleteCountsAgainAndRestoresTheSubjects(t *testing.T) {
 		t.Errorf("the stream was not restored: %v", d)
 	}
 }
+
+func TestForbiddenInboxFailsEveryRequest(t *testing.T) {
+	t.Parallel()
+	server := natstest.New(t, natstest.Options{})
+	m := server.Provision(t, orders())
+	conn, err := api.Dial(t.Context(), api.Config{URL: server.As(t, m, topology.AccessConsumer), Inbox: "_INBOX.other"})
+	must(t, err)
+	defer conn.Close()
+	for range 2 {
+		var denied *api.PermissionError
+		if _, err := conn.Stream(t.Context(), "orders"); !errors.As(err, &denied) || denied.Subject != "_INBOX.other.>" {
+			t.Errorf("got %v", err)
+		}
+	}
+}

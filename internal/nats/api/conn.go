@@ -3,6 +3,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -41,6 +42,8 @@ type Conn struct {
 
 	mu      sync.Mutex
 	watches map[*watch]struct{}
+	// noReplies is set once the server has refused a subscription. It says so only once, and no later request is answered.
+	noReplies error
 }
 
 type watch struct {
@@ -59,7 +62,7 @@ func (e *PermissionError) Error() string {
 	if e.Subscribe {
 		verb = "subscribe"
 	}
-	return fmt.Sprintf("the NATS user may not %s to %q; allow it in the user's permissions (see `redeliver permissions`)", verb, e.Subject)
+	return fmt.Sprintf("the NATS user may not %s to %q; use the user of this role and topic, or allow it in the user's permissions", verb, e.Subject)
 }
 
 // Hosts lists the servers of a URL without credentials. Its error quotes nothing, because any part may be a password.
@@ -72,7 +75,7 @@ func Hosts(urls string) (string, error) {
 		u, err := url.Parse(text)
 		if err != nil || u.Hostname() == "" || !schemes.MatchString(u.Scheme) || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") ||
 			u.User == nil && len(hosts) == 0 && strings.Contains(urls, "@") {
-			return "", errors.New("the NATS URL is empty or invalid: use nats://HOST:4222, and percent-encode special characters in a user or password")
+			return "", errors.New("the NATS URL is empty or invalid: use nats://HOST:4222 or tls://HOST:4222, and percent-encode special characters in a user or password")
 		}
 		hosts = append(hosts, u.Host)
 	}
@@ -124,7 +127,7 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 func hint(err error) string {
 	switch text := strings.ToLower(err.Error()); {
 	case strings.Contains(text, "authorization violation"):
-		return "; check the user and password, token, NKey or credentials file"
+		return "; set or correct the user and password, token, NKey or credentials file"
 	case strings.Contains(text, "unknown authority"):
 		return "; provide the server's CA certificate"
 	case strings.Contains(text, "certificate required"):
@@ -143,7 +146,11 @@ func (c *Conn) chainErrorHandler(o *nats.Options) error {
 	o.AsyncErrorCB = func(conn *nats.Conn, sub *nats.Subscription, err error) {
 		if match := violation.FindStringSubmatch(err.Error()); match != nil {
 			subject, _ := strconv.Unquote(match[2])
-			c.deny(&PermissionError{Subject: subject, Subscribe: !strings.EqualFold(match[1], "publish")})
+			denied := &PermissionError{Subject: subject, Subscribe: !strings.EqualFold(match[1], "publish")}
+			if denied.Subscribe { // the rest of an inbox is random
+				denied.Subject = cmp.Or(conn.Opts.InboxPrefix, "_INBOX") + ".>"
+			}
+			c.deny(denied)
 		}
 		if theirs != nil {
 			theirs(conn, sub, err)
@@ -155,6 +162,9 @@ func (c *Conn) chainErrorHandler(o *nats.Options) error {
 func (c *Conn) deny(err *PermissionError) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if err.Subscribe {
+		c.noReplies = err
+	}
 	for w := range c.watches {
 		if err.Subscribe || natstopology.Overlap(w.subject, err.Subject) {
 			w.denied(err)
@@ -168,7 +178,9 @@ func (c *Conn) OnDenied(subject string, denied func(error)) (stop func()) {
 	w := &watch{subject, denied}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.watches[w] = struct{}{}
+	if c.watches[w] = struct{}{}; c.noReplies != nil {
+		denied(c.noReplies)
+	}
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()

@@ -96,7 +96,8 @@ func (b *Broker) shared(cfg rabbitmqadmin.Config) (*rabbitmqadmin.Client, error)
 	}
 	switch {
 	case len(cfg.Endpoints) == 0:
-		return nil, fmt.Errorf("no RabbitMQ management API URL is set: set --management-url or %s, such as http://localhost:15672", config.EnvName("endpoints"))
+		return nil, fmt.Errorf("no RabbitMQ management API URL is set: set --management-url or %s, such as http://localhost:15672; "+
+			"for another broker, pass its flag (see --help)", config.EnvName("endpoints"))
 	case cfg.Anonymous():
 		return nil, fmt.Errorf("no username is set: set --username, %s, or a token", config.EnvName("username"))
 	}

@@ -48,7 +48,7 @@ func AuditStream(name string, s topology.JetStreamSettings, consumers int) []top
 		"Remove max_age, or keep it above the longest backlog plus all retry delays.")
 	f.add(s[Discard] != DiscardNew && s[MaxMessages]+s[MaxBytes] != "" || s[MaxPerSubject] != "", RuleDiscardOld, topology.SeverityWarning,
 		fmt.Sprintf("Stream %q deletes its oldest messages at a limit, even if they are unread or wait for a retry.", name),
-		`Set discard to "new", and remove max_msgs_per_subject.`)
+		`Set discard to "new". If max_msgs_per_subject is set, remove it.`)
 	f.add(s[Retention] == RetentionInterest && consumers == 0, RuleNoInterest, topology.SeverityError,
 		fmt.Sprintf("Stream %q confirms and drops every message, because it has interest retention and no consumer.", name),
 		"Create a durable consumer.")
@@ -60,7 +60,7 @@ func AuditConsumer(stream, name string, c topology.JetStreamSettings) []topology
 	f := findings{object: stream + "/" + name}
 	subject := fmt.Sprintf("Consumer %q of stream %q", name, stream)
 	f.add(c[MaxDeliver] != "", RuleMaxDeliver, topology.SeverityError,
-		fmt.Sprintf("%s gives a message up after %s deliveries, and NATS moves it to no dead-letter queue.", subject, c[MaxDeliver]),
+		fmt.Sprintf("%s stops redelivering a message after %s deliveries, and NATS does not dead-letter it.", subject, c[MaxDeliver]),
 		"Remove max_deliver, and let the application dead-letter the message.")
 	f.add(c[BackOff] != "", RuleBackOff, topology.SeverityWarning,
 		subject+" has a backoff, which lengthens the delay of each delayed nak and replaces ack_wait.", "Remove backoff.")

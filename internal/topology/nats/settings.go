@@ -75,14 +75,14 @@ const (
 
 // Stream is the settings of streams.
 var Stream = Object{
-	Subjects:            {list, false, "The stream stores messages of other subjects, and publishes to a missing subject fail."},
+	Subjects:            {list, false, "The stream stores only the listed subjects, and the consumer receives all of them."},
 	Retention:           {text, true, "Retention decides whether an acked message is deleted, and whether one without a consumer is kept."},
 	Storage:             {text, true, "A stream in memory loses its messages when the server restarts."},
 	Discard:             {text, false, "With \"old\", a full stream deletes its oldest messages, also unacked ones, instead of refusing new ones."},
 	Replicas:            {limit, false, "The number of replicas decides how many servers can fail without an outage or a loss."},
 	MaxAge:              {duration, false, "The server deletes older messages, also those that wait for a retry."},
-	MaxMessages:         {limit, false, "The stream is full at another number of messages."},
-	MaxBytes:            {limit, false, "The stream is full at another size."},
+	MaxMessages:         {limit, false, "The stream is full when it holds this many messages."},
+	MaxBytes:            {limit, false, "The stream is full when it holds this many bytes."},
 	MaxMessageSize:      {limit, false, "The stream refuses larger messages, headers included."},
 	MaxPerSubject:       {limit, false, "The server deletes the oldest messages of a subject beyond this number, also unacked ones."},
 	DuplicateWindow:     {duration, false, "A message that is published again after this time is stored twice."},

@@ -89,5 +89,5 @@ func differences(o natstopology.Object, want, live topology.JetStreamSettings) e
 	if changes == nil {
 		return nil
 	}
-	return errors.New("the provider would change " + strings.Join(changes, ", ") + "; import it by hand to accept that")
+	return errors.New("the provider would change " + strings.Join(changes, ", ") + "; to accept that, write its resource and import it by this name")
 }
