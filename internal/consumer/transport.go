@@ -105,8 +105,8 @@ type Publisher interface {
 	Check(ctx context.Context, targets []*topology.ManifestTarget) error
 
 	// Publish publishes a copy, persistent and mandatory, and calls done once: with nil when the broker confirmed it and a
-	// queue took it, with an error that matches ErrNoQueue when it came back. It never blocks, and done is called on
-	// another goroutine.
+	// queue took it, with an error that matches ErrNoQueue when it came back, or redeliver.ErrLeaseLost if the broker has
+	// the original again. It never blocks, and done is called on another goroutine.
 	Publish(copy Copy, done func(error))
 
 	// Blocked says whether the broker takes no copies for the moment, and why.

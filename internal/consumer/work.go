@@ -369,6 +369,10 @@ func (c *Consumer) publish(t *task, a Action) {
 
 // published goes on with a task whose copy was confirmed, or was not.
 func (c *Consumer) published(t *task, a Action, err error) {
+	if errors.Is(err, redeliver.ErrLeaseLost) {
+		c.drop(t, err)
+		return
+	}
 	if err != nil {
 		c.unpublished(t, a, err)
 		return

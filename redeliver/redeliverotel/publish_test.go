@@ -14,7 +14,7 @@ import (
 
 func TestTraceLeadsFromPublisherToHandler(t *testing.T) {
 	t.Parallel()
-	for _, broker := range []string{"rabbitmq", "sqs", "nats"} {
+	for _, broker := range []string{"rabbitmq", "sqs", "nats", "redis"} {
 		var caller trace.SpanContext
 		var ctx context.Context
 		w := newWorld(t, func(cfg *redeliverotel.Config) {

@@ -44,6 +44,9 @@
 // For NATS, it emulates delivery counts, delayed retries, ack_wait and max_age, and the same suite compares it with a real
 // server. It drops no duplicates and has no max_ack_pending.
 //
+// For Redis, it emulates delivery counts, delayed retries, uncounted deferrals and the lease, and the same suite compares it
+// with a real server. It trims nothing.
+//
 // For Amazon SQS, it emulates standard and FIFO queues: visibility timeouts, receive counts, the redrive policy,
 // retention, message groups, and receives of up to ten messages. The same suite compares it with an SQS emulator. The
 // manifest selects the broker.

@@ -12,6 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -19,7 +20,7 @@ import (
 // Topic describes a topic for tests that have no real manifest. Each zero value is the default of Terraform's topic
 // resource, except that the topic has delays and a dead-letter queue.
 type Topic struct {
-	// Broker is "rabbitmq", "sqs" or "nats". Defaults to "rabbitmq".
+	// Broker is "rabbitmq", "sqs", "nats" or "redis". Defaults to "rabbitmq".
 	Broker string
 	// Name is the topic's name. Defaults to "orders".
 	Name string
@@ -58,13 +59,14 @@ type Topic struct {
 	// "redrive" or "send" on Amazon SQS. Defaults to the first.
 	DeadLetterVia string
 
-	// The remaining fields apply to Amazon SQS and NATS, which ignore QueueType, MaxPriority and Shards and accept only
-	// the strategy "in_place". NATS also ignores DeadLetterVia, and refuses Sequenced.
+	// The remaining fields apply to Amazon SQS, NATS and Redis, which ignore QueueType, MaxPriority and Shards and accept
+	// only the strategy "in_place". NATS and Redis also ignore DeadLetterVia, and refuse Sequenced.
 
-	// VisibilityTimeout is how long a message stays invisible after its consumer has stopped: ack_wait on NATS.
-	// Defaults to 30s.
+	// VisibilityTimeout is how long a message stays invisible after its consumer has stopped: ack_wait on NATS, and
+	// lease on Redis. Defaults to 30s.
 	VisibilityTimeout time.Duration
-	// Retention is how long the work queue keeps a message. Defaults to four days, and to no limit on NATS.
+	// Retention is how long the work queue keeps a message. Defaults to four days, and to no limit on NATS. Redis
+	// refuses it.
 	Retention time.Duration
 }
 
@@ -84,9 +86,10 @@ func Manifest(t testing.TB, topic Topic) redeliver.Manifest {
 
 // manifests make a topic's manifest, by the kind of broker.
 var manifests = map[string]func(Topic) (topology.Manifest, error){
-	rmqtopology.Name:  func(topic Topic) (topology.Manifest, error) { return topic.spec().Manifest() },
-	sqstopology.Name:  func(topic Topic) (topology.Manifest, error) { return topic.onSQS(topic.spec()).Manifest() },
-	natstopology.Name: Topic.onNATS,
+	rmqtopology.Name:   func(topic Topic) (topology.Manifest, error) { return topic.spec().Manifest() },
+	sqstopology.Name:   func(topic Topic) (topology.Manifest, error) { return topic.onSQS(topic.spec()).Manifest() },
+	natstopology.Name:  Topic.onNATS,
+	redistopology.Name: Topic.onRedis,
 }
 
 func (topic Topic) manifest() (topology.Manifest, error) {
@@ -129,6 +132,26 @@ func (topic Topic) onNATS() (topology.Manifest, error) {
 		AckWait: topic.VisibilityTimeout, DeadLetterQueue: spec.DeadLetterQueue, ParkedQueue: spec.ParkedQueue,
 		AllowMessageLoss: spec.AllowMessageLoss, Retry: spec.Retry,
 	}.Manifest()
+}
+
+// onRedis is the same topic on Redis Streams.
+func (topic Topic) onRedis() (topology.Manifest, error) {
+	if topic.Sequenced || topic.Retention != 0 {
+		return topology.Manifest{}, errors.New("a topic on Redis keeps no order and has no retention: leave Sequenced and Retention unset")
+	}
+	spec := topic.spec()
+	spec.Retry.LastDelayRepeats = false // it always does on Redis
+	s := redistopology.Spec{
+		Identity: redistopology.Identity{Names: topology.Names{Topic: spec.Topic, Convention: spec.Convention}},
+		Lease:    topic.VisibilityTimeout, AllowMessageLoss: spec.AllowMessageLoss, Retry: spec.Retry,
+	}
+	if !topic.NoDeadLetterQueue {
+		s.DeadLetterQueue = s.FailureKey(topology.RoleDeadLetter)
+	}
+	if topic.ParkedQueue {
+		s.ParkedQueue = s.FailureKey(topology.RoleParked)
+	}
+	return s.Manifest()
 }
 
 func (topic Topic) spec() rmqtopology.Spec {

@@ -7,6 +7,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
@@ -36,6 +37,13 @@ func SQSInMemory(t *testing.T, spec sqstopology.Spec) Broker {
 
 // NATSInMemory opens brokers in memory that emulate NATS JetStream.
 func NATSInMemory(t *testing.T, spec natstopology.Spec) Broker {
+	t.Helper()
+	doc, err := spec.Manifest()
+	return newMemory(t, doc, err)
+}
+
+// RedisInMemory opens brokers in memory that emulate Redis Streams.
+func RedisInMemory(t *testing.T, spec redistopology.Spec) Broker {
 	t.Helper()
 	doc, err := spec.Manifest()
 	return newMemory(t, doc, err)

@@ -25,3 +25,8 @@ func TestNATSInMemory(t *testing.T) {
 	t.Parallel()
 	conformance.RunNATS(t, conformance.NATSInMemory, nil)
 }
+
+func TestRedisInMemory(t *testing.T) {
+	t.Parallel()
+	conformance.RunRedis(t, conformance.RedisInMemory, nil)
+}

@@ -19,8 +19,26 @@ func streams() []scene {
 		{name: "a restart gives up no message that was not tried", topic: neverRetried, act: restart},
 		{name: "deferrals spend no retries", act: deferredOften},
 		{name: "deferred messages block no others", act: healthyAmongDeferred},
-		{name: "a crash loop ends", topic: neverRetried, act: crashLoop},
+		{name: "a crash loop ends", skip: func(v variant) bool { return v.freeHandBack }, topic: neverRetried, act: crashLoop},
 	}
+}
+
+// missingStreams are scenes in which a dead-letter stream is deleted under a running consumer.
+func missingStreams() []scene {
+	return []scene{{name: "dead-letter stream missing", act: deadLetterStreamMissing}}
+}
+
+func deadLetterStreamMissing(w *world) {
+	s := story{id: "a", outcomes: says(redeliver.Reject(errBoom))}
+	c := w.consume(redeliver.Config{}, s)
+	w.Remove(w.doc.DeadLetter.Name)
+	w.publish(s)
+	w.until(redeliver.EventSetAsideFailed)
+	w.Restore(w.doc.DeadLetter.Name)
+	w.untilEnded(s)
+	w.find(w.doc.DeadLetter, []string{s.id})
+	w.closed(c)
+	w.check(s, expect(w.v, w.doc, redeliver.Config{}, s))
 }
 
 // textHeaders are messages of a broker whose headers are text. No header changes the count.

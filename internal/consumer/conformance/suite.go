@@ -9,6 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -43,11 +44,12 @@ type Consumer interface {
 	Close() error
 }
 
-// Open makes a broker with the queues of a topic of RabbitMQ. OpenSQS and OpenNATS do so for their brokers.
+// Open makes a broker with the queues of a topic of RabbitMQ. The others do so for their brokers.
 type (
-	Open     func(t *testing.T, spec rmqtopology.Spec) Broker
-	OpenSQS  func(t *testing.T, spec sqstopology.Spec) Broker
-	OpenNATS func(t *testing.T, spec natstopology.Spec) Broker
+	Open      func(t *testing.T, spec rmqtopology.Spec) Broker
+	OpenSQS   func(t *testing.T, spec sqstopology.Spec) Broker
+	OpenNATS  func(t *testing.T, spec natstopology.Spec) Broker
+	OpenRedis func(t *testing.T, spec redistopology.Spec) Broker
 )
 
 // Run runs the suite on the brokers that open makes. Where those are real, twin
@@ -87,7 +89,7 @@ func RunSQS(t *testing.T, open, twin OpenSQS) {
 
 // RunNATS is Run for NATS JetStream. The quick tier runs only the default topic on a real server.
 func RunNATS(t *testing.T, open, twin OpenNATS) {
-	all := natsVariants()
+	all := streamVariants()
 	if twin != nil && !testtier.IsFull() {
 		all = all[:1]
 	}
@@ -96,6 +98,23 @@ func RunNATS(t *testing.T, open, twin OpenNATS) {
 		v.run(t, slices.Concat(outcomes(), production(), causes(), streams()), func(t *testing.T, common rmqtopology.Spec) stage {
 			t.Helper()
 			spec := v.natsSpec(common)
+			doc, err := spec.Manifest()
+			return newStage(t, spec, doc, err, open, twin)
+		})
+	}
+}
+
+// RunRedis is Run for Redis Streams. The quick tier runs only the default topic on a real server.
+func RunRedis(t *testing.T, open, twin OpenRedis) {
+	all := streamVariants()
+	if twin != nil && !testtier.IsFull() {
+		all = all[:1]
+	}
+	for _, v := range all {
+		v.own, v.freeHandBack = textHeaders, true
+		v.run(t, slices.Concat(outcomes(), production(), causes(), streams(), missingStreams()), func(t *testing.T, common rmqtopology.Spec) stage {
+			t.Helper()
+			spec := v.redisSpec(common)
 			doc, err := spec.Manifest()
 			return newStage(t, spec, doc, err, open, twin)
 		})

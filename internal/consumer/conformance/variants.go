@@ -8,6 +8,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
@@ -25,6 +26,8 @@ type variant struct {
 	fifo bool
 	// existing: the topic is bound to a stream that is managed elsewhere.
 	existing bool
+	// freeHandBack: a deferral or a shutdown spends no delivery.
+	freeHandBack bool
 	// own are stories that only this kind of broker can tell. newIDs: it gives messages ids of its own.
 	own    func(doc topology.Manifest) []story
 	newIDs bool
@@ -63,7 +66,7 @@ func sqsVariants() []variant {
 	}
 }
 
-func natsVariants() []variant {
+func streamVariants() []variant {
 	return []variant{
 		{name: "own stream", unit: 2 * milliseconds},
 		{name: "existing stream", unit: 2 * milliseconds, existing: true},
@@ -139,6 +142,26 @@ func (v variant) natsSpec(common rmqtopology.Spec) natstopology.Spec {
 	s.Retry.LastDelayRepeats = false
 	if v.existing {
 		s.ExistingStream, s.Subjects = "events", []string{"events.orders"}
+	}
+	return s
+}
+
+// redisSpec is a topic on Redis Streams.
+func (v variant) redisSpec(common rmqtopology.Spec) redistopology.Spec {
+	s := redistopology.Spec{
+		Identity: redistopology.Identity{Names: topology.Names{Topic: common.Topic, Convention: v.convention}},
+		Lease:    5 * time.Minute, AllowMessageLoss: common.AllowMessageLoss, Retry: common.Retry, // no lease ends in a scene
+	}
+	s.Retry.LastDelayRepeats = false
+	if v.existing {
+		s.ExistingStream = "events"
+	}
+	tagged := redistopology.Identity{Names: topology.Names{Topic: s.Topic}, ExistingStream: s.ExistingStream} // a cluster refuses shove's keys
+	if common.DeadLetterQueue != "" {
+		s.DeadLetterQueue = tagged.FailureKey(topology.RoleDeadLetter)
+	}
+	if common.ParkedQueue != "" {
+		s.ParkedQueue = tagged.FailureKey(topology.RoleParked)
 	}
 	return s
 }

@@ -1,4 +1,4 @@
-// Package memory is a RabbitMQ, Amazon SQS or NATS in memory: a transport of the
+// Package memory is a RabbitMQ, Amazon SQS, NATS or Redis in memory: a transport of the
 // engine whose time passes only when a test moves it.
 //
 //	broker.go      queues, exchanges, and what moves between them
@@ -6,6 +6,7 @@
 //	rabbitmq.go    the model of RabbitMQ; rabbitmq_message.go has the headers that it shows a message with
 //	sqs.go         the model of Amazon SQS; sqs_message.go has a message's attributes
 //	nats.go        the model of NATS JetStream
+//	redis.go       the model of Redis Streams
 //	client.go      a process that is connected: the engine's transport, and its publisher of copies
 //	session.go     a subscription
 //	clock.go       time, which stands still

@@ -9,6 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -56,9 +57,10 @@ type model interface {
 
 // models make the model of a queue, by the kind of broker.
 var models = map[string]func(*queue, topology.ManifestQueue) model{
-	rmqtopology.Name:  newRabbitMQ,
-	sqstopology.Name:  newSQS,
-	natstopology.Name: newNATS,
+	rmqtopology.Name:   newRabbitMQ,
+	sqstopology.Name:   newSQS,
+	natstopology.Name:  newNATS,
+	redistopology.Name: newRedis,
 }
 
 func newQueue(b *Broker, kind string, from topology.ManifestQueue) *queue {

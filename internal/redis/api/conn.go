@@ -37,6 +37,8 @@ type Conn struct {
 	Address string
 	// Cluster says that the keys of one command must have the same hash tag.
 	Cluster bool
+
+	borrowed bool
 }
 
 // Options reads the configuration. Its error quotes nothing of the URL, because any part may be a password.
@@ -91,6 +93,31 @@ func Wrap(ctx context.Context, client redis.UniversalClient, address string) (*C
 		return nil, fmt.Errorf("the Redis server at %s has version %s: upgrade it to %s or later", address, have, redistopology.MinServerVersion)
 	}
 	return &Conn{UniversalClient: client, Address: address, Cluster: hello.Val()["mode"] == "cluster"}, nil
+}
+
+// Borrow is [Wrap] for a client that [Conn.Close] leaves open.
+func Borrow(ctx context.Context, client redis.UniversalClient, address string) (*Conn, error) {
+	c, err := Wrap(ctx, client, address)
+	if err == nil {
+		c.borrowed = true
+	}
+	return c, err
+}
+
+// Close closes the client, unless it is borrowed.
+func (c *Conn) Close() error {
+	if c.borrowed {
+		return nil
+	}
+	return c.UniversalClient.Close()
+}
+
+// Refresh has a cluster's client look up the masters again, in the background. A dead master sends no redirection, so the
+// client would try it for a minute.
+func (c *Conn) Refresh(ctx context.Context) {
+	if cluster, ok := c.UniversalClient.(*redis.ClusterClient); ok {
+		cluster.ReloadState(ctx)
+	}
 }
 
 func hint(err error) string {

@@ -7,6 +7,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
+// ConsumerPrefix starts the name of every consumer of the library that handles entries.
+const ConsumerPrefix = "redeliver-consumer-"
+
 // Broker is the broker's entry in the table of brokers.
 var Broker = topology.Broker{
 	Name: Name, Title: "Redis Streams", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw, Grant: grant,

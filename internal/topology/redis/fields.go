@@ -89,6 +89,19 @@ func (m Message) Encode(bodyField string) ([]string, error) {
 	return fields, nil
 }
 
+// CopyHeaders returns the headers of a dead letter: all of its own, those in set, and the queue in which it failed.
+func CopyHeaders(failedIn string, own, set map[string]any) map[string]any {
+	headers := make(map[string]any, len(own)+len(set)+1)
+	maps.Copy(headers, own)
+	for name, value := range set {
+		if value != "" {
+			headers[name] = value
+		}
+	}
+	headers[topology.HeaderFailedIn] = failedIn
+	return headers
+}
+
 // AddedAt is the time in an entry's id; zero if its publisher chose an id that holds no time.
 func AddedAt(entryID string) time.Time {
 	const year2001, year2286 = 1e12, 1e13

@@ -10,9 +10,9 @@ import (
 // Commands in ACL rules. A script needs the commands that it calls, and read and write access to its keys.
 const (
 	connecting = "+ping +select +cluster|slots +asking +command|info"
-	inspecting = "+type +pttl +xlen +xinfo|stream +xinfo|groups +xinfo|consumers"
+	inspecting = "+type +pttl +xlen +xinfo|groups"
 	scripting  = "+eval +evalsha"
-	consuming  = "+xreadgroup +xack +xclaim +xpending +xrange +xgroup|delconsumer"
+	consuming  = "+xreadgroup +xread +xack +xclaim +xpending +xinfo|consumers +xgroup|delconsumer"
 )
 
 // grant computes the rules for ACL SETUSER. Each selector in parentheses allows further commands on some keys only.
@@ -43,9 +43,9 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 		}
 		rules = []string{all, connecting, inspecting, scripting, "+time", only(work, commands), only(failure, "+xadd")}
 	case topology.AccessPublisher:
-		rules = []string{work[0], connecting, inspecting, "+xadd"}
+		rules = []string{work[0], connecting, inspecting, scripting, "+xadd"}
 	case topology.AccessOperator:
-		rules = []string{all, connecting, inspecting, scripting, "+time +xadd +xpending", only(failure, consuming, "+xdel +xtrim")}
+		rules = []string{all, connecting, inspecting, scripting, "+time +xadd +xpending +xinfo|stream +xinfo|consumers", only(failure, consuming, "+xrange +xdel +xtrim")}
 		g.Notes = append(g.Notes, "To find topics without a manifest and to audit, also allow +scan, +info, +config|get and reading all keys (%R~*).")
 	default:
 		return g, fmt.Errorf("role %q does not exist on Redis, where topic %q cannot delay a new message; use %q", role, m.Topic, topology.AccessPublisher)

@@ -1,0 +1,42 @@
+package memory
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// redis is the model of a stream with its consumer group on Redis. It delivers and counts like NATS, except that a
+// hand-back spends no delivery.
+type redis struct {
+	nats
+	bodyField string
+	added     int
+}
+
+func newRedis(q *queue, from topology.ManifestQueue) model {
+	return &redis{nats: nats{queue: q, ackWait: time.Duration(from.Redis.Lease)}, bodyField: from.Redis.BodyField}
+}
+
+func (q *redis) accept(m redeliver.Message) (*message, error) {
+	fields, err := redistopology.Message{ID: m.ID, Body: m.Body, Headers: m.Headers}.Encode(q.bodyField)
+	stored := redistopology.Decode(fmt.Sprintf("%d-%d", q.broker.clock.Now().UnixMilli(), q.added), q.bodyField, fields)
+	q.added++
+	return &message{Message: redeliver.Message{ID: stored.ID, Body: stored.Body, Headers: stored.Headers}}, err
+}
+
+func (q *redis) copied(c consumer.Copy) redeliver.Message {
+	m := c.Message
+	return redeliver.Message{ID: m.ID, Body: m.Body, Headers: redistopology.CopyHeaders(m.Topic, m.Headers, c.Set)}
+}
+
+func (q *redis) settle(s *session, m *message, verb consumer.Verb, after time.Duration) {
+	if verb == consumer.VerbHandBack {
+		m.count--
+	}
+	q.nats.settle(s, m, verb, after)
+}

@@ -1,0 +1,129 @@
+package redis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+const (
+	// fetchBytes is about the size of one reply. A read can only limit its count, so it goes by the size of recent entries.
+	fetchBytes = 4 << 20
+	// windowBytes is the size of the unsettled entries at which a session fetches no more.
+	windowBytes = 64 << 20
+	// claimEvery is how soon a session notices the retries and hand-backs of other consumers.
+	claimEvery = 500 * time.Millisecond
+	// blockFor is how long one XREAD waits.
+	blockFor = 2 * time.Second
+)
+
+// capacity is how many entries the next fetch may return. s.mu is held.
+func (s *session) capacity() int {
+	if s.stopped || s.bytes >= windowBytes {
+		return 0
+	}
+	return max(0, min(s.size-s.used, maxBatch, 1+fetchBytes/(1+s.largest)))
+}
+
+// sendRead asks for new entries. The client's own XReadGroup would drop fields whose names repeat.
+func (s *session) sendRead(ctx context.Context, pipe redis.Pipeliner, want int) *redis.Cmd {
+	const keyAt = 7
+	q := s.b.queue.Redis
+	read := redis.NewCmd(ctx, "xreadgroup", "group", q.Group, s.owner, "count", want, "streams", q.Stream, ">")
+	read.SetFirstKeyPos(keyAt)
+	_ = pipe.Process(ctx, read) // it only queues the command
+	return read
+}
+
+func (s *session) finishRead(read *redis.Cmd, want int) ([]entry, error) {
+	var list []any
+	switch reply := read.Val().(type) {
+	case []any:
+		list = at[[]any](at[[]any](reply, 0), 1)
+	case map[any]any: // RESP3
+		list, _ = reply[s.b.queue.Redis.Stream].([]any)
+	default:
+		if err := read.Err(); !errors.Is(err, redis.Nil) {
+			return nil, fmt.Errorf("reading new entries: %w", err)
+		}
+	}
+	if len(list) < want {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.unread = false
+		signal(s.idle)
+	}
+	return entriesOf(list), nil
+}
+
+// entriesOf reads entries that have an id, fields, and a count unless it is 1.
+func entriesOf(list []any) []entry {
+	entries := make([]entry, len(list))
+	for i := range list {
+		e := at[[]any](list, i)
+		entries[i] = entry{id: at[string](e, 0), fields: texts(at[[]any](e, 1)), count: max(1, at[int64](e, 2))}
+	}
+	return entries
+}
+
+// claim fetches entries that are due, and after a sweep those of expired leases.
+func (s *session) claim(ctx context.Context, want int) ([]entry, error) {
+	var lease time.Duration
+	if s.expired { // only the loop uses it
+		lease = s.b.lease()
+	}
+	q := s.b.queue.Redis
+	reply, err := claimScript.Run(ctx, s.b.conn, s.b.keys(), q.Group, s.owner, want, fetchBytes, maxBatch, lease.Milliseconds(), claimEvery.Milliseconds()).Slice()
+	if err != nil {
+		return nil, fmt.Errorf("claiming entries: %w", err)
+	}
+	s.b.reportDeleted(texts(at[[]any](reply, 1))...)
+	if name := at[string](reply, 3); name != "" {
+		s.b.degrade("foreign", troubleLasts, "another client uses group %q of stream %q as consumer %q, and may take retries early or run messages twice; "+
+			"stop it, or give it a group of its own", q.Group, q.Stream, name)
+	}
+	pause := time.Duration(at[int64](reply, 2)) * time.Millisecond
+	s.claimAt, s.expired = time.Now().Add(pause), s.expired && pause == 0
+	return entriesOf(at[[]any](reply, 0)), nil
+}
+
+// watch wakes the loop when an idle group gets a new entry.
+func (s *session) watch() {
+	for {
+		select {
+		case <-s.idle:
+		case <-s.alive.Done():
+			return
+		}
+		err := s.awaitEntry()
+		for errors.Is(err, redis.Nil) {
+			err = s.awaitEntry()
+		}
+		if err != nil {
+			s.kill(lost(fmt.Errorf("waiting for new entries: %w", err)))
+			return
+		}
+		s.mu.Lock()
+		s.unread = true
+		s.mu.Unlock()
+		signal(s.wake)
+	}
+}
+
+// awaitEntry waits for an entry that the group has not read. It returns redis.Nil if none has come in time.
+func (s *session) awaitEntry() error {
+	q := s.b.queue.Redis
+	groups, err := s.b.conn.XInfoGroups(s.alive, q.Stream).Result()
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(groups, func(g redis.XInfoGroup) bool { return g.Name == q.Group })
+	if i < 0 {
+		return noGroup(q.Group)
+	}
+	return s.b.conn.XRead(s.alive, &redis.XReadArgs{Streams: []string{q.Stream, groups[i].LastDeliveredID}, Count: 1, Block: blockFor}).Err()
+}

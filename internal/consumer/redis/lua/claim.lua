@@ -1,0 +1,65 @@
+-- Claims entries that are due. With a lease, it also claims those whose lease has expired, and deletes dead consumers.
+-- ARGV: group, owner, the most entries and bytes to claim, the most entries to move between buckets, the lease or 0, and
+-- the longest pause. Times are in milliseconds.
+-- Returns the entries as id, fields and count; the ids of deleted entries; the pause until the next call, which is 0 if
+-- work is left; and the name of another client's consumer, or "".
+local want, bytes, moves, lease = tonumber(ARGV[3]), tonumber(ARGV[4]), tonumber(ARGV[5]), tonumber(ARGV[6])
+local entries, deleted, foreign, owned, now = {}, {}, '', 0, clock()
+local again = now + ARGV[7]
+
+local function take(p)
+  if want == 0 then return end
+  local count = math.min(p[4], 2 ^ 30) + 1 -- XNACK FATAL sets the largest int64
+  local entry = redis.call('XCLAIM', key, group, owner, 0, p[1], 'RETRYCOUNT', count)[1]
+  want = want - 1
+  if not entry then
+    deleted[#deleted + 1] = p[1]
+    return
+  end
+  entries[#entries + 1] = {entry[1], entry[2], count}
+  for _, text in ipairs(entry[2]) do bytes = bytes - #text end
+  if bytes <= 0 then want = 0 end
+end
+
+local function open(bucket)
+  while want > 0 and moves > 0 do
+    local pending = redis.call('XPENDING', key, group, '-', '+', math.max(want, 32), bucket)
+    if #pending == 0 then return retire(bucket) end
+    now = clock() -- after the idle times were read, so that a move never shortens a wait
+    for _, p in ipairs(pending) do
+      if p[3] >= horizon then
+        take(p)
+      else
+        local opens = wait(p[1], p[4], now, horizon - p[3])
+        if opens then again = math.min(again, opens) else deleted[#deleted + 1] = p[1] end
+        moves = moves - 1
+      end
+    end
+  end
+end
+
+if lease > 0 then -- this reads nothing, and shows the owner as alive
+  redis.call('XREADGROUP', 'GROUP', group, owner, 'COUNT', 1, 'STREAMS', key, '18446744073709551615-0')
+end
+local consumers = redis.call('XINFO', 'CONSUMERS', key, group)
+for _, c in ipairs(consumers) do owned = owned + field(c, 'pending') end
+if lease > 0 and want > 0 and redis.call('XPENDING', key, group)[1] > owned then -- XNACK leaves entries without an owner
+  for _, p in ipairs(redis.call('XPENDING', key, group, 'IDLE', 2 * horizon, '-', '+', want)) do take(p) end
+end
+for _, c in ipairs(consumers) do
+  local name = field(c, 'name')
+  if name:sub(1, #waiting) == waiting then
+    local opens = tonumber(name:sub(#waiting + 2)) or 0
+    if opens <= now then open(name) else again = math.min(again, opens) end
+  elseif lease > 0 then
+    if want > 0 and field(c, 'pending') > 0 then
+      for _, p in ipairs(redis.call('XPENDING', key, group, 'IDLE', lease, '-', '+', want, name)) do take(p) end
+    end
+    if field(c, 'idle') > lease then
+      retire(name)
+    elseif name:sub(1, #ours) ~= ours then
+      foreign = name
+    end
+  end
+end
+return {entries, deleted, (want == 0 or moves <= 0) and 0 or math.max(1, again - now), foreign}

@@ -1,0 +1,155 @@
+package redis
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+const (
+	// linger is how long a settlement waits for others while the workers have enough to do.
+	linger = 2 * time.Millisecond
+	// sweepEvery is the longest time between two sweeps. A sweep renews and reclaims leases, trims, and checks health.
+	sweepEvery = time.Second
+	// trimBatch is about how many entries one script deletes.
+	trimBatch = 20_000
+)
+
+// schedule says when a session has something to do.
+type schedule struct {
+	flushAt, claimAt, sweepAt time.Time
+	// unread: the group may have new entries. expired: it may have expired leases.
+	unread, expired bool
+	// claimed: the last fetch was a claim. Reads and claims take turns, so that neither starves the other.
+	claimed bool
+}
+
+// turn is what the loop does next.
+type turn struct {
+	settle []settlement
+	// want is how many entries to fetch, by a claim or a read.
+	want               int
+	claim, read, sweep bool
+}
+
+// run takes turns until the session ends.
+func (s *session) run() {
+	defer close(s.ended)
+	hung := time.AfterFunc(s.b.lease(), func() { s.kill(lost(fmt.Errorf("the server did not answer within the lease of %s", s.b.lease()))) })
+	defer hung.Stop()
+	timer := time.NewTimer(0)
+	for s.alive.Err() == nil {
+		t, pause := s.plan(time.Now())
+		if t.sweep {
+			hung.Reset(s.b.lease())
+		}
+		if pause > 0 {
+			timer.Reset(pause)
+			select {
+			case <-timer.C:
+			case <-s.wake:
+			case <-s.alive.Done():
+			}
+		} else if err := s.take(s.alive, t); err != nil {
+			s.kill(lost(err))
+		}
+	}
+}
+
+// plan returns the next turn, or else how long to pause.
+func (s *session) plan(now time.Time) (t turn, pause time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t.sweep = !now.Before(s.sweepAt); t.sweep {
+		s.startSweep(now)
+	} else if len(s.queue) > 0 && now.Before(s.flushAt) && !s.ripe() {
+		return t, s.flushAt.Sub(now)
+	}
+	t.want = s.capacity()
+	t.claim = t.sweep || t.want > 0 && !now.Before(s.claimAt) && (!s.claimed || !s.unread)
+	t.read = !t.claim && t.want > 0 && s.unread
+	if len(s.queue) == 0 && !t.claim && !t.read {
+		if pause = s.sweepAt.Sub(now); t.want > 0 {
+			pause = min(pause, s.claimAt.Sub(now))
+		}
+		return t, pause
+	}
+	n := min(len(s.queue), maxBatch)
+	t.settle, s.queue = s.queue[:n:n], s.queue[n:]
+	if s.fetching = t.want > 0 && (t.claim || t.read); s.fetching {
+		s.claimed = t.claim
+	}
+	return t, 0
+}
+
+// ripe says that the queued settlements should wait for no others. s.mu is held.
+func (s *session) ripe() bool {
+	return s.used-s.held < s.b.workers || len(s.queue) >= min(maxBatch, (s.size-s.held-s.b.workers)/2)
+}
+
+// startSweep queues the renewals. s.mu is held.
+func (s *session) startSweep(now time.Time) {
+	s.sweepAt, s.flushAt, s.expired = now.Add(min(sweepEvery, s.b.lease()/6)), now, true
+	s.renew(now)
+}
+
+// take carries out a turn. Settlements come first, so a session never owns more entries than its window allows.
+func (s *session) take(ctx context.Context, t turn) error {
+	var (
+		asked   = time.Now()
+		pipe    = s.b.conn.Pipeline()
+		plain   = slices.DeleteFunc(slices.Clone(t.settle), settlement.isCopy)
+		settled *redis.Cmd
+		read    *redis.Cmd
+		entries []entry
+	)
+	defer func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.admit(entries, asked)
+		s.fetching = false
+		s.changed.Broadcast()
+	}()
+	if len(plain) > 0 {
+		settled = settleScript.EvalSha(ctx, pipe, s.b.keys(), s.b.settleArgs(s.owner, plain)...)
+	}
+	finishCopies := s.sendCopies(ctx, pipe, t.settle)
+	if t.read {
+		read = s.sendRead(ctx, pipe, t.want)
+	}
+	_, _ = pipe.Exec(ctx) // each command has its own error
+	err := finishCopies()
+	if settled != nil {
+		err = cmp.Or(s.finishSettle(ctx, plain, settled), err)
+	}
+	if err == nil && t.read {
+		entries, err = s.finishRead(read, t.want)
+	}
+	if err == nil && t.sweep {
+		err = s.sweep(ctx)
+	}
+	if err == nil && t.claim {
+		entries, err = s.claim(ctx, t.want)
+	}
+	return err
+}
+
+// sweep does the periodic work that needs no place in the window.
+func (s *session) sweep(ctx context.Context) error {
+	err := cmp.Or(s.b.releaseOrphans(ctx), s.b.checkExpiry(ctx))
+	if err != nil || !s.b.trims() {
+		return err
+	}
+	q := s.b.queue.Redis
+	more, err := trimScript.Run(ctx, s.b.conn, s.b.keys(), q.Group, s.owner, time.Duration(q.KeepAcked).Milliseconds(), trimBatch).Bool()
+	if more {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.sweepAt = time.Now().Add(linger)
+	}
+	return err
+}

@@ -1,0 +1,168 @@
+package redis
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/redis"
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// Config specifies the topic, the handler and the connection to Redis or Valkey.
+type Config struct {
+	// URL is a redis://, rediss:// or unix:// URL, such as "redis://user:password@host:6379/0". In a cluster it names any
+	// node, and the library finds the others.
+	//
+	// Required, unless Client is set.
+	URL string
+
+	// Manifest is the topic's manifest: see redeliver.LoadManifest.
+	//
+	// Required.
+	Manifest redeliver.Manifest
+
+	// Handler handles the messages.
+	//
+	// Required.
+	Handler redeliver.Handler
+
+	// Consumer configures workers, prefetch, timeouts and logging. Sequence is refused, because Redis cannot keep order while
+	// a retry waits. AckEach has no effect: an ack waits at most two milliseconds for others.
+	//
+	// Defaults to the defaults of redeliver.Config.
+	Consumer redeliver.Config
+
+	// Publisher configures [OpenPublisher]. Consumers do not use it.
+	//
+	// Defaults to the defaults of redeliver.PublisherConfig.
+	Publisher redeliver.PublisherConfig
+
+	// TLS, if set, makes TLS mandatory.
+	//
+	// Defaults to TLS with the system's roots if the URL starts with rediss://.
+	TLS *tls.Config
+
+	// Client replaces URL and TLS, for Sentinel, token providers or several cluster addresses. It must send all commands to
+	// masters. Each consumer uses two of its connections. The library never closes it.
+	//
+	// Defaults to a client of the library's own.
+	Client redis.UniversalClient
+}
+
+// connection validates the manifest and the connection settings.
+func (cfg Config) connection() (transport.Config, error) {
+	to := transport.Config{Manifest: cfg.Manifest.Contract(), Connection: api.Config{URL: cfg.URL, TLS: cfg.TLS}, Client: cfg.Client}
+	if to.Manifest.Topic == "" {
+		return to, redeliver.ErrNoManifest
+	}
+	err := brokers.All.Require(to.Manifest, redistopology.Name)
+	switch {
+	case err != nil:
+	case cfg.Client == nil:
+		_, err = to.Connection.Options()
+	case cfg.URL != "" || cfg.TLS != nil:
+		err = errors.New("URL and TLS have no effect on Config.Client: remove them, or remove Client")
+	}
+	return to, err
+}
+
+// Consumer consumes one topic's work queue. Its methods may be called from several goroutines.
+type Consumer struct {
+	shards *consumer.Shards
+}
+
+var _ redeliver.Runner = (*Consumer)(nil)
+
+// Open connects, checks the streams, the consumer group and the permissions, and subscribes. It tries once. It returns
+// a *redeliver.BindError that says what the infrastructure must provide, or a configuration error.
+//
+// After Open, the server may deliver messages, which wait in this process until [Consumer.Run] is called. Call Run or
+// [Consumer.Close] soon. The context applies only to opening.
+func Open(ctx context.Context, cfg Config) (*Consumer, error) {
+	to, err := cfg.connection()
+	var c *Consumer
+	switch {
+	case err != nil:
+	case cfg.Consumer.Sequence != nil:
+		err = fmt.Errorf("topic %q: Redis delivers later messages while a retry waits, so it cannot keep order; remove Config.Sequence", to.Manifest.Topic)
+	default:
+		c, err = open(ctx, to, consumer.Options{Handler: cfg.Handler, Config: cfg.Consumer}, to.Manifest.WorkQueue)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("opening a consumer: %w", err)
+	}
+	return c, nil
+}
+
+// HandleDead opens a consumer of the topic's dead-letter queue. The handler receives why each message failed. If it
+// returns nil, the message is deleted. Otherwise the message is redelivered, with backoff from one second to five minutes
+// and no retry limit. Messages of other topics that share the queue stay there: see Config.OtherTopics.
+//
+// It does not use cfg.Handler, or MaxRetries, MaxMessageSize and Sequence of cfg.Consumer. The user needs the permissions
+// of the role operator. Run and close the consumer like one from [Open].
+func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) (*Consumer, error) {
+	to, err := cfg.connection()
+	var c *Consumer
+	switch doc := to.Manifest; {
+	case err != nil:
+	case doc.DeadLetter == nil:
+		err = fmt.Errorf("topic %q has no dead-letter queue in its manifest", doc.Topic)
+	case handler == nil:
+		err = errors.New("there is no handler")
+	default:
+		cfg.Consumer.Sequence, cfg.Consumer.MaxMessageSize = nil, math.MaxInt
+		o := consumer.Options{Handler: consumer.DeadHandler(doc, handler, cfg.Consumer.OtherTopics), Config: cfg.Consumer, Dead: true}
+		c, err = open(ctx, to, o, doc.DeadLetter.ManifestQueue)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("opening a consumer of dead letters: %w", err)
+	}
+	return c, nil
+}
+
+func open(ctx context.Context, to transport.Config, o consumer.Options, queue topology.ManifestQueue) (*Consumer, error) {
+	o.Manifest = to.Manifest
+	o.Connect = func(_ topology.Manifest, queue topology.ManifestQueue, _ []*topology.ManifestTarget) (consumer.Transport, consumer.Publisher, error) {
+		broker := transport.NewBroker(to, queue, o.Config)
+		return broker, broker, nil // the engine closes the connection with its publisher
+	}
+	shards, err := consumer.Open(ctx, o, queue)
+	if err != nil {
+		return nil, err
+	}
+	return &Consumer{shards}, nil
+}
+
+// Run handles messages until ctx is done or [Consumer.Close] is called. It then shuts down within Config.DrainTimeout:
+// it stops reading, releases messages that are not started, and waits for running handlers.
+//
+// It returns nil after a clean shutdown, a *redeliver.DrainError that lists the messages whose handlers did not return
+// in time, or the reason why it stopped reconnecting (see redeliver.Config.MaxReconnectAttempts). Call it only once.
+func (c *Consumer) Run(ctx context.Context) error { return c.shards.Run(ctx) }
+
+// Close shuts down as if Run's context had ended, waits, and returns the result of Run. It may be called at any time
+// and more than once. Do not call it from a handler: it would wait for that handler until the drain timeout.
+func (c *Consumer) Close() error { return c.shards.Close() }
+
+// Stats reads the consumer's counters.
+func (c *Consumer) Stats() redeliver.Stats { return c.shards.Stats() }
+
+// Health returns the consumer's health, for readiness probes and operators: see redeliver.Health.
+func (c *Consumer) Health() redeliver.Health { return c.shards.Health() }
+
+// Pause stops passing messages to the handler until [Consumer.Resume]. Running handlers continue, and up to Prefetch
+// messages wait in this process.
+func (c *Consumer) Pause() { c.shards.Pause() }
+
+// Resume ends a pause.
+func (c *Consumer) Resume() { c.shards.Resume() }

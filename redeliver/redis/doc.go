@@ -1,0 +1,45 @@
+// Package redis opens consumers and publishers on Redis Streams. It needs Redis 7.0 or later, or Valkey.
+//
+//	manifest, err := redeliver.LoadManifest("orders.manifest.json") // the topic resource's manifest attribute
+//	...
+//	consumer, err := redis.Open(ctx, redis.Config{
+//		URL:      os.Getenv("REDIS_URL"),
+//		Manifest: manifest,
+//		Handler:  redeliver.JSON(handleOrder),
+//	})
+//	...
+//	return consumer.Run(ctx) // until ctx is done
+//
+// See package redeliver for handlers, outcomes and configuration. [HandleDead] opens a consumer of the topic's
+// dead-letter queue, and [Replay] moves messages from there back to the stream. [OpenPublisher] publishes new messages.
+//
+// # Binding
+//
+// The package creates no stream or group. [Open] fails if one is missing, if a key is not a stream, or if the user lacks a
+// permission that "redeliver permissions" lists. In a cluster, a topic's streams need the same hash tag. Health is degraded
+// while a stream has an expiry, and after another client has used the group.
+//
+// An entry's body field is the message's body, and its other fields are the headers. The message's ID is the field
+// x-message-id, or else the entry's id.
+//
+// # Retries
+//
+// A retried or deferred message stays pending in the group for up to 30 days, and survives a restart. The retry count is the
+// entry's delivery count. A deferral or a shutdown spends none. A crash spends one retry of each message that the consumer
+// had. After max_retries + 10 deliveries, a message is dead-lettered without calling the handler, which ends a crash loop.
+//
+// The consumer renews the leases of its messages, so a handler may run longer than the topic's lease. If the connection is
+// lost or another consumer has claimed the message, the handler's context is cancelled with redeliver.ErrLeaseLost as its
+// cause, and its outcome is dropped.
+//
+// # Dead letters
+//
+// One script adds a dead letter and acks its original. The dead letter has all fields of the original. If Redis refuses it,
+// the message stays pending, and the consumer tries again.
+//
+// # Trimming
+//
+// Consumers delete the oldest entries of the topic's own stream once every group has acked them. One waiting retry keeps
+// all later entries. An existing stream is never trimmed. If another client deletes a pending entry, the consumer logs the
+// message as lost, and health is degraded.
+package redis

@@ -1,0 +1,31 @@
+package redis
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/redis"
+	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// OpenPublisher returns a publisher for the manifest's topic. It returns a *redeliver.BindError if the stream, its group or
+// a permission is missing. The context bounds opening only.
+//
+// The publisher never creates the stream. It adds nothing to a stream that has lost the topic's group, and fails with
+// redeliver.ErrUnroutable instead. A confirmation means that the master has the entry; replicas get it later. Redis drops
+// no duplicates. Delay and OrderingKey are refused, and Exchange and RoutingKey are ignored.
+//
+// It does not use cfg.Handler or cfg.Consumer. The user needs the permissions of the role publisher.
+func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error) {
+	to, err := cfg.connection()
+	if err != nil {
+		return nil, fmt.Errorf("opening a publisher: %w", err)
+	}
+	sender, err := transport.OpenSender(ctx, to)
+	if err != nil {
+		return nil, fmt.Errorf("opening a publisher: %w", err)
+	}
+	return publisher.New(to.Manifest, cfg.Publisher, sender, time.Now), nil
+}
