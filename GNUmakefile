@@ -161,6 +161,11 @@ bench-nats: ## the NATS consumer beside bare nats.go loops, and with 50,000 retr
 	@go build -o bin/bench-streams ./bench/streams
 	bin/bench-streams -broker nats $(BENCHFLAGS)
 
+.PHONY: bench-redis
+bench-redis: ## the Redis consumer beside bare go-redis loops, and with 50,000 retries waiting, in 2 minutes
+	@go build -o bin/bench-streams ./bench/streams
+	bin/bench-streams -broker redis $(BENCHFLAGS)
+
 .PHONY: fuzz
 fuzz: ## every fuzz target for FUZZTIME each
 	scripts/fuzz.sh $(FUZZTIME)

@@ -43,7 +43,7 @@ type topic struct {
 // loop consumes n messages, and returns when their acks are confirmed.
 type loop func(ctx context.Context, n int) (time.Duration, error)
 
-var servers = map[string]func(context.Context) (server, error){"nats": startNATS}
+var servers = map[string]func(context.Context) (server, error){"nats": startNATS, "redis": startRedis}
 
 type options struct {
 	broker, output          string

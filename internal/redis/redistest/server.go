@@ -36,12 +36,15 @@ type Options struct {
 	Cluster bool
 	// Args are further arguments. By default the server has an append-only file, and never syncs it.
 	Args []string
+
+	// master is the server whose users this one gets.
+	master *Server
 }
 
 // Server is a server whose default user has a password.
 type Server struct {
 	program, dir, password string
-	port                   int
+	port, busPort          int
 	args                   []string
 
 	mu      sync.Mutex
@@ -78,7 +81,7 @@ func start(ctx context.Context, opts Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{program: path, password: rand.Text(), port: ports[0]}
+	s := &Server{program: path, password: rand.Text(), port: ports[0], busPort: ports[1]}
 	if s.dir, err = os.MkdirTemp("", "redeliver-redis-"); err != nil {
 		return nil, err
 	}
@@ -88,10 +91,16 @@ func start(ctx context.Context, opts Options) (*Server, error) {
 		s.args = append(s.args, "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(ports[1]), "--cluster-announce-ip", "127.0.0.1")
 	}
 	s.args = append(s.args, opts.Args...)
-	if err = os.WriteFile(users, []byte("user default on >"+s.password+" ~* &* +@all\n"), 0o600); err == nil {
+	acl := []byte("user default on >" + s.password + " ~* &* +@all\n")
+	if opts.master != nil {
+		s.password = opts.master.password
+		acl, err = os.ReadFile(filepath.Join(opts.master.dir, "users.acl"))
+	}
+	s.args = append(s.args, "--masterauth", s.password, "--repl-diskless-sync-delay", "0")
+	if err = errors.Join(err, os.WriteFile(users, acl, 0o600)); err == nil {
 		err = s.Restart(ctx)
 	}
-	if err == nil && opts.Cluster {
+	if err == nil && opts.Cluster && opts.master == nil {
 		err = s.formCluster(ctx)
 	}
 	if err != nil {

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	goredis "github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
+)
+
+type redisServer struct{ *redistest.Server }
+
+// startRedis starts a server that never rewrites its append-only file, which would slow down single runs.
+func startRedis(ctx context.Context) (server, error) {
+	s, err := redistest.Start(ctx, redistest.Options{Args: []string{"--auto-aof-rewrite-percentage", "0"}})
+	return redisServer{s}, err
+}
+
+func (s redisServer) Topic(ctx context.Context, name string) (topic, error) {
+	spec := redistopology.Spec{
+		Identity: redistopology.Identity{Names: topology.Names{Topic: name}}, DeadLetterQueue: name + "-dlq",
+		Retry: topology.RetryPolicy{Strategy: topology.InPlace, MaxRetries: 1, Delays: []time.Duration{time.Hour}},
+	}
+	doc, err := s.Apply(ctx, spec)
+	if err != nil {
+		return topic{}, err
+	}
+	m, err := redeliver.ParseManifest(doc.Encode())
+	if err != nil {
+		return topic{}, err
+	}
+	publisher, err := redis.OpenPublisher(ctx, redis.Config{URL: s.URL(), Manifest: m})
+	return topic{
+		publisher: publisher,
+		open: func(ctx context.Context, cfg redeliver.Config, handler redeliver.Handler) (redeliver.Runner, error) {
+			return redis.Open(ctx, redis.Config{URL: s.URL(), Manifest: m, Consumer: cfg, Handler: handler})
+		},
+		loops: map[string]loop{
+			"bare, XACK in workers":            s.bare(spec.Queue(), ackInWorkers),
+			"bare, one XACK per read":          s.bare(spec.Queue(), ackBatch),
+			"bare, one owner-checked ack/read": s.bare(spec.Queue(), ackOwnedBatch),
+		},
+	}, err
+}
+
+const bareConsumer = "bare"
+
+// batchAcker acks the entries of one read, and returns when the server has confirmed that.
+type batchAcker func(ctx context.Context, client *goredis.Client, q topology.RedisQueue, ids []string) error
+
+// ackInWorkers is the usual loop: each worker acks its own message.
+func ackInWorkers(ctx context.Context, client *goredis.Client, q topology.RedisQueue, ids []string) error {
+	var (
+		wg   sync.WaitGroup
+		errs [workers]error
+	)
+	for w := range workers {
+		wg.Go(func() {
+			for i := w; i < len(ids) && errs[w] == nil; i += workers {
+				errs[w] = client.XAck(ctx, q.Stream, q.Group, ids[i]).Err()
+			}
+		})
+	}
+	wg.Wait()
+	return errors.Join(errs[:]...)
+}
+
+// ackBatch does the least work that confirms every ack. It has no workers, and may ack another consumer's entry.
+func ackBatch(ctx context.Context, client *goredis.Client, q topology.RedisQueue, ids []string) error {
+	return client.XAck(ctx, q.Stream, q.Group, ids...).Err()
+}
+
+var ackOwned = goredis.NewScript(`
+local owned = {}
+for i, p in ipairs(redis.call('XPENDING', KEYS[1], ARGV[1], ARGV[3], ARGV[4], ARGV[5], ARGV[2])) do owned[i] = p[1] end
+return redis.call('XACK', KEYS[1], ARGV[1], unpack(owned))`)
+
+// ackOwnedBatch does the least work that gives the library's guarantee: it acks only entries that it still owns.
+func ackOwnedBatch(ctx context.Context, client *goredis.Client, q topology.RedisQueue, ids []string) error {
+	return ackOwned.Run(ctx, client, []string{q.Stream}, q.Group, bareConsumer, ids[0], ids[len(ids)-1], len(ids)).Err()
+}
+
+func (s redisServer) bare(q topology.RedisQueue, ack batchAcker) loop {
+	return func(ctx context.Context, n int) (time.Duration, error) {
+		client := s.Client()
+		defer client.Close()
+		if err := client.Ping(ctx).Err(); err != nil {
+			return 0, err
+		}
+		begun := time.Now()
+		for n > 0 {
+			read, err := client.XReadGroup(ctx, &goredis.XReadGroupArgs{Group: q.Group, Consumer: bareConsumer, Streams: []string{q.Stream, ">"}, Count: prefetch}).Result()
+			if err != nil {
+				return 0, err
+			}
+			ids := make([]string, len(read[0].Messages))
+			for i, m := range read[0].Messages {
+				ids[i] = m.ID
+			}
+			if err := ack(ctx, client, q, ids); err != nil {
+				return 0, err
+			}
+			n -= len(ids)
+		}
+		return time.Since(begun), nil
+	}
+}

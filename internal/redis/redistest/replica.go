@@ -1,0 +1,60 @@
+package redistest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+// NewReplica starts a replica that ends with the test, and waits until it has the data. It gets the users that exist now.
+func (s *Server) NewReplica(t testing.TB, opts Options) *Server {
+	t.Helper()
+	opts.master = s
+	replica, ctx := New(t, opts), t.Context()
+	client, master := replica.Client(), s.Client()
+	defer client.Close()
+	defer master.Close()
+	if opts.Cluster {
+		must(t, client.Do(ctx, "cluster", "meet", "127.0.0.1", s.port, s.busPort).Err())
+		must(t, replica.running().Await(ctx, func() error { return client.ClusterReplicate(ctx, master.ClusterMyID(ctx).Val()).Err() }))
+	} else {
+		must(t, client.Do(ctx, "replicaof", "127.0.0.1", s.port).Err())
+	}
+	must(t, replica.awaitReplication(ctx, "master_link_status:up"))
+	return replica
+}
+
+func (s *Server) awaitReplication(ctx context.Context, line string) error {
+	client := s.Client()
+	defer client.Close()
+	return s.running().Await(ctx, func() error {
+		if info, err := client.Info(ctx, "replication").Result(); !strings.Contains(info, line) {
+			return errors.Join(err, fmt.Errorf("INFO does not say %s", line))
+		}
+		return nil
+	})
+}
+
+// Promote makes a replica in a cluster the master. The old master first stops its writes and sends all of them.
+func (s *Server) Promote(ctx context.Context) error {
+	client := s.Client()
+	defer client.Close()
+	if err := s.awaitReplication(ctx, "master_link_status:up"); err != nil {
+		return err
+	}
+	// The server gives a failover up after five seconds, and asking again starts it anew.
+	asked := time.Time{}
+	return s.running().Await(ctx, func() error {
+		if strings.Contains(client.Info(ctx, "replication").Val(), "role:master") {
+			return nil
+		}
+		var err error
+		if time.Since(asked) > 6*time.Second {
+			asked, err = time.Now(), client.ClusterFailover(ctx).Err()
+		}
+		return errors.Join(err, errors.New("it is still a replica"))
+	})
+}

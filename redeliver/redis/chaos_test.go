@@ -1,0 +1,108 @@
+package redis_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/chaos"
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
+)
+
+func TestChaosConsumer(t *testing.T) {
+	chaos.Consume(t, func(ctx context.Context, url string, m redeliver.Manifest, cfg redeliver.Config, handler redeliver.Handler) (redeliver.Runner, error) {
+		return redis.Open(ctx, redis.Config{URL: url, Manifest: m, Consumer: cfg, Handler: handler})
+	})
+}
+
+// TestChaos needs appendonly yes and appendfsync always. Its failovers are planned, so the replica has every write.
+func TestChaos(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	for _, cluster := range []bool{false, true} {
+		t.Run(fmt.Sprintf("cluster=%t", cluster), func(t *testing.T) {
+			t.Parallel()
+			spec, opts := orders(), redistest.Options{Cluster: cluster, Args: []string{"--appendfsync", "always"}}
+			spec.ParkedQueue, spec.Lease = "{orders}-parked", 5*time.Second
+			o := newTopic(t, opts, spec)
+			cfg, publisher := o.config(topology.AccessConsumer), o.publisher(5*time.Minute)
+			crash := func(s *redistest.Server) func() {
+				return func() {
+					s.Kill()
+					must(t, s.Restart(t.Context()))
+				}
+			}
+			faults := []func(){crash(o.server), crash(o.server)}
+			if cluster {
+				replica := o.server.NewReplica(t, opts)
+				faults = []func(){func() { must(t, replica.Promote(t.Context())) }, crash(replica), func() { must(t, o.server.Promote(t.Context())) }}
+			}
+			chaos.Run(t, chaos.Setup{
+				Consumer: "TestChaosConsumer", URL: cfg.URL, Manifest: cfg.Manifest, Publisher: publisher, Faults: faults, Left: o.count,
+				Failed: func() []redeliver.Message { return append(o.stored(dlq), o.stored(spec.ParkedQueue)...) },
+			})
+		})
+	}
+}
+
+// The master, which the URL names, dies for good. Consumer and publisher follow the replica, which has the waiting retry.
+// A message that was confirmed but not replicated is lost.
+func TestClientsFollowACrashFailover(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	opts := redistest.Options{Cluster: true}
+	o := newTopic(t, opts, orders())
+	o.config(topology.AccessConsumer)
+	o.config(topology.AccessPublisher)
+	replica := o.server.NewReplica(t, opts)
+	until(t, func() (bool, string) { // the master lists a replica once it has seen it replicate
+		o.do("xadd", dlq, "maxlen", 0, "*", "a", "b")
+		slots := o.admin.ClusterSlots(t.Context()).Val()
+		return len(slots) == 1 && len(slots[0].Nodes) == 2, "the master does not list the replica"
+	})
+	publisher, handled := o.publisher(5*time.Minute), make(chan string, 100)
+	c := o.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		if m.ID == "retried" && m.RetryCount == 0 {
+			return redeliver.RetryAfter(time.Hour, errBoom)
+		}
+		handled <- fmt.Sprint(m.ID, " ", m.RetryCount)
+		return redeliver.Ack()
+	})
+	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "retried"}))
+	id := o.untilWaiting(1)[0].ID
+	master := o.server
+	o.server = replica
+	until(t, func() (bool, string) {
+		client := replica.Client()
+		defer client.Close()
+		conn := client.Conn()
+		defer conn.Close()
+		conn.ReadOnly(t.Context())
+		owners := fmt.Sprint(conn.XPending(t.Context(), work, group).Val())
+		return strings.Contains(owners, redistopology.WaitingPrefix), "the replica has " + owners
+	})
+	c.Pause()
+	o.do("config", "set", "masterauth", "wrong")
+	o.do("client", "kill", "type", "master")
+	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "not replicated"}))
+	master.Kill()
+	o.do("cluster", "failover", "takeover")
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.SessionsLost > 0 })
+	c.Resume()
+
+	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "new"}))
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked > 0 })
+	o.makeDue(id)
+	for got := <-handled; got != "retried 1"; got = <-handled {
+		if !strings.HasPrefix(got, "new ") {
+			t.Fatalf("handled %q", got)
+		}
+	}
+}
