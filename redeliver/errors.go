@@ -32,8 +32,8 @@ var ErrDeferCounts = errors.New("the message was deferred, and on this broker ev
 
 // ErrLeaseLost is the cause (see context.Cause) with which a handler's context is cancelled if another consumer may
 // have received the message. On Amazon SQS this happens if the visibility timeout was not extended in time, or 12 hours
-// after the receive. On NATS it happens if the server confirmed no heartbeat within ack_wait. The handler's outcome is
-// dropped, and the message is redelivered.
+// after the receive. On NATS it happens if the server confirmed no heartbeat within ack_wait, and on Redis if another
+// consumer has claimed the entry or the connection is lost. The handler's outcome is dropped, and the message is redelivered.
 var ErrLeaseLost = errors.New("the lease of the message was lost: another consumer may have it")
 
 // Permanent marks err as not retryable: [FromError] converts it to [Reject], and a [Retry] with it is treated as

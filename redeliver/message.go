@@ -14,8 +14,8 @@ type Message struct {
 	// Headers are the message's headers, or nil if it has none. Integers have the Go type of their AMQP width (int8 to
 	// int64, byte, uint16, uint32); tables are map[string]any, arrays []any and timestamps time.Time. A table or array
 	// that RabbitMQ delivers inside 100 others is a []byte, here and in copies of the message. On Amazon SQS they are
-	// the message attributes, each an int64, a float64, a string, bytes or an Attribute. On NATS each is a string, or a
-	// []any of strings if its name repeats.
+	// the message attributes, each an int64, a float64, a string, bytes or an Attribute. On NATS and Redis each is a
+	// string, or a []any of strings if its name repeats.
 	Headers map[string]any
 
 	// Exchange and RoutingKey are what the message was last published with, so a hold queue or a replay changes them.
@@ -43,7 +43,8 @@ type Message struct {
 	// For retries in place on a quorum queue, the broker counts every redelivery, including one after a lost
 	// connection. On a classic queue this process counts, and restarts from 0 if the broker redelivers the message.
 	// With hold queues, a header carries the count. On Amazon SQS it is the number of earlier receives, plus the
-	// retries in this process on a FIFO queue. On NATS it is the number of earlier deliveries.
+	// retries in this process on a FIFO queue. On NATS it is the number of earlier deliveries. On Redis it is the same,
+	// without deferrals and shutdowns.
 	RetryCount int
 	// Redelivered reports whether the broker has delivered this message before. On RabbitMQ 4 it stays set through
 	// dead-lettering, so it cannot identify the first delivery from a queue.

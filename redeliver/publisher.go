@@ -10,7 +10,7 @@ import (
 )
 
 // Publisher publishes messages to the topic of one manifest. It declares nothing and is safe for concurrent use.
-// OpenPublisher in the packages rabbitmq, sqs and nats returns one, and so does Broker.Publisher in redelivertest.
+// OpenPublisher in the packages of the brokers returns one, and so does Broker.Publisher in redelivertest.
 type Publisher interface {
 	// Publish sends the messages and returns nil once the broker has all of them. Otherwise it returns a *[PublishError]
 	// that lists the failed messages; the others were published.
@@ -56,11 +56,12 @@ type Outgoing struct {
 	// RoutingKey must match one of the topic's bindings. The message is published to that binding's exchange, so other
 	// queues that are bound there receive it too, unless it is delayed. Exchange chooses among bindings that match the same
 	// key. A topic without bindings ignores both. On NATS, RoutingKey is the subject, and Exchange must be empty.
+	// Redis ignores both.
 	//
 	// RoutingKey defaults to the key of the topic's only binding, and Exchange to that of the first binding that matches.
 	RoutingKey, Exchange string
 
-	// These are AMQP properties: see [Message]. Amazon SQS and NATS ignore them.
+	// These are AMQP properties: see [Message]. Amazon SQS, NATS and Redis ignore them.
 	Type, ContentType, ContentEncoding, CorrelationID, ReplyTo string
 	Priority                                                   uint8
 }

@@ -25,6 +25,7 @@ type ReplayOptions struct {
 	// name. If both are empty, messages return to the work queue; messages of a sharded topic return to its sharding
 	// exchange with their routing key. Amazon SQS has no exchanges, and RoutingKey names a queue in the same account
 	// and region. NATS has none either, and RoutingKey is a subject of the topic's stream; it defaults to the original one.
+	// Redis refuses both.
 	//
 	// The user needs write permission on the exchange ("amq.default" for the default exchange).
 	Exchange, RoutingKey string
@@ -58,8 +59,8 @@ type ReplayOptions struct {
 	// It also allows replaying to a work queue whose length limit would drop messages.
 	AcceptLoss bool
 
-	// KeepCount preserves each message's retry count and age. Amazon SQS and NATS reset both on every move, so it is an
-	// error there.
+	// KeepCount preserves each message's retry count and age. Amazon SQS, NATS and Redis reset both on every move, so it
+	// is an error there.
 	//
 	// By default both are reset. The convention's count and earliest delivery time are removed, and its first-seen
 	// header is set to now. If the topic has a give_up_after, the timestamp property is also set to now, so that the

@@ -48,13 +48,13 @@
 //	redeliver.dropped                  counter        {message}    outcomes that were lost with their connection
 //	redeliver.sessions_lost            counter        {session}    subscriptions that ended unexpectedly
 //	redeliver.reconnects               counter        {session}    subscriptions restored after a loss
-//	redeliver.leases_lost              counter        {message}    possibly redelivered while being handled (Amazon SQS, NATS)
+//	redeliver.leases_lost              counter        {message}    possibly redelivered while being handled (Amazon SQS, NATS, Redis)
 //	redeliver.throttled                counter        {request}    throttled requests (Amazon SQS)
 //	redeliver.requests_failed          counter        {request}    other failed requests, which were retried (Amazon SQS, NATS)
 //	redeliver.held                     updowncounter  {message}    currently waiting in the consumer
 //	redeliver.waiting                  updowncounter  {message}    currently waiting behind another with the same key
 //	redeliver.running                  updowncounter  {message}    handlers currently running
-//	redeliver.in_flight                updowncounter  {message}    in flight because of this consumer (Amazon SQS, NATS)
+//	redeliver.in_flight                updowncounter  {message}    in flight because of this consumer (Amazon SQS, NATS, Redis)
 //	redeliver.health                   gauge          1            0 ok, 1 degraded, 2 down
 //
 // All metrics have the attributes messaging.system, messaging.destination.name (the queue), redeliver.topic and, on

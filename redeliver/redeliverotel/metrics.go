@@ -49,7 +49,7 @@ var counters = []counter{
 	{"redeliver.dropped", unitMessage, "Outcomes that were lost with their connection.", func(s *redeliver.Stats) uint64 { return s.Dropped }},
 	{"redeliver.sessions_lost", unitSession, "Subscriptions that ended unexpectedly.", func(s *redeliver.Stats) uint64 { return s.SessionsLost }},
 	{"redeliver.reconnects", unitSession, "Subscriptions restored after a loss.", func(s *redeliver.Stats) uint64 { return s.Reconnects }},
-	{"redeliver.leases_lost", unitMessage, "Messages that may have been redelivered while this consumer had them (Amazon SQS, NATS).", func(s *redeliver.Stats) uint64 { return s.LeasesLost }},
+	{"redeliver.leases_lost", unitMessage, "Messages that may have been redelivered while this consumer had them (Amazon SQS, NATS, Redis).", func(s *redeliver.Stats) uint64 { return s.LeasesLost }},
 	{"redeliver.throttled", unitRequest, "Requests that were throttled (Amazon SQS).", func(s *redeliver.Stats) uint64 { return s.Throttled }},
 	{"redeliver.requests_failed", unitRequest, "Requests that failed for another reason and were retried (Amazon SQS, NATS).", func(s *redeliver.Stats) uint64 { return s.RequestsFailed }},
 }
@@ -107,7 +107,7 @@ func newMetrics(meter metric.Meter) (*metrics, error) {
 		return nil, err
 	}
 	if m.inFlight, err = meter.Int64ObservableUpDownCounter("redeliver.in_flight", metric.WithUnit(unitMessage),
-		metric.WithDescription("Messages currently in flight because of this consumer (Amazon SQS, NATS).")); err != nil {
+		metric.WithDescription("Messages currently in flight because of this consumer (Amazon SQS, NATS, Redis).")); err != nil {
 		return nil, err
 	}
 	if m.health, err = meter.Int64ObservableGauge("redeliver.health", metric.WithUnit("1"),
