@@ -41,7 +41,7 @@ func TestVerifyAndStatus(t *testing.T) {
 	f.run("verify orders.json", 1, "2 missing, 2 drifted", "max_deliver", "stuck", "subjects", "deletes messages after 1h")
 
 	f.provision(spec("mail", "mail-dlq"))
-	f.run("verify mail.json", 1, "4 unknown", "may not publish")
+	f.run("verify mail.json", 1, "4 unknown", `may not subscribe to "_INBOX.redeliver.operator.mail.>"`)
 	f.run("status mail.json", 1, "not checked")
 }
 

@@ -127,7 +127,7 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 func hint(err error) string {
 	switch text := strings.ToLower(err.Error()); {
 	case strings.Contains(text, "authorization violation"):
-		return "; set or correct the user and password, token, NKey or credentials file"
+		return "; check the user and password, token, NKey or credentials file, and that one is set"
 	case strings.Contains(text, "unknown authority"):
 		return "; provide the server's CA certificate"
 	case strings.Contains(text, "certificate required"):
