@@ -223,6 +223,12 @@ demo-nats: ## the demonstration on a private NATS server
 	@go build -o bin/demo-nats ./examples/demo-nats
 	bin/demo-nats
 
+.PHONY: demo-redis
+demo-redis: ## the demonstration on a private Redis server
+	@echo 'building the demo ...'
+	@go build -o bin/demo-redis ./examples/demo-redis
+	bin/demo-redis
+
 .PHONY: demo-ui
 demo-ui: ## redeliver ui with live traffic on a private broker, until Ctrl-C
 	@echo 'building the demo ...'
