@@ -14,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
@@ -24,9 +25,10 @@ var (
 	// needsBroker is how an example says which RabbitMQ it needs.
 	needsBroker = regexp.MustCompile(`(?m)^# Needs RabbitMQ ([\d.]+)`)
 	actionBlock = regexp.MustCompile(`(?m)^action "`)
-	importLine  = regexp.MustCompile(`(?m)^terraform import (\S+) (?:'%2F/(.*)'|([\w-]+))$`)
+	importLine  = regexp.MustCompile(`(?m)^terraform import (\S+) (?:'%2F/(.*)'|'?([\w{}-]+)'?)$`)
 	onSQS       = regexp.MustCompile(`(?m)^resource "redeliver_sqs_`)
 	onNATS      = regexp.MustCompile(`(?m)^resource "redeliver_nats_`)
+	onRedis     = regexp.MustCompile(`(?m)^resource "redeliver_redis_`)
 )
 
 // TestExamplesAreApplied applies every example of the documentation just as it is written, with the real command line:
@@ -103,6 +105,9 @@ func exampleLine(t *testing.T, path string) *commandLine {
 	if onNATS.MatchString(text) {
 		return natsExampleLine(t, text)
 	}
+	if onRedis.MatchString(text) {
+		return redisExampleLine(t, text)
+	}
 	b := setup(t)
 	if needs := needsBroker.FindStringSubmatch(text); needs != nil {
 		b.broker = brokertest.AtLeast(t, needs[1])
@@ -148,6 +153,22 @@ func natsExampleLine(t *testing.T, text string) *commandLine {
 	}
 	c := (&bundle{t: t}).commandLine(text)
 	c.env = append(c.env, "REDELIVER_NATS_URL="+server.URL())
+	return c
+}
+
+// redisExampleLine is a working directory with an example for Redis in it, and a server that has the stream events.
+func redisExampleLine(t *testing.T, text string) *commandLine {
+	t.Helper()
+	t.Parallel()
+	server := redistest.New(t, redistest.Options{})
+	if err := server.Connect(t).XGroupCreateMkStream(t.Context(), "events", "others", "0").Err(); err != nil {
+		t.Fatal(err)
+	}
+	c := (&bundle{t: t}).commandLine(text)
+	if strings.Contains(text, "required_providers") {
+		c.write("main.tf", text)
+	}
+	c.env = append(c.env, "REDELIVER_REDIS_URL="+server.URL())
 	return c
 }
 

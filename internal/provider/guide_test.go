@@ -13,7 +13,7 @@ import (
 func TestTroubleshootingHasEveryMessage(t *testing.T) {
 	t.Parallel()
 	var guide []byte
-	for _, page := range []string{"troubleshooting.md", "troubleshooting_sqs.md", "troubleshooting_nats.md"} {
+	for _, page := range []string{"troubleshooting.md", "troubleshooting_sqs.md", "troubleshooting_nats.md", "troubleshooting_redis.md"} {
 		text, err := os.ReadFile(filepath.Join("../../templates/guides", page))
 		if err != nil {
 			t.Fatal(err)
@@ -21,7 +21,7 @@ func TestTroubleshootingHasEveryMessage(t *testing.T) {
 		guide = append(guide, text...)
 	}
 	var files []string
-	for _, dir := range []string{".", "tfutil", "rabbitmq", "sqs", "nats"} {
+	for _, dir := range []string{".", "tfutil", "rabbitmq", "sqs", "streams", "nats", "redis"} {
 		sources, err := filepath.Glob(filepath.Join(dir, "*.go"))
 		if err != nil {
 			t.Fatal(err)

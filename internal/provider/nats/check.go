@@ -1,16 +1,16 @@
 package nats
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
@@ -65,33 +65,16 @@ func (r *queueResource) check(ctx context.Context, conn *api.Conn, c change, dia
 
 func (r *queueResource) report(c change, report admin.Report, diags *diag.Diagnostics) {
 	if report.Taken != "" {
-		id := c.model.ID.ValueString()
-		if id == "" {
-			id = c.To.Stream
-		}
-		diags.AddError(fmt.Sprintf("Queue %q already exists", c.model.Name.ValueString()), fmt.Sprintf("%s exists, and this resource does not manage it. %s\n"+
-			"Choose another name, or import it:\n%s", report.Taken, tfutil.ExistsCause, tfutil.ImportBlock(r.typeName, id)))
+		c.model.RefuseTaken(r.TypeName, report.Taken, tfutil.ExistsCause, cmp.Or(c.model.ID.ValueString(), c.To.Stream), diags)
 	}
 	if report.NoStream {
-		diags.AddError(fmt.Sprintf("Stream %q does not exist", c.To.Stream), "Create the stream first, or correct existing_stream. "+
-			"If this configuration creates it, refer to an attribute that is unknown until then, such as its id.")
+		streams.RefuseNoStream(c.To.Stream, diags)
 	}
-	if len(report.Conflicts) > 0 {
-		diags.AddError(fmt.Sprintf("Stream %q cannot be changed as planned", c.stream()), strings.Join(report.Conflicts, "\n"))
-	}
+	streams.RefuseConflicts(c.stream(), report.Conflicts, diags)
 	if len(report.Notes) > 0 {
 		diags.AddWarning(fmt.Sprintf("The change affects the consumer of stream %q", c.stream()), strings.Join(report.Notes, "\n"))
 	}
-	switch losses := strings.Join(report.Losses, "\n") + "\n"; {
-	case len(report.Losses) == 0:
-	case c.accepted:
-		diags.AddWarning(fmt.Sprintf("Messages of stream %q are at risk", c.stream()), losses+"delete_non_empty is true, so the change is allowed.")
-	case c.planned:
-		diags.AddError(fmt.Sprintf("Messages of stream %q are at risk", c.stream()), losses+"Drain the queue first, or set delete_non_empty = true to accept this.")
-	default:
-		diags.AddError(fmt.Sprintf("Messages of stream %q are at risk", c.stream()), losses+"Drain the queue first. If only the resource's address "+
-			"changed, add a moved block. To accept the loss, set delete_non_empty = true in an apply before the destroy.")
-	}
+	streams.ReportLosses(c.stream(), report.Losses, c.accepted, c.planned, diags)
 }
 
 // audit reports the settings by which the queue's stream loses messages.
@@ -109,26 +92,15 @@ func (c change) audit(ctx context.Context, conn *api.Conn, diags *diag.Diagnosti
 			diags.AddError(fmt.Sprintf("Stream %q deletes messages before their last retry", c.To.Stream), tfutil.Sentence(err))
 		}
 	}
-	acknowledged := tfutil.StringsOf(ctx, c.model.AcknowledgeWarnings)
-	var lines []string
-	for _, f := range natstopology.AuditStream(c.To.Stream, settings, 1) {
-		if !slices.Contains(acknowledged, string(f.Rule)) {
-			lines = append(lines, fmt.Sprintf("%s %s To accept this, add %q to acknowledge_warnings.", f.Consequence, f.Fix, f.Rule))
-		}
-	}
-	if len(lines) > 0 {
-		diags.AddWarning(fmt.Sprintf("Stream %q can lose messages", c.To.Stream), strings.Join(lines, "\n"))
-	}
+	c.model.WarnOfFindings(ctx, natstopology.AuditStream(c.To.Stream, settings, 1), diags)
 	return nil
 }
-
-var errNoFailureQueue = errors.New("take the name from the queue's resource, so that the queue is created first")
 
 // checkFailureQueue refuses a dead-letter or parked queue that would not store what consumers publish to its name.
 func checkFailureQueue(ctx context.Context, conn *api.Conn, topic, name string) error {
 	stream, err := conn.Stream(ctx, name)
 	if api.IsMissing(err) || err == nil && !natstopology.OverlapsAny(natstopology.ListOf(stream.Settings(), natstopology.Subjects), name) {
-		return fmt.Errorf("topic %q sends failed messages to %q, but no stream has that name and subject; %w", topic, name, errNoFailureQueue)
+		return fmt.Errorf("topic %q sends failed messages to %q, but no stream has that name and subject; %w", topic, name, streams.ErrNoFailureQueue)
 	}
 	return err
 }

@@ -1,36 +1,31 @@
 package nats_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/x509"
 	"encoding/base64"
-	"encoding/pem"
 	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nkeys"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 func TestCredentials(t *testing.T) {
 	testtier.Full(t)
 	t.Parallel()
-	files := &workspace{t: t, dir: t.TempDir()}
+	files := tftest.New(t)
 	secret, user := "s"+rand.Text(), newKey(files, nkeys.PrefixByteUser)
-	cert, key := selfSigned(files)
-	certFile, keyFile := files.write("cert.pem", cert), files.write("key.pem", key)
+	cert, key := files.SelfSigned()
+	certFile, keyFile := files.Write("cert.pem", cert), files.Write("key.pem", key)
 	tls := fmt.Sprintf("cert_file: %q, key_file: %q, ca_file: %[1]q, verify: true, timeout: 60", certFile, keyFile)
 	client := fmt.Sprintf("ca_cert = %q, client_cert = %q, client_key = %q", certFile, cert, key)
 	operator, creds := operatorMode(files, user)
@@ -38,7 +33,7 @@ func TestCredentials(t *testing.T) {
 		"password":  {fmt.Sprintf("authorization { timeout: 60, user: me, password: %q }", secret), fmt.Sprintf(`username = "me", password = %q`, secret), secret},
 		"token":     {fmt.Sprintf("authorization { timeout: 60, token: %q }", secret), fmt.Sprintf("token = %q", secret), secret},
 		"nkey":      {fmt.Sprintf("authorization { timeout: 60, users: [{nkey: %s}] }", user.public), fmt.Sprintf("nkey_seed = %q", user.seed), user.seed},
-		"creds":     {operator, fmt.Sprintf("credentials = %q", files.write("user.creds", creds)), user.seed},
+		"creds":     {operator, fmt.Sprintf("credentials = %q", files.Write("user.creds", creds)), user.seed},
 		"creds raw": {operator, fmt.Sprintf("credentials = %q", creds), user.seed},
 		"tls":       {"tls {" + tls + "}", client, strings.Fields(key)[3]},
 		"tls first": {"tls {" + tls + ", handshake_first: true }", client + ", tls_first = true", strings.Fields(key)[3]},
@@ -46,14 +41,12 @@ func TestCredentials(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorkspace(t, natstest.Options{NoUsers: true, Config: c.server})
-			w.provider = fmt.Sprintf("nats = { url = %q, %s }", w.server.Address(), c.attributes)
-			w.configure(topic("a")).apply().omits(c.secret)
-			state, err := os.ReadFile(filepath.Join(w.dir, "terraform.tfstate"))
-			w.must(err)
-			output{t, string(state)}.says("a-consumer").omits(c.secret, "127.0.0.1")
+			w.Provider = fmt.Sprintf("nats = { url = %q, %s }", w.server.Address(), c.attributes)
+			w.Configure(topic("a")).Apply().Omits(c.secret)
+			w.State().Says("a-consumer").Omits(c.secret, "127.0.0.1")
 			if name != "tls first" { // without the handshake, the client waits for its timeout
-				w.provider = fmt.Sprintf("nats = { url = %q }", strings.Replace(w.server.Address(), "//", "//me:wrong-secret@", 1))
-				w.configure(topic("a")).planFails().says("Cannot connect to NATS").omits("wrong-secret")
+				w.Provider = fmt.Sprintf("nats = { url = %q }", strings.Replace(w.server.Address(), "//", "//me:wrong-secret@", 1))
+				w.Configure(topic("a")).PlanFails().Says("Cannot connect to NATS").Omits("wrong-secret")
 			}
 		})
 	}
@@ -63,15 +56,15 @@ func TestCredentials(t *testing.T) {
 func TestDocumentedPermissions(t *testing.T) {
 	w := full(t)
 	guide, err := os.ReadFile("../../../templates/guides/troubleshooting_nats.md")
-	w.must(err)
+	w.Must(err)
 	_, list, _ := strings.Cut(string(guide), "```text")
 	list, _, _ = strings.Cut(list, "```")
 	url, err := w.server.SetUser(t.Context(), "terraform", `{publish: ["`+strings.Join(strings.Fields(list), `", "`)+`"], subscribe: ["_INBOX.>"]}`)
-	w.must(err)
-	w.provider = `nats = { url = "` + url + `" }`
-	w.configure(dlq(), orders()).apply().omits("not checked")
-	w.configure(dlq(), orders(`consumer = "new"`, `subjects = ["x"]`)).apply().omits("not checked")
-	w.apply("-destroy").omits("not checked")
+	w.Must(err)
+	w.Provider = `nats = { url = "` + url + `" }`
+	w.Configure(dlq(), orders()).Apply().Omits("not checked")
+	w.Configure(dlq(), orders(`consumer = "new"`, `subjects = ["x"]`)).Apply().Omits("not checked")
+	w.Apply("-destroy").Omits("not checked")
 }
 
 // TestUnusedBrokersAreNotContacted is not parallel, because it sets the environment.
@@ -88,37 +81,21 @@ func TestUnusedBrokersAreNotContacted(t *testing.T) {
 	}
 	const sqs = `
 sqs = { endpoint = %q, region = "eu-west-1", account_id = "000000000000", access_key = "k", secret_key = "s", max_retries = 0 }`
-	w.provider += fmt.Sprintf(sqs, unused.URL)
-	w.configure(dlq(), orders()).apply()
-	w.apply("-destroy")
+	w.Provider += fmt.Sprintf(sqs, unused.URL)
+	w.Configure(dlq(), orders()).Apply()
+	w.Apply("-destroy")
 
 	used := httptest.NewServer(http.NotFoundHandler())
 	defer used.Close()
-	w.provider = fmt.Sprintf(`nats = { url = "nats://%s" }`+sqs, unused.Listener.Addr(), used.URL)
-	w.configure(`resource "redeliver_sqs_dead_letter_queue" "a" { topic = "a" }`).run(true, "plan")
+	w.Provider = fmt.Sprintf(`nats = { url = "nats://%s" }`+sqs, unused.Listener.Addr(), used.URL)
+	w.Configure(`resource "redeliver_sqs_dead_letter_queue" "a" { topic = "a" }`).Run(true, "plan")
 	t.Setenv("REDELIVER_RABBITMQ_ENDPOINTS", used.URL)
-	w.configure(`resource "redeliver_rabbitmq_dead_letter_queue" "a" { topic = "a" }`).planFails().says("Invalid RabbitMQ configuration", "REDELIVER_RABBITMQ_ENDPOINTS")
+	w.Configure(`resource "redeliver_rabbitmq_dead_letter_queue" "a" { topic = "a" }`).PlanFails().Says("Invalid RabbitMQ configuration", "REDELIVER_RABBITMQ_ENDPOINTS")
 	if n := connections.Load(); n > 0 {
 		t.Errorf("an unused broker saw %d connection events", n)
 	}
-	w.provider = ""
-	w.configure(dlq()).planFails().says("No NATS server is configured")
-}
-
-// selfSigned is a certificate for 127.0.0.1 that serves as CA, server and client.
-func selfSigned(w *workspace) (cert, key string) {
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	w.must(err)
-	template := &x509.Certificate{
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour), IsCA: true, BasicConstraintsValid: true,
-		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-	}
-	template.Subject.CommonName = "test"
-	der, err := x509.CreateCertificate(rand.Reader, template, template, &private.PublicKey, private)
-	w.must(err)
-	keyDER, err := x509.MarshalPKCS8PrivateKey(private)
-	w.must(err)
-	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})), string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}))
+	w.Provider = ""
+	w.Configure(dlq()).PlanFails().Says("No NATS server is configured")
 }
 
 type nkey struct {
@@ -126,24 +103,24 @@ type nkey struct {
 	public, seed string
 }
 
-func newKey(w *workspace, kind nkeys.PrefixByte) nkey {
+func newKey(w *tftest.Workspace, kind nkeys.PrefixByte) nkey {
 	pair, err := nkeys.CreatePair(kind)
-	w.must(err)
+	w.Must(err)
 	public, err := pair.PublicKey()
-	w.must(err)
+	w.Must(err)
 	seed, err := pair.Seed()
-	w.must(err)
+	w.Must(err)
 	return nkey{pair, public, string(seed)}
 }
 
 // operatorMode is the configuration of a server that trusts JWTs, and a user's .creds file for it.
-func operatorMode(w *workspace, user nkey) (config, creds string) {
+func operatorMode(w *tftest.Workspace, user nkey) (config, creds string) {
 	jwt := func(issuer, subject nkey, claims string) string {
 		encode := base64.RawURLEncoding.EncodeToString
 		text := encode([]byte(`{"typ":"JWT","alg":"ed25519-nkey"}`)) + "." +
 			encode(fmt.Appendf(nil, `{"iat":1,"iss":%q,"sub":%q,"nats":{"version":2,%s}}`, issuer.public, subject.public, claims))
 		signature, err := issuer.Sign([]byte(text))
-		w.must(err)
+		w.Must(err)
 		return text + "." + encode(signature)
 	}
 	const unlimited = `"subs":-1,"data":-1,"payload":-1`

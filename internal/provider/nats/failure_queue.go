@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
@@ -15,22 +16,18 @@ import (
 
 // failureKind is the dead-letter queue or the parked queue, which differ only in their role.
 func failureKind(role topology.Role, name string) kind {
-	contents := "were rejected, ran out of retries or grew too old"
-	if role == topology.RoleParked {
-		contents = "they cannot read"
-	}
 	return kind{
-		typeName: tfutil.TypeName + "_nats_" + name, noun: role.Text(), role: role, identity: failureIdentity,
+		Kind: identified(name, role, failureIdentity), noun: role.Text(), role: role,
 		newModel: func() model { return &failureModel{} },
 		description: fmt.Sprintf("Manages a topic's %s on NATS JetStream: a work-queue stream with a durable consumer. "+
-			"The topic's consumers publish the messages that %s to it.", role.Text(), contents),
+			"The topic's consumers publish the messages that %s to it.", role.Text(), streams.FailureContents(role)),
 		attributes: func() map[string]schema.Attribute {
 			return map[string]schema.Attribute{
 				"topic": schema.StringAttribute{
 					Required: true, MarkdownDescription: "The topic's name. Changing it replaces the stream, unless `name` stays the same.",
 				},
 				"name": schema.StringAttribute{
-					Optional: true, Computed: true, Validators: notEmpty(),
+					Optional: true, Computed: true, Validators: streams.NotEmpty(),
 					MarkdownDescription: fmt.Sprintf("The name of the stream and its subject. Defaults to the name that the convention derives "+
 						"from the topic, such as `%s`. Changing it replaces the stream.", defaultName(role, "orders")),
 				},
@@ -60,7 +57,7 @@ func (m *failureModel) resolve() {
 }
 
 func (m *failureModel) spec(diags *diag.Diagnostics) natstopology.FailureQueue {
-	return natstopology.FailureQueue{Names: m.names(m.Topic), StreamOptions: m.options(diags), Role: m.role, Name: m.Name.ValueString()}
+	return natstopology.FailureQueue{Names: m.Names(m.Topic), StreamOptions: m.options(diags), Role: m.role, Name: m.Name.ValueString()}
 }
 
 func (m *failureModel) wanted(_ context.Context, diags *diag.Diagnostics) wanted {

@@ -9,11 +9,10 @@ import (
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
-	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
@@ -27,25 +26,17 @@ var (
 	failureIdentity = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{streamPart}, Params: identityParts}
 )
 
-func (r *queueResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = r.identity.Schema()
-}
-
-// ImportState sets the id in its full form. The Read that follows sets the rest.
-func (r *queueResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	id, err := r.parseID(r.identity.ImportText(ctx, req, &resp.Diagnostics))
-	if err != nil {
-		tfutil.AddError(&resp.Diagnostics, "Invalid import id", err)
-		return
+func identified(name string, role topology.Role, identity tfutil.IdentityForm) streams.Kind {
+	return streams.Kind{
+		TypeName: tfutil.TypeName + "_nats_" + name, Identity: identity,
+		ParseID: func(text string) (tfutil.ImportID, error) { return parseID(role, text) },
 	}
-	resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("id"), id.String())...)
-	r.identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 }
 
 // parseID reads STREAM/CONSUMER or TOPIC for a topic, and STREAM for the others.
-func (k kind) parseID(text string) (tfutil.ImportID, error) {
+func parseID(role topology.Role, text string) (tfutil.ImportID, error) {
 	form := "STREAM"
-	if k.role == topology.RoleWork && strings.Contains(text, "/") {
+	if role == topology.RoleWork && strings.Contains(text, "/") {
 		form = "STREAM/CONSUMER"
 	}
 	id, err := tfutil.ParseImportID(text, form, "convention", "topic")
@@ -58,7 +49,7 @@ func (k kind) parseID(text string) (tfutil.ImportID, error) {
 	if convention := topology.Convention(id.Params["convention"]).OrDefault(); !slices.Contains(natstopology.Conventions(), convention) {
 		return id, fmt.Errorf("convention %q does not exist on NATS: use one of %s", convention, topology.QuotedList(natstopology.Conventions()))
 	}
-	if k.role == topology.RoleWork && len(id.Segments) == 1 {
+	if role == topology.RoleWork && len(id.Segments) == 1 {
 		id.Segments = append(id.Segments, natstopology.ConsumerName(id.Segments[0]))
 	}
 	return id, nil
@@ -67,7 +58,7 @@ func (k kind) parseID(text string) (tfutil.ImportID, error) {
 // readImport sets the attributes of a state that has only an id.
 func (r *queueResource) readImport(ctx context.Context, state model) error {
 	m := state.shared()
-	id, err := r.parseID(m.ID.ValueString())
+	id, err := r.ParseID(m.ID.ValueString())
 	if err != nil {
 		return err
 	}
@@ -169,19 +160,17 @@ func (m *topicModel) importConsumer(live topology.JetStreamSettings) {
 
 // importFailureQueues sets the dead-letter and parked queues that exist under the convention's names.
 func (m *topicModel) importFailureQueues(ctx context.Context, conn *api.Conn) error {
-	names := m.names(m.Name)
-	for attribute, name := range map[*types.String]string{&m.DeadLetterQueue: names.DeadLetterQueue(), &m.ParkedQueue: names.ParkedQueue()} {
-		if natstopology.ValidateName("stream", name) != nil {
-			continue
+	names := m.Names(m.Name)
+	return m.ImportFailureQueues(names.DeadLetterQueue(), names.ParkedQueue(), func(name string) (bool, error) {
+		if valid := natstopology.ValidateName("stream", name) == nil; !valid {
+			return false, nil
 		}
-		if _, err := conn.Stream(ctx, name); err == nil {
-			*attribute = types.StringValue(name)
-		} else if !api.IsMissing(err) {
-			return err
+		_, err := conn.Stream(ctx, name)
+		if api.IsMissing(err) {
+			return false, nil
 		}
-	}
-	m.AllowMessageLoss = types.BoolValue(m.DeadLetterQueue.IsNull())
-	return nil
+		return err == nil, err
+	})
 }
 
 // importedSettings turns live settings into attributes, which are null if they have the default.

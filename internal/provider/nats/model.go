@@ -4,20 +4,17 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"time"
 
-	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
@@ -25,11 +22,11 @@ import (
 
 // kind is what tells the three resources apart.
 type kind struct {
-	typeName, noun, description string
-	role                        topology.Role
+	streams.Kind
+	noun, description string
+	role              topology.Role
 	// attributes are those beyond the shared ones.
 	attributes func() map[string]schema.Attribute
-	identity   tfutil.IdentityForm
 	newModel   func() model
 }
 
@@ -60,28 +57,20 @@ type wanted struct {
 
 // queueModel has the attributes of all three resources.
 type queueModel struct {
-	ID                  types.String   `tfsdk:"id"`
-	Name                types.String   `tfsdk:"name"`
-	Convention          types.String   `tfsdk:"convention"`
-	Stream              types.String   `tfsdk:"stream"`
-	Consumer            types.String   `tfsdk:"consumer"`
-	Replicas            types.Int64    `tfsdk:"replicas"`
-	Storage             types.String   `tfsdk:"storage"`
-	MaxAge              types.String   `tfsdk:"max_age"`
-	MaxMessages         types.Int64    `tfsdk:"max_messages"`
-	MaxBytes            types.Int64    `tfsdk:"max_bytes"`
-	MaxMessageSize      types.Int64    `tfsdk:"max_message_size"`
-	DuplicateWindow     types.String   `tfsdk:"duplicate_window"`
-	DeleteNonEmpty      types.Bool     `tfsdk:"delete_non_empty"`
-	AcknowledgeWarnings types.Set      `tfsdk:"acknowledge_warnings"`
-	StreamSettings      types.Map      `tfsdk:"stream_settings"`
-	ConsumerSettings    types.Map      `tfsdk:"consumer_settings"`
-	Timeouts            timeouts.Value `tfsdk:"timeouts"`
+	streams.Model
+	Consumer         types.String `tfsdk:"consumer"`
+	Replicas         types.Int64  `tfsdk:"replicas"`
+	Storage          types.String `tfsdk:"storage"`
+	MaxAge           types.String `tfsdk:"max_age"`
+	MaxMessages      types.Int64  `tfsdk:"max_messages"`
+	MaxBytes         types.Int64  `tfsdk:"max_bytes"`
+	MaxMessageSize   types.Int64  `tfsdk:"max_message_size"`
+	DuplicateWindow  types.String `tfsdk:"duplicate_window"`
+	StreamSettings   types.Map    `tfsdk:"stream_settings"`
+	ConsumerSettings types.Map    `tfsdk:"consumer_settings"`
 
 	role topology.Role
 }
-
-const defaultTimeout = 5 * time.Minute
 
 func (k kind) schema(ctx context.Context) schema.Schema {
 	limit := func(description string) schema.Attribute {
@@ -89,14 +78,7 @@ func (k kind) schema(ctx context.Context) schema.Schema {
 			Optional: true, Validators: []validator.Int64{int64validator.AtLeast(1)}, MarkdownDescription: description + " Defaults to no limit.",
 		}
 	}
-	const timeout = "Defaults to `5m`."
 	attributes := map[string]schema.Attribute{
-		"id":     schema.StringAttribute{Computed: true, MarkdownDescription: "The import id."},
-		"stream": schema.StringAttribute{Computed: true, MarkdownDescription: "The name of the stream."},
-		"convention": schema.StringAttribute{
-			Optional: true, Computed: true, Validators: tfutil.OneOf(natstopology.Conventions()),
-			MarkdownDescription: "The scheme of names and headers: `redeliver` or `shove`. Defaults to the provider's convention.",
-		},
 		"replicas": schema.Int64Attribute{
 			Optional: true, Validators: []validator.Int64{int64validator.Between(1, 5)},
 			MarkdownDescription: "How many servers of a cluster store the stream, from 1 to 5. Defaults to `1`.",
@@ -117,11 +99,6 @@ func (k kind) schema(ctx context.Context) schema.Schema {
 			MarkdownDescription: fmt.Sprintf("How long the server drops a message whose id it has already stored. Defaults to `%s`, or to a shorter `max_age`.",
 				topology.FormatDuration(natstopology.DefaultDuplicateWindow)),
 		},
-		"delete_non_empty": schema.BoolAttribute{
-			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-			MarkdownDescription: "Allows a delete, a replacement or a change that loses, strands or repeats messages. " +
-				"Before a destroy, set it in an apply of its own. Defaults to `false`.",
-		},
 		"acknowledge_warnings": tfutil.WarningsAttribute(string(natstopology.RuleMemoryStorage), string(natstopology.RuleMaxAge), string(natstopology.RuleDiscardOld)),
 		"stream_settings": schema.MapAttribute{
 			Computed: true, ElementType: types.StringType,
@@ -133,10 +110,8 @@ func (k kind) schema(ctx context.Context) schema.Schema {
 			MarkdownDescription: "The consumer's settings that affect messages, by their names in the JetStream API. " +
 				"They mirror the server, so a plan shows drift in each. Empty if the consumer was deleted.",
 		},
-		"timeouts": tfutil.TimeoutsAttribute(ctx, timeouts.Opts{
-			Create: true, Update: true, Delete: true, CreateDescription: timeout, UpdateDescription: timeout, DeleteDescription: timeout,
-		}),
 	}
+	maps.Copy(attributes, streams.Attributes(ctx, natstopology.Conventions()))
 	maps.Copy(attributes, k.attributes())
 	return schema.Schema{MarkdownDescription: k.description, Attributes: attributes}
 }
@@ -150,10 +125,6 @@ func (k kind) load(ctx context.Context, get func(context.Context, any) diag.Diag
 }
 
 func (m *queueModel) shared() *queueModel { return m }
-
-func (m *queueModel) names(topic types.String) topology.Names {
-	return topology.Names{Topic: topic.ValueString(), Convention: topology.Convention(m.Convention.ValueString())}
-}
 
 func (m *queueModel) options(diags *diag.Diagnostics) natstopology.StreamOptions {
 	const noZero = "NATS reads that as unset"
@@ -185,5 +156,3 @@ func derived(from types.String, derive func(string) string) types.String {
 	}
 	return types.StringValue(derive(from.ValueString()))
 }
-
-func notEmpty() []validator.String { return []validator.String{stringvalidator.LengthAtLeast(1)} }

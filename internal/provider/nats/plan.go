@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -67,12 +66,7 @@ func (r *queueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 // compute turns a configuration into a plan.
 func (r *queueResource) compute(ctx context.Context, plan model, before *queueModel, known bool, diags *diag.Diagnostics) change {
 	m := plan.shared()
-	if m.Convention, _ = r.rt.Names(m.Convention, types.StringNull(), before.Convention, types.StringNull()); m.Convention.IsNull() {
-		m.Convention = types.StringUnknown()
-	}
-	if m.DeleteNonEmpty.IsNull() {
-		m.DeleteNonEmpty = types.BoolValue(false)
-	}
+	m.SetDefaults(r.rt.Run.Run, before.Model)
 	plan.resolve()
 	plan.complete(ctx, known && !m.Convention.IsUnknown(), diags)
 	c := r.changeTo(ctx, plan, diags)
@@ -142,10 +136,7 @@ func (c change) explainDrift(applied wanted, diags *diag.Diagnostics) {
 	} else {
 		explain("consumer", natstopology.Consumer, applied.ConsumerSettings, c.To.ConsumerSettings, c.From.ConsumerSettings)
 	}
-	if len(lines) > 0 {
-		diags.AddWarning(fmt.Sprintf("Queue %q differs from the configuration", c.model.Name.ValueString()),
-			"The server has other settings than this configuration, and apply will repair them:\n"+strings.Join(lines, "\n"))
-	}
+	c.model.WarnOfDrift(lines, diags)
 }
 
 // checkPlan compares a planned change with the rest of the plan and with the server.
@@ -153,7 +144,7 @@ func (r *queueResource) checkPlan(ctx context.Context, c change, diags *diag.Dia
 	if !r.rt.AsksLive(false) {
 		return
 	}
-	if r.rt.claim(c, diags); diags.HasError() || r.rt.unknown {
+	if r.rt.claim(c, diags); diags.HasError() || r.rt.Unknown {
 		return
 	}
 	conn, err := r.rt.connect(ctx)

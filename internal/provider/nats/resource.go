@@ -3,15 +3,14 @@ package nats
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 // queueResource is the lifecycle of a topic, a dead-letter queue or a parked queue.
@@ -27,11 +26,6 @@ var (
 	_ resource.ResourceWithIdentity    = (*queueResource)(nil)
 )
 
-func (r *queueResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = r.typeName
-	resp.ResourceBehavior.MutableIdentity = true // the consumer, topic and convention change in place
-}
-
 func (r *queueResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = r.schema(ctx)
 }
@@ -41,7 +35,7 @@ func (r *queueResource) Configure(_ context.Context, req resource.ConfigureReque
 }
 
 func (r *queueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer r.identity.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer r.Identity.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	state := r.load(ctx, req.State.Get, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
@@ -90,7 +84,7 @@ func (r *queueResource) refresh(ctx context.Context, state model) error {
 }
 
 func (r *queueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer r.identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.Identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	plan := r.load(ctx, req.Plan.Get, &resp.Diagnostics)
 	c := r.changeTo(ctx, plan, &resp.Diagnostics)
 	r.apply(ctx, "create", c, &resp.Diagnostics, func(ctx context.Context, conn *api.Conn) error {
@@ -103,7 +97,7 @@ func (r *queueResource) Create(ctx context.Context, req resource.CreateRequest, 
 }
 
 func (r *queueResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer r.identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.Identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	plan, state := r.load(ctx, req.Plan.Get, &resp.Diagnostics), r.load(ctx, req.State.Get, &resp.Diagnostics)
 	c := r.changeTo(ctx, plan, &resp.Diagnostics)
 	c.From = state.shared().stored(ctx)
@@ -133,11 +127,11 @@ func (r *queueResource) apply(ctx context.Context, operation string, c change, d
 		return
 	}
 	r.rt.Applying.Store(true)
-	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(c.model.Timeouts, operation, defaultTimeout))
+	ctx, cancel := c.model.WithTimeout(ctx, operation)
 	defer cancel()
 	conn, err := r.rt.connect(ctx)
 	if err == nil {
-		err = awaitFailureQueues(ctx, conn, c.wanted)
+		err = streams.AwaitFailureQueues(ctx, c.wanted.failureQueues, func(name string) error { return checkFailureQueue(ctx, conn, c.wanted.topic, name) })
 	}
 	if err == nil {
 		defer r.rt.Locks.Lock(c.stream())()
@@ -149,22 +143,4 @@ func (r *queueResource) apply(ctx context.Context, operation string, c change, d
 		err = write(ctx, conn)
 	}
 	tfutil.AddError(diags, "Could not "+operation+" the "+r.noun, err)
-}
-
-// awaitFailureQueues waits for a dead-letter or parked queue that the same apply may be creating.
-func awaitFailureQueues(ctx context.Context, conn *api.Conn, w wanted) error {
-	deadline := time.Now().Add(tfutil.RouteWait)
-	for _, name := range w.failureQueues {
-		for {
-			late := time.Now().After(deadline)
-			err := checkFailureQueue(ctx, conn, w.topic, name)
-			if err == nil {
-				break
-			}
-			if late || !errors.Is(err, errNoFailureQueue) || sleep.For(ctx, 100*time.Millisecond) != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }

@@ -5,7 +5,6 @@ package nats
 import (
 	"context"
 	"errors"
-	"strconv"
 	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
@@ -31,29 +31,15 @@ func Service() tfutil.Service {
 }
 
 func configSchema() schema.Attribute {
-	attributes := map[string]schema.Attribute{
-		"tls_first": schema.BoolAttribute{
-			Optional:            true,
-			MarkdownDescription: "Starts with the TLS handshake, for a server that has `handshake_first`. Defaults to `" + config.EnvName("tls_first") + "`, or else `false`.",
-		},
-	}
-	for _, a := range []struct {
-		name, description string
-		secret            bool
-	}{
-		{"url", "The servers, separated by commas, such as `nats://localhost:4222` or `tls://nats.example.com`. It may contain credentials.", true},
-		{"username", "The user's name.", false},
-		{"password", "The user's password.", true},
-		{"token", "The authentication token.", true},
-		{"credentials", "A user's `.creds` file, as its content or its path.", true},
-		{"nkey_seed", "A user's NKey seed, which starts with `SU`.", true},
-		{"ca_cert", "The CA bundle that verifies the server, as PEM or a path.", false},
-		{"client_cert", "The client certificate, as PEM or a path.", false},
-		{"client_key", "The client certificate's key, as PEM or a path.", true},
-	} {
-		attributes[a.name] = schema.StringAttribute{
-			Optional: true, Sensitive: a.secret, MarkdownDescription: a.description + " Defaults to `" + config.EnvName(a.name) + "`.",
-		}
+	attributes := streams.ConnectionAttributes(config.EnvName, []streams.Setting{
+		{Name: "url", Secret: true, Description: "The servers, separated by commas, such as `nats://localhost:4222` or `tls://nats.example.com`. It may contain credentials."},
+		{Name: "token", Secret: true, Description: "The authentication token."},
+		{Name: "credentials", Secret: true, Description: "A user's `.creds` file, as its content or its path."},
+		{Name: "nkey_seed", Secret: true, Description: "A user's NKey seed, which starts with `SU`."},
+	}...)
+	attributes["tls_first"] = schema.BoolAttribute{
+		Optional:            true,
+		MarkdownDescription: "Starts with the TLS handshake, for a server that has `handshake_first`. Defaults to `" + config.EnvName("tls_first") + "`, or else `false`.",
 	}
 	return schema.SingleNestedAttribute{
 		Optional: true, Attributes: attributes,
@@ -64,11 +50,8 @@ func configSchema() schema.Attribute {
 
 // runtime is what the NATS resources of one run share. The first resource that needs the server connects.
 type runtime struct {
-	*tfutil.Run
+	*streams.Run
 	settings config.Settings
-	// unknown: the provider's configuration depends on a resource that is not applied yet.
-	unknown bool
-	claims  tfutil.Claims
 
 	dialing sync.Mutex
 	conn    *api.Conn
@@ -79,21 +62,8 @@ type runtime struct {
 }
 
 func configure(_ context.Context, object types.Object, setup tfutil.Setup) (any, diag.Diagnostics) {
-	given := map[string]string{}
-	for name, value := range object.Attributes() {
-		if value.IsNull() {
-			continue
-		}
-		switch value := value.(type) {
-		case types.String:
-			given[name] = value.ValueString()
-		case types.Bool:
-			given[name] = strconv.FormatBool(value.ValueBool())
-		}
-	}
 	return &runtime{
-		Run: tfutil.NewRun(setup.Convention, setup.ConsumerGroup), settings: config.Settings{Given: given, Getenv: setup.Getenv},
-		unknown: !tfutil.FullyKnown(object), subjects: map[string][]string{},
+		Run: streams.NewRun(object, setup), settings: config.Settings{Given: streams.Given(object), Getenv: setup.Getenv}, subjects: map[string][]string{},
 	}, nil
 }
 
@@ -101,7 +71,7 @@ var errUnknown = errors.New("the provider's NATS configuration is not known yet,
 
 // connect returns the run's connection, and dials again if it was lost.
 func (rt *runtime) connect(ctx context.Context) (*api.Conn, error) {
-	if rt.unknown {
+	if rt.Unknown {
 		return nil, errUnknown
 	}
 	rt.dialing.Lock()

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -62,7 +61,7 @@ func (r *queueResource) check(ctx context.Context, conn *api.Conn, c change, dia
 	if report.Taken != "" {
 		r.refuseTaken(c, report.Taken, diags)
 	}
-	if report.NoStream {
+	if report.NoStream && !r.rt.awaitStream(ctx, c) {
 		streams.RefuseNoStream(c.To.Stream, diags)
 	}
 	if others := r.rt.staying(ctx, stream, report.OtherGroups); len(others) > 0 {
@@ -88,12 +87,18 @@ func (r *queueResource) refuseTaken(c change, object string, diags *diag.Diagnos
 	if err != nil {
 		id = tfutil.ImportID{Segments: []string{c.To.Stream}, Params: map[string]string{}}
 	}
+	cause := tfutil.ExistsCause
 	if !c.FailureQueue && !c.To.Existing {
 		id.Params["existing"] = "false"
-		object += ", which consumers would trim unless you set existing_stream,"
+		cause += " Consumers trim a topic's own stream. If this one belongs to another application, set existing_stream instead."
 	}
-	m := streams.Model{Name: c.model.Name, ID: types.StringNull()}
-	m.RefuseTaken(r.TypeName, object, id.String(), diags)
+	c.model.RefuseTaken(r.TypeName, object, cause, id.String(), diags)
+}
+
+// awaitStream reports whether another resource of the same plan creates or repairs the existing stream.
+func (rt *runtime) awaitStream(ctx context.Context, c change) bool {
+	ownedBefore := c.From != nil && !c.From.Existing && c.From.Stream == c.To.Stream
+	return !ownedBefore && !rt.Applying.Load() && rt.Claims.Await(ctx, func() bool { return rt.Claims.Has(c.To.Stream, tfutil.Creates|tfutil.Keeps) })
 }
 
 // staying lists the groups that the same plan does not destroy.

@@ -64,7 +64,9 @@ func (m *failureModel) resolve(*queueModel) {
 	m.ID, m.Stream, m.Group = types.StringUnknown(), m.Name, types.StringValue(redistopology.FailureGroup)
 }
 
-func (m *failureModel) wanted() wanted { return wanted{RedisQueue: m.queue(false), topic: m.identity()} }
+func (m *failureModel) wanted() wanted {
+	return wanted{RedisQueue: m.queue(false), topic: m.identity()}
+}
 
 func (m *failureModel) complete(_ context.Context, diags *diag.Diagnostics) {
 	m.ID = m.id()

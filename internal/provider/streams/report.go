@@ -1,7 +1,6 @@
 package streams
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,10 +12,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// RefuseTaken reports an object that the resource would take over. id imports it if the resource's own is unknown.
-func (m *Model) RefuseTaken(typeName, object, id string, diags *diag.Diagnostics) {
+// RefuseTaken reports an object that the resource would take over. id imports it, and cause ends the explanation.
+func (m *Model) RefuseTaken(typeName, object, cause, id string, diags *diag.Diagnostics) {
 	diags.AddError(fmt.Sprintf("Queue %q already exists", m.Name.ValueString()), fmt.Sprintf("%s exists, and this resource does not manage it. %s\n"+
-		"Choose another name, or import it:\n%s", object, tfutil.ExistsCause, tfutil.ImportBlock(typeName, cmp.Or(m.ID.ValueString(), id))))
+		"Choose another name, or import it:\n%s", object, cause, tfutil.ImportBlock(typeName, id)))
 }
 
 // RefuseNoStream reports that existing_stream does not exist.

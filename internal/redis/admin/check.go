@@ -134,7 +134,11 @@ func (r *Report) checkUpdate(ctx context.Context, conn *api.Conn, key api.Key, c
 	if !hadGroup || renames && old.Pending > 0 {
 		r.noteRepeats(key, c.To.Group)
 	}
-	if hadGroup && c.From.Existing && !c.To.Existing {
+	adopts := c.From.Existing && !c.To.Existing
+	if adopts {
+		r.Notes = append(r.Notes, fmt.Sprintf("Stream %q becomes the topic's own: consumers trim its acked entries, and a destroy deletes it.", key.Name))
+	}
+	if adopts && hadGroup {
 		read, err := conn.XRangeN(ctx, key.Name, "-", old.LastDeliveredID, old.Pending+1).Result()
 		if err != nil {
 			return fmt.Errorf("reading stream %q: %w", key.Name, err)

@@ -1,0 +1,4 @@
+import {
+  to       = redeliver_redis_dead_letter_queue.orders
+  identity = { stream = "{orders}-dlq" }
+}

@@ -1,0 +1,4 @@
+import {
+  to       = redeliver_redis_parked_queue.orders
+  identity = { stream = "{orders}-parked" }
+}

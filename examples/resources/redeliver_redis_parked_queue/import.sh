@@ -1,0 +1,2 @@
+# The stream's key. Add ?topic=..., existing_stream=... or convention=shove if they apply.
+terraform import redeliver_redis_parked_queue.orders '{orders}-parked'

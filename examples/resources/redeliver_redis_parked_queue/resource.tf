@@ -1,0 +1,4 @@
+# The stream is {orders}-parked.
+resource "redeliver_redis_parked_queue" "orders" {
+  topic = "orders"
+}

@@ -1,0 +1,4 @@
+import {
+  to       = redeliver_redis_topic.orders
+  identity = { stream = "orders" }
+}

@@ -1,0 +1,95 @@
+package redis_test
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tftest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+)
+
+func TestTLSAndSecrets(t *testing.T) {
+	testtier.Full(t)
+	files := tftest.New(t)
+	cert, key := files.SelfSigned()
+	certFile := files.Write("cert.pem", cert)
+	ports, err := testproc.Ports(1)
+	files.Must(err)
+	// The port is not free for long, so this part is not parallel.
+	w := newWorkspace(t, redistest.Options{Args: []string{
+		"--tls-port", strconv.Itoa(ports[0]), "--tls-cert-file", certFile, "--tls-key-file", files.Write("key.pem", key), "--tls-ca-cert-file", certFile,
+	}})
+	t.Parallel()
+	connect := func(password, client string) *tftest.Workspace {
+		w.Provider = fmt.Sprintf(`redis = { url = "rediss://127.0.0.1:%d", username = "default", password = %q, ca_cert = %q, %s }`, ports[0], password, certFile, client)
+		return w.Configure(topic("a"))
+	}
+	client, secrets := fmt.Sprintf("client_cert = %q, client_key = %q", cert, key), []string{w.server.Password(), strings.Fields(key)[3], "127.0.0.1"}
+	connect(w.server.Password(), client).Apply().Omits(secrets...)
+	w.State().Says("stream_settings").Omits(secrets...)
+	connect(w.server.Password(), "").PlanFails().Says("Cannot connect to Redis")
+	connect("wrong-secret", client).PlanFails().Says("check the user and password").Omits("wrong-secret")
+}
+
+// TestDocumentedPermissions runs Terraform as a user with only the rules that the guide lists. They forbid CONFIG.
+func TestDocumentedPermissions(t *testing.T) {
+	w := full(t, "--appendonly", "no")
+	guide, err := os.ReadFile("../../../templates/guides/troubleshooting_redis.md")
+	w.Must(err)
+	_, rules, _ := strings.Cut(string(guide), "```text")
+	rules, _, _ = strings.Cut(rules, "```")
+	_, err = w.server.SetUser(t.Context(), "terraform", rules)
+	w.Must(err)
+	w.Provider = fmt.Sprintf(`redis = { url = "redis://%s", username = "terraform", password = %q }`, w.server.Address(), w.server.Password())
+	w.Configure(dlq(), orders()).Apply().Omits("Warning")
+	w.Configure(dlq(), orders(`group = "new"`)).Apply().Omits("not checked")
+	w.Apply("-destroy").Omits("Warning")
+}
+
+// TestUnusedBrokersAreNotContacted is not parallel, because it sets the environment.
+func TestUnusedBrokersAreNotContacted(t *testing.T) {
+	testtier.Full(t)
+	w := newWorkspace(t, redistest.Options{})
+	var connections atomic.Int32
+	unused := httptest.NewUnstartedServer(http.NotFoundHandler())
+	unused.Config.ConnState = func(net.Conn, http.ConnState) { connections.Add(1) }
+	unused.Start()
+	defer unused.Close()
+	address := unused.Listener.Addr().String()
+	for name, value := range map[string]string{"ENDPOINTS": unused.URL, "AMQP_ENDPOINTS": "amqp://" + address, "USERNAME": "u", "PASSWORD": "p"} {
+		t.Setenv("REDELIVER_RABBITMQ_"+name, value)
+	}
+	t.Setenv("REDELIVER_NATS_URL", "nats://"+address)
+	w.Provider += fmt.Sprintf("\n"+`sqs = { endpoint = %q, region = "eu-west-1", account_id = "000000000000", access_key = "k", secret_key = "s" }`, unused.URL)
+	w.Configure(dlq(), orders()).Apply()
+	w.Apply("-destroy")
+
+	t.Setenv("REDELIVER_NATS_URL", "")
+	w.Provider = `redis = { url = "redis://` + address + `" }`
+	w.Configure(`resource "redeliver_nats_dead_letter_queue" "a" { topic = "a" }`).PlanFails().Says("No NATS server is configured")
+	if n := connections.Load(); n > 0 {
+		t.Errorf("an unused broker saw %d connection events", n)
+	}
+	w.Provider = ""
+	w.Configure(dlq()).PlanFails().Says("No Redis server is configured")
+}
+
+// TestStoppedServer is not parallel, so that no other test of this package takes the port.
+func TestStoppedServer(t *testing.T) {
+	testtier.Full(t)
+	w := newWorkspace(t, redistest.Options{})
+	w.server.Kill()
+	w.Configure(dlq()).Run(true, "plan").Says("was not checked against Redis", "Cannot connect to Redis").Omits(w.server.Password())
+	if n := clientLog.Load(); n > 0 {
+		t.Errorf("the client logged %d lines", n)
+	}
+}

@@ -1,0 +1,57 @@
+package admin_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// TestWriteRefusesByItself calls Write without Check, as if another client had acted between the two.
+func TestWriteRefusesByItself(t *testing.T) {
+	t.Parallel()
+	redistest.Each(t, func(t *testing.T, opts redistest.Options) {
+		ctx, conn := t.Context(), redistest.New(t, opts).Connect(t)
+		const (
+			create, add = "XGROUP CREATE k g 0 MKSTREAM;", "XADD k 1 a b;"
+			read, ack   = "XREADGROUP GROUP g c STREAMS k >;", "XACK k g 1-0;"
+		)
+		own, renamed := &topology.RedisQueue{Stream: "k", Group: "g"}, &topology.RedisQueue{Stream: "k", Group: "h"}
+		existing := &topology.RedisQueue{Stream: "k", Group: "g", Existing: true}
+		for _, c := range []struct {
+			setup, want string
+			change      admin.Change
+		}{
+			{create + add, "group has messages", admin.Change{From: own}},
+			{create + add + read, "group has messages", admin.Change{From: existing}},
+			{create + add, "group has messages", admin.Change{From: own, To: renamed}},
+			{create + add + read + ack, "stream has messages", admin.Change{From: own, FailureQueue: true}},
+			{add, "stream has messages", admin.Change{From: own}},
+			{create, "other groups", admin.Change{From: renamed, AcceptLoss: true}},
+			{add, "stream exists", admin.Change{To: own}},
+			{create, "stream exists", admin.Change{To: renamed}},
+			{create, "group exists", admin.Change{To: existing}},
+			{"", "does not exist", admin.Change{To: existing}},
+			{"SET k v", "is a string", admin.Change{From: own, To: own, AcceptLoss: true}},
+		} {
+			for command := range strings.SplitSeq(strings.TrimSuffix("DEL k;"+c.setup, ";"), ";") {
+				var args []any
+				for arg := range strings.FieldsSeq(command) {
+					args = append(args, arg)
+				}
+				if err := conn.Do(ctx, args...).Err(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			before := conn.Dump(ctx, "k").Val()
+			if err := admin.Write(ctx, conn, c.change); err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("after %s: got %v, want %q", c.setup, err, c.want)
+			}
+			if conn.Dump(ctx, "k").Val() != before {
+				t.Errorf("after %s: the key changed", c.setup)
+			}
+		}
+	})
+}
