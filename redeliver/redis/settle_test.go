@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -310,4 +311,28 @@ func TestKeepAckedAndExistingStreams(t *testing.T) {
 			t.Errorf("%+v: %d entries are kept, want %d", o.spec.Queue(), n, want)
 		}
 	}
+}
+
+// The next session releases the entries of a lost one before their lease ends. Only one that was started spends a retry.
+func TestLostSessionIsReleased(t *testing.T) {
+	t.Parallel()
+	each(t, func(t *testing.T, o *topic) {
+		o.publish("started", "buffered")
+		counts := make(chan string, 2)
+		var begun atomic.Bool
+		c := o.consume(redeliver.Config{Workers: 1}, func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
+			if begun.Swap(true) {
+				counts <- fmt.Sprint(m.ID, " ", m.RetryCount)
+			} else {
+				<-ctx.Done()
+			}
+			return redeliver.Ack()
+		})
+		untilStats(t, c, func(s redeliver.Stats) bool { return s.InFlight == 2 && begun.Load() })
+		o.disconnect()
+		untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 })
+		if got := []string{<-counts, <-counts}; !slices.Contains(got, "started 1") || !slices.Contains(got, "buffered 0") {
+			t.Errorf("handled %q", got)
+		}
+	})
 }

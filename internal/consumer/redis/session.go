@@ -166,6 +166,9 @@ func (s *session) Close(ctx context.Context) error {
 		s.unsent.Store(r.acks())
 		err := s.b.release(ctx, r)
 		s.unsent.Store(r.acks())
+		if err != nil {
+			s.b.orphan(r)
+		}
 		done <- err
 	}()
 	select {

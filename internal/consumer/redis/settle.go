@@ -100,11 +100,22 @@ func compareIDs(a, b string) int {
 	return cmp.Or(len(msA)-len(msB), strings.Compare(msA, msB), len(seqA)-len(seqB), strings.Compare(seqA, seqB))
 }
 
+// settleArgs also sorts the batch into the order of the script's indexes.
 func (b *Broker) settleArgs(owner string, batch []settlement) []any {
 	byID := func(x, y settlement) int { return compareIDs(x.id, y.id) }
-	args := append(make([]any, 0, 5+3*len(batch)), b.queue.Redis.Group, owner, !b.work, slices.MinFunc(batch, byID).id, slices.MaxFunc(batch, byID).id)
-	for _, x := range batch {
-		args = append(args, x.id, x.count, x.action())
+	args := append(make([]any, 0, 6+3*len(batch)), b.queue.Redis.Group, owner, !b.work, slices.MinFunc(batch, byID).id, slices.MaxFunc(batch, byID).id)
+	usual := 0
+	for i, x := range batch {
+		if x.verb == verbAck && x.count == 1 {
+			batch[usual], batch[i] = x, batch[usual]
+			usual++
+		}
+	}
+	args = append(args, usual)
+	for i, x := range batch {
+		if args = append(args, x.id); i >= usual {
+			args = append(args, x.count, x.action())
+		}
 	}
 	return args
 }
@@ -189,15 +200,8 @@ func (s *session) remains() *remains {
 }
 
 // release sends a session's last settlements. It then hands back whatever else its consumer owns, such as entries whose
-// reply was lost. After an error, it keeps the remains for the next sweep.
-func (b *Broker) release(ctx context.Context, r *remains) (err error) {
-	defer func() {
-		if err != nil {
-			b.mu.Lock()
-			defer b.mu.Unlock()
-			b.orphans = append(b.orphans, r)
-		}
-	}()
+// reply was lost.
+func (b *Broker) release(ctx context.Context, r *remains) error {
 	for len(r.queue) > 0 {
 		batch := r.queue[:min(len(r.queue), maxBatch)]
 		failed, err := settleScript.Run(ctx, b.conn, b.keys(), b.settleArgs(r.owner, batch)...).Int64Slice()
@@ -222,7 +226,19 @@ func (b *Broker) releaseOrphans(ctx context.Context) (err error) {
 	b.orphans = nil
 	b.mu.Unlock()
 	for _, r := range orphans {
-		err = cmp.Or(err, b.release(ctx, r))
+		if err == nil {
+			err = b.release(ctx, r)
+		}
+		if err != nil {
+			b.orphan(r)
+		}
 	}
 	return err
+}
+
+// orphan leaves remains to the next sweep.
+func (b *Broker) orphan(r *remains) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.orphans = append(b.orphans, r)
 }

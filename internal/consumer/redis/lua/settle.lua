@@ -1,13 +1,27 @@
 -- Settles and renews entries that the owner still has with the same delivery count.
--- ARGV: group, owner, whether to delete acked entries, the lowest and the highest id, then id, count and action of each entry.
+-- ARGV: group, owner, whether to delete acked entries, the lowest and the highest id, and a number n. Then come n ids to ack
+-- at their first delivery, which is the usual case, and then id, count and action of each other entry.
 -- An action is "ack", "renew", or a delay in milliseconds after "+" for a retry or "=" for a wait that spends no count.
 -- Returns the index of each entry that is not the owner's, and the negated index of each that was deleted.
 local counts, acked, failed, now = {}, {}, {}, nil
-for _, p in ipairs(redis.call('XPENDING', key, group, ARGV[4], ARGV[5], 2 ^ 31, owner)) do
+local pending = redis.call('XPENDING', key, group, ARGV[4], ARGV[5], '2000000000', owner)
+for i = 1, #pending do
+  local p = pending[i]
   counts[p[1]] = p[4]
 end
-for i = 6, #ARGV, 3 do
-  local id, count, action, index = ARGV[i], tonumber(ARGV[i + 1]), ARGV[i + 2], i / 3 - 1
+local index, size = tonumber(ARGV[6]), 0
+for i = 1, index do
+  local id = ARGV[6 + i]
+  if counts[id] == 1 then
+    size = size + 1
+    acked[size] = id
+  else
+    failed[#failed + 1] = i
+  end
+end
+for i = 7 + index, #ARGV, 3 do
+  local id, count, action = ARGV[i], tonumber(ARGV[i + 1]), ARGV[i + 2]
+  index = index + 1
   if counts[id] ~= count then
     failed[#failed + 1] = index
   elseif action == 'ack' then
