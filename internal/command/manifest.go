@@ -108,8 +108,8 @@ func (a *app) printManifest(m topology.Manifest) {
 
 // attributesText is a queue that has no arguments, on one line.
 func attributesText(q topology.ManifestQueue) string {
-	if q.JetStream != nil {
-		return q.JetStream.String()
+	if text := q.StreamText(); text != "" {
+		return text
 	}
 	out := []string{string(q.Type), q.ARN}
 	for _, name := range slices.Sorted(maps.Keys(q.Attributes)) {

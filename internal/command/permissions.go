@@ -25,7 +25,8 @@ It does not connect to a broker.
 
 For RabbitMQ, it prints the configure, write and read patterns, anchored and escaped, and the
 command that grants them. For Amazon SQS, it prints an IAM policy. For NATS, it prints a user's
-permissions for the server's configuration.`,
+permissions for the server's configuration. For Redis, it prints the command that adds the ACL
+rules to a user.`,
 		Example: `  redeliver permissions --role consumer orders.json
   redeliver permissions --role operator --user oncall orders.json`,
 		Args: manifestArgs(1, 0),
@@ -56,13 +57,13 @@ permissions for the server's configuration.`,
 		},
 	}
 	cmd.Flags().StringVar(&role, "role", "", "role to print permissions for: "+strings.Join(roles, ", "))
-	cmd.Flags().StringVar(&user, "user", "USER", "username for the printed rabbitmqctl command")
+	cmd.Flags().StringVar(&user, "user", "USER", "username for the printed rabbitmqctl or redis-cli command")
 	_ = cmd.MarkFlagRequired("role")
 	_ = cmd.RegisterFlagCompletionFunc("role", cobra.FixedCompletions(roles, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
 
-// permissionView has the patterns of RabbitMQ, or the policy of another broker.
+// permissionView has the patterns of RabbitMQ, or the policy or ACL rules of another broker.
 type permissionView struct {
 	VHost     string          `json:"vhost,omitempty"`
 	Topic     string          `json:"topic"`
@@ -71,6 +72,7 @@ type permissionView struct {
 	Write     string          `json:"write,omitempty"`
 	Read      string          `json:"read,omitempty"`
 	Policy    json.RawMessage `json:"policy,omitempty"`
+	Rules     string          `json:"rules,omitempty"`
 	Notes     []string        `json:"notes"`
 
 	location string
@@ -80,14 +82,22 @@ func permissionsOf(m topology.Manifest, role string) (permissionView, error) {
 	grant, err := brokers.All.Grant(m, topology.AccessRole(role))
 	return permissionView{
 		VHost: m.VHost, Topic: m.Topic, Role: role, Configure: grant.Configure, Write: grant.Write, Read: grant.Read,
-		Policy: json.RawMessage(grant.Policy), Notes: append([]string{}, grant.Notes...), location: brokers.All.Location(m),
+		Policy: json.RawMessage(grant.Policy), Rules: grant.Rules, Notes: append([]string{}, grant.Notes...), location: brokers.All.Location(m),
 	}, err
 }
 
 func (a *app) printPermissions(v permissionView, user string) {
-	if len(v.Policy) > 0 {
-		a.printf("%s\n", v.Policy)
-		for _, note := range v.Notes { // what is printed is a policy, which has no place for them
+	text := string(v.Policy)
+	if v.Rules != "" {
+		text = "redis-cli ACL SETUSER " + ops.ShellQuote(user)
+		for rule := range strings.FieldsSeq(v.Rules) {
+			text += " " + ops.ShellQuote(rule)
+		}
+		v.Notes = append(v.Notes, "A new user also needs the rule on and a password. Run ACL SAVE afterwards, and repeat both on every node.")
+	}
+	if text != "" {
+		a.printf("%s\n", text)
+		for _, note := range v.Notes { // what is printed has no place for them
 			a.say("note: %s", note)
 		}
 		return

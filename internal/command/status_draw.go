@@ -63,6 +63,10 @@ func (a *app) drawStatus(v ops.Status) string {
 	if v.CountsDelayed {
 		t.head = []string{"", "QUEUE", "MESSAGES", "", "IN FLIGHT", "DELAYED"}
 	}
+	delays := countsRetries(v)
+	if delays {
+		t.head = []string{"", "QUEUE", "MESSAGES", "", "UNACKED", "DELAYED", "CONSUMERS", "OLDEST"}
+	}
 	fullest, tiers := int64(0), 0
 	for _, q := range v.Queues {
 		if q.Role == topology.RoleHold {
@@ -101,6 +105,10 @@ func (a *app) drawStatus(v ops.Status) string {
 		if q.Consumers != nil && (*q.Consumers > 0) == (q.Role == topology.RoleHold) && q.Role != topology.RoleDeadLetter && q.Role != topology.RoleParked {
 			consumers.style = warned
 		}
+		if delays {
+			t.add(cell{text: name}, cell{text: shown(q.Name)}, held, cell{}, cell{text: number(q.Unacked)}, cell{text: number(q.Delayed)}, consumers, cell{text: age(q.Oldest)})
+			continue
+		}
 		t.add(cell{text: name}, cell{text: shown(q.Name)}, held, cell{bar, warned}, cell{text: number(q.Unacked)}, consumers, cell{text: perSecond(q.In)}, cell{text: perSecond(q.Out)}, cell{text: age(q.Oldest)})
 	}
 	b.WriteString(t.render(a))
@@ -114,6 +122,11 @@ func (a *app) drawStatus(v ops.Status) string {
 		fmt.Fprintf(&b, "  %s %s\n", a.styled(warned, "not checked:"), shown(text))
 	}
 	return b.String()
+}
+
+// countsRetries reports whether a work queue's delayed messages are its waiting retries.
+func countsRetries(v ops.Status) bool {
+	return !v.CountsDelayed && len(v.Queues) > 0 && v.Queues[0].Role == topology.RoleWork && v.Queues[0].Delayed != nil
 }
 
 func perSecond(rate *float64) string {

@@ -39,7 +39,11 @@ func (a *app) drawOverview(views []ops.Status) string {
 		if q := v.Queues[0]; q.Role == topology.RoleWork && !v.CountsDelayed {
 			consumers.text = number(q.Consumers)
 		}
-		t.add(mark, cell{text: shown(v.Topic)}, depth(v, topology.RoleWork, plain), consumers, depth(v, topology.RoleHold, plain),
+		retrying := depth(v, topology.RoleHold, plain)
+		if countsRetries(v) {
+			retrying.text = number(v.Queues[0].Delayed)
+		}
+		t.add(mark, cell{text: shown(v.Topic)}, depth(v, topology.RoleWork, plain), consumers, retrying,
 			depth(v, topology.RoleDeadLetter, bad), depth(v, topology.RoleParked, bad))
 		add(a.styled(bad, "!"), v.Needs)
 		add(a.styled(warned, "not checked:"), v.Unseen)

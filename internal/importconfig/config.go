@@ -202,14 +202,14 @@ func Traversal(root string, rest ...string) hcl.Traversal {
 // Encoded is text as a part of an import id.
 func Encoded(text string) string { return strings.ReplaceAll(url.QueryEscape(text), "+", "%20") }
 
-// ImportID is an import id with what has to be said of the names behind it: own is the parameter that tells of what the
-// convention does not derive.
-func ImportID(head string, convention topology.Convention, group, own, value string) string {
+// ImportID is an import id with what has to be said of the names behind it. own are further names and values, alternating,
+// for what the convention does not derive.
+func ImportID(head string, convention topology.Convention, group string, own ...string) string {
 	if convention == topology.Redeliver {
 		convention = ""
 	}
 	separator := "?"
-	for _, p := range [][2]string{{"consumer_group", group}, {"convention", string(convention)}, {own, value}} {
+	for p := range slices.Chunk(append([]string{"consumer_group", group, "convention", string(convention)}, own...), 2) {
 		if p[1] != "" {
 			head += separator + p[0] + "=" + Encoded(p[1])
 			separator = "&"

@@ -6,13 +6,16 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
 	natsconfig "github.com/redeliver/terraform-provider-redeliver/internal/importconfig/nats"
+	redisconfig "github.com/redeliver/terraform-provider-redeliver/internal/importconfig/redis"
 	sqsconfig "github.com/redeliver/terraform-provider-redeliver/internal/importconfig/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/redis"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/audit"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
@@ -37,6 +40,14 @@ var Kinds = []Kind{
 		},
 		New:        func(s Settings) Broker { return nats.New(nats.Access{URL: s.Flag("nats-url"), Prefix: s.Prefix}) },
 		AuditRules: natstopology.AuditRules(), ImportConfig: importer(natsconfig.Write),
+	},
+	{
+		Name: redistopology.Name, Place: "a Redis database",
+		Flags: []Flag{
+			{"redis-url", "Redis server, such as redis://host:6379/0 (or REDELIVER_REDIS_URL); credentials and TLS come from REDELIVER_REDIS_* variables"},
+		},
+		New:        func(s Settings) Broker { return redis.New(redis.Access{URL: s.Flag("redis-url"), Prefix: s.Prefix}) },
+		AuditRules: redistopology.AuditRules(), ImportConfig: importer(redisconfig.Write),
 	},
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"strings"
 	"sync"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
@@ -63,14 +62,12 @@ func (b *Broker) connect(ctx context.Context, inbox string) (*api.Conn, error) {
 	if conn := b.conns[inbox]; conn != nil && !conn.IsClosed() {
 		return conn, nil
 	}
-	settings := config.Settings{Getenv: os.Getenv}
-	switch url := b.access.URL; {
-	case strings.Contains(url, "@"):
-		return nil, ops.Invalidf("--nats-url contains credentials, which other users can see in the process list: set %s and %s instead",
-			config.EnvName("username"), config.EnvName("password"))
-	case url != "":
-		settings.Given = map[string]string{"url": url}
-	case settings.Text("url") == "":
+	given, err := ops.URLSetting("nats-url", b.access.URL, config.EnvName)
+	if err != nil {
+		return nil, err
+	}
+	settings := config.Settings{Given: given, Getenv: os.Getenv}
+	if settings.Text("url") == "" {
 		return nil, fmt.Errorf("no NATS server is set: set --nats-url or %s, such as nats://localhost:4222", config.EnvName("url"))
 	}
 	cfg, err := settings.Read()

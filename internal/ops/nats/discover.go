@@ -23,19 +23,9 @@ const readers = 16
 type Account struct {
 	discover.Account
 	// Unread has the streams whose consumers cannot be listed.
-	Unread []Unread
+	Unread []ops.Unread
 	// Where is the server in words.
 	Where string
-}
-
-// Unread is a stream with the reason why it was not read.
-type Unread struct{ Stream, Reason string }
-
-func (a Account) notes() (notes []string) {
-	for _, u := range a.Unread {
-		notes = append(notes, fmt.Sprintf("queue %q: %s", u.Stream, u.Reason))
-	}
-	return notes
 }
 
 // Read reads the streams and their durable consumers. It leaves out key-value and object stores.
@@ -75,7 +65,7 @@ func (b *Broker) Read(ctx context.Context) (Account, error) {
 		case errs[i] == nil:
 			a.Account = append(a.Account, s)
 		case denied(errs[i]):
-			a.Unread = append(a.Unread, Unread{s.Name, errs[i].Error()})
+			a.Unread = append(a.Unread, ops.Unread{Stream: s.Name, Reason: errs[i].Error()})
 		}
 	}
 	return a, nil
@@ -103,11 +93,11 @@ func denied(err error) bool {
 // Discover reads the topics of the account.
 func (b *Broker) Discover(ctx context.Context, _ string) (ops.Discovered, error) {
 	a, err := b.Read(ctx)
-	return ops.Discovered{Manifests: a.Manifests(), Notes: a.notes(), Where: a.Where}, err
+	return ops.Discovered{Manifests: a.Manifests(), Notes: ops.UnreadNotes(a.Unread), Where: a.Where}, err
 }
 
 // AuditScope audits the streams that discovery covers.
 func (b *Broker) AuditScope(ctx context.Context, _ string) (ops.Audit, error) {
 	a, err := b.Read(ctx)
-	return ops.NewAudit(len(a.Account), a.Audit(), nil, a.notes()), err
+	return ops.NewAudit(len(a.Account), a.Audit(), nil, ops.UnreadNotes(a.Unread)), err
 }

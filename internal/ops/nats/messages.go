@@ -6,93 +6,58 @@ import (
 	"fmt"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/transfer"
+	natstransfer "github.com/redeliver/terraform-provider-redeliver/internal/nats/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
-// source returns the options that select the topic's messages in its dead-letter or parked queue.
-func (t *topic) source(role topology.Role, otherTopics bool) (transfer.Options, error) {
+// source is the dead-letter or parked queue. A run over it moves messages to this target.
+func (t *topic) source(role topology.Role, to natstransfer.Target) (ops.Stream[*natstransfer.Message], error) {
 	queue, err := ops.FailedQueue(t.m, role)
-	if err != nil {
-		return transfer.Options{}, err
-	}
-	o := transfer.Options{Conn: t.conn, Source: queue.JetStream.Stream}
-	if !otherTopics {
-		o.Own = func(m *transfer.Message) bool { return t.m.Owns(messageOf(t.m, m).OriginalQueue) }
-	}
-	return o, nil
+	return ops.Stream[*natstransfer.Message]{
+		Manifest: t.m, Name: queue.Name,
+		Message: func(m *natstransfer.Message) ops.Message { return messageOf(t.m, m) },
+		Run: func(ctx context.Context, s transfer.Selection[*natstransfer.Message]) (transfer.Report, []string, error) {
+			r, err := natstransfer.Move(ctx, natstransfer.Options{
+				Conn: t.conn, Source: queue.JetStream.Stream, Target: to,
+				Own: s.Own, Filter: s.Filter, Limit: s.Limit, Rate: s.Rate, Discard: s.Discard, DryRun: s.DryRun, Progress: s.Progress,
+			})
+			return r.Report, r.Warnings, err
+		},
+	}, err
 }
 
 func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions) (ops.Peeked, error) {
-	return t.scan(ctx, role, o, false)
-}
-
-// scan is Peek, but deletes the matching messages if discard is set.
-func (t *topic) scan(ctx context.Context, role topology.Role, o ops.PeekOptions, discard bool) (out ops.Peeked, err error) {
-	options, err := t.source(role, o.OtherTopics)
+	source, err := t.source(role, natstransfer.Target{})
 	if err != nil {
-		return out, err
+		return ops.Peeked{}, err
 	}
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	collect := out.Collect(o, stop)
-	options.Limit, options.Progress, options.DryRun, options.Discard = o.Limit, o.Progress, !discard, discard
-	options.Filter = func(from *transfer.Message) bool {
-		msg := messageOf(t.m, from)
-		if o.Filter != nil && !o.Filter(&msg) {
-			return false
-		}
-		collect(msg)
-		return true
-	}
-	report, err := transfer.Move(ctx, options)
-	out.Found, out.Scanned, out.Notes = report.Found, report.Moved+report.Skipped+report.Doubtful, ops.OthersNote(report.Others)
-	if discard {
-		out.Matched = report.Moved
-	}
-	if err != nil {
-		return out, fmt.Errorf("scanning queue %q: %w", options.Source, err)
-	}
-	return out, nil
+	return source.Scan(ctx, o, false)
 }
 
 func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions) (ops.Moved, error) {
 	if o.Exchange != "" {
 		return ops.NotMoved(), ops.Invalidf("--to-exchange %q: NATS has no exchanges; name a stream with --to, or a subject with --routing-key", o.Exchange)
 	}
-	if o.KeepCount {
-		return ops.NotMoved(), ops.Invalidf("--keep-count does not work on NATS: a replayed message is a new message with a new delivery count; remove the flag")
-	}
-	options, err := t.source(role, o.OtherTopics)
-	if err != nil {
+	to := t.target(o.Queue, o.Replay, o.AcceptLoss)
+	to.Subject = o.RoutingKey
+	source, err := t.source(role, to)
+	if err = cmp.Or(o.RefuseKeepCount("NATS"), err); err != nil {
 		return ops.NotMoved(), err
 	}
-	options.Target = t.target(o.Queue, o.Replay, o.AcceptLoss)
-	options.Target.Subject, options.Limit, options.Rate, options.DryRun, options.Progress = o.RoutingKey, o.Limit, o.Rate, o.DryRun, o.Progress
-	if o.Filter != nil {
-		options.Filter = func(from *transfer.Message) bool { return o.Filter(new(messageOf(t.m, from))) }
-	}
-	notes := t.handlerNote(ctx, role)
-	report, err := transfer.Move(ctx, options)
-	if err != nil && report.Left < 0 && report.Moved+report.Skipped+report.Failed+report.Doubtful == 0 {
-		return ops.NotMoved(), err
-	}
-	return ops.Moved{Report: report.Report, Notes: append(append(notes, ops.OthersNote(report.Others)...), report.Warnings...)}, err
+	return source.Move(ctx, o, t.handlerNote(ctx, role))
 }
 
 // target is the topic's work queue, or the stream that queue names.
-func (t *topic) target(queue string, replay, acceptLoss bool) transfer.Target {
-	to := transfer.Target{Stream: queue, Redirect: queue != "", AcceptLoss: acceptLoss}
+func (t *topic) target(queue string, replay, acceptLoss bool) natstransfer.Target {
+	to := natstransfer.Target{Stream: queue, Redirect: queue != "", AcceptLoss: acceptLoss}
 	if work := t.m.TopicOf(queue).WorkQueue; work.JetStream != nil && cmp.Or(queue, work.Name) == work.Name {
 		to.Stream, to.Consumer = work.JetStream.Stream, work.JetStream.Consumer
 	}
 	if replay {
-		for _, c := range natstopology.Conventions() { // a discovered topic's convention is a guess
-			h := natstopology.Headers(c)
-			to.Without = append(append(to.Without, h.FirstSeen), h.Counts()...)
-		}
+		to.Without = ops.HistoryHeaders(natstopology.Conventions(), natstopology.Headers)
 	}
 	return to
 }
@@ -108,31 +73,32 @@ func (t *topic) handlerNote(ctx context.Context, role topology.Role) []string {
 
 // Purge deletes no message that arrived after it counted them.
 func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
-	if o.Filter != nil {
-		return o.PurgeMatching(func(o ops.PeekOptions, discard bool) (ops.Peeked, error) { return t.scan(ctx, role, o, discard) })
-	}
-	options, err := t.source(role, o.OtherTopics)
+	source, err := t.source(role, natstransfer.Target{})
 	if err != nil {
 		return ops.Purged{}, err
 	}
-	stream, err := t.conn.Stream(ctx, options.Source)
+	if o.Filter != nil {
+		return source.PurgeMatching(ctx, o)
+	}
+	name := natstopology.QueueOf(t.m, role).Stream
+	stream, err := t.conn.Stream(ctx, name)
 	if err != nil {
 		return ops.Purged{}, err
 	}
 	last := stream.State.LastSeq
-	return o.Purge(ops.Purged{Messages: transfer.Count(stream)}, func() (int, int, error) {
+	return o.Purge(ops.Purged{Messages: natstransfer.Count(stream)}, func() (int, int, error) {
 		if !o.OtherTopics {
-			options.Discard, options.Progress = true, o.Progress
-			options.Filter = func(m *transfer.Message) bool { return m.Sequence <= last }
-			r, err := transfer.Move(ctx, options)
+			r, _, err := source.Run(ctx, transfer.Selection[*natstransfer.Message]{
+				Own: source.Own(false), Filter: func(m *natstransfer.Message) bool { return m.Sequence <= last }, Discard: true, Progress: o.Progress,
+			})
 			return r.Moved, r.Others, err
 		}
 		type answer struct {
 			Purged int `json:"purged"`
 		}
-		r, err := api.Call[answer](ctx, t.conn, "STREAM.PURGE."+options.Source, fmt.Appendf(nil, `{"seq":%d}`, last+1))
+		r, err := api.Call[answer](ctx, t.conn, "STREAM.PURGE."+name, fmt.Appendf(nil, `{"seq":%d}`, last+1))
 		if err != nil {
-			err = fmt.Errorf("purging queue %q: %w", options.Source, err)
+			err = fmt.Errorf("purging queue %q: %w", name, err)
 		}
 		return r.Purged, 0, err
 	})

@@ -50,13 +50,7 @@ func recordOf(m *transfer.Message) jsonl.Record {
 		propertySubject: jsonl.Escape(m.Subject), propertyTime: m.Time.UTC().Format(time.RFC3339Nano),
 	}}
 	for name, values := range m.Header {
-		texts := make([]any, len(values))
-		for i, value := range values {
-			texts[i] = jsonl.Escape(value)
-		}
-		if r.Headers[jsonl.Escape(name)] = texts; len(texts) == 1 {
-			r.Headers[jsonl.Escape(name)] = texts[0]
-		}
+		r.Headers.SetTexts(name, values)
 	}
 	return r
 }
@@ -64,12 +58,10 @@ func recordOf(m *transfer.Message) jsonl.Record {
 // storedOf is the reverse of recordOf, as far as a publisher can set it.
 func storedOf(r *jsonl.Record) (*transfer.Message, error) {
 	if r.Broker != natstopology.Name {
-		return nil, fmt.Errorf(`"broker" is %.40q: only messages with "broker": %q can be imported to NATS`, r.Broker, natstopology.Name)
+		return nil, r.OtherBroker(natstopology.Name, "NATS")
 	}
-	for name := range r.Properties {
-		if !slices.Contains([]string{propertyStream, propertySequence, propertySubject, propertyTime}, name) {
-			return nil, fmt.Errorf("property %.60q does not exist on NATS: correct the name, or make it a header", name)
-		}
+	if err := r.CheckProperties("NATS", propertyStream, propertySequence, propertySubject, propertyTime); err != nil {
+		return nil, err
 	}
 	m := &transfer.Message{Header: make(nats.Header, len(r.Headers)), Data: r.Body}
 	for name, value := range r.Headers {
@@ -88,23 +80,9 @@ func valuesOf(name string, value any) ([]string, error) {
 	if !validName.MatchString(name) {
 		return nil, errors.New(`the name is not valid: use ASCII letters, digits, "-", "_" and "."`)
 	}
-	list, isList := value.([]any)
-	if !isList || len(list) == 0 {
-		list = []any{value}
+	values, err := jsonl.Texts(value)
+	if slices.ContainsFunc(values, func(text string) bool { return strings.ContainsAny(text, "\r\n") }) {
+		return nil, errors.New("the value has a line break, which NATS cannot carry: remove it")
 	}
-	values := make([]string, len(list))
-	for i, item := range list {
-		text, ok := item.(string)
-		if !ok {
-			return nil, errors.New("the value is not text: write a string, or a list of strings")
-		}
-		var err error
-		if values[i], err = jsonl.Unescape(text); err != nil {
-			return nil, err
-		}
-		if strings.ContainsAny(values[i], "\r\n") {
-			return nil, errors.New("the value has a line break, which NATS cannot carry: remove it")
-		}
-	}
-	return values, nil
+	return values, err
 }

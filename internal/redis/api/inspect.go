@@ -82,6 +82,9 @@ func NoStream(name string) error {
 	return fmt.Errorf("stream %q does not exist: check the name and the database, or run terraform apply", name)
 }
 
+// IsGone reports whether a stream was deleted while it was read.
+func IsGone(err error) bool { return redis.HasErrorPrefix(err, "no such key") }
+
 // InspectStream reads a key with its last id, and refuses one that is no stream.
 func (c *Conn) InspectStream(ctx context.Context, name string) (Key, error) {
 	key, err := c.Inspect(ctx, name)

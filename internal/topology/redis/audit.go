@@ -3,18 +3,26 @@ package redis
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // The audit rules of Redis.
 const (
-	RuleEviction      topology.AuditRule = "redis-eviction"
-	RuleNoPersistence topology.AuditRule = "redis-no-persistence"
+	RuleEviction         topology.AuditRule = "redis-eviction"
+	RuleNoPersistence    topology.AuditRule = "redis-no-persistence"
+	RuleExpires          topology.AuditRule = "redis-stream-expires"
+	RuleNoGroup          topology.AuditRule = "redis-no-group"
+	RuleGroupSkips       topology.AuditRule = "redis-group-skips"
+	RulePendingTrimmed   topology.AuditRule = "redis-pending-trimmed"
+	RulePendingAbandoned topology.AuditRule = "redis-pending-abandoned"
 )
 
 // AuditRules lists the audit rules of Redis.
-func AuditRules() []topology.AuditRule { return []topology.AuditRule{RuleEviction, RuleNoPersistence} }
+func AuditRules() []topology.AuditRule {
+	return []topology.AuditRule{RuleEviction, RuleNoPersistence, RuleExpires, RuleNoGroup, RuleGroupSkips, RulePendingTrimmed, RulePendingAbandoned}
+}
 
 // ServerSettings are a server's settings that decide whether streams survive, by their names in redis.conf. One that the
 // server does not show is absent.
@@ -43,6 +51,39 @@ func AuditServer(address string, s ServerSettings) []topology.Finding {
 			Consequence: fmt.Sprintf("Redis at %s has no append-only file, so a crash loses all messages and groups since its last snapshot.", address),
 			Fix:         fmt.Sprintf("Set %s to yes.", AppendOnly),
 		})
+	}
+	return out
+}
+
+// GroupObject is a group's name in findings and reports.
+func GroupObject(stream, group string) string { return stream + "/" + group }
+
+// AuditStream reports how a stream and its groups lose entries or leave them stuck.
+func AuditStream(s Stream) (out []topology.Finding) {
+	if s.Expiry > 0 {
+		out = append(out, topology.Finding{
+			Rule: RuleExpires, Severity: topology.SeverityError, Object: s.Name,
+			Consequence: fmt.Sprintf("Stream %q expires in %s, with all its messages and groups.", s.Name, topology.FormatDuration(s.Expiry.Round(time.Second))),
+			Fix:         "Remove its expiry with PERSIST, and stop the client that sets it.",
+		})
+	}
+	for _, g := range s.Groups {
+		add := func(found bool, rule topology.AuditRule, severity topology.Severity, what, fix string) {
+			if found {
+				out = append(out, topology.Finding{
+					Rule: rule, Severity: severity, Object: GroupObject(s.Name, g.Name),
+					Consequence: fmt.Sprintf("Group %q of stream %q %s.", g.Name, s.Name, what), Fix: fix,
+				})
+			}
+		}
+		add(g.Trimmed > 0, RulePendingTrimmed, topology.SeverityError,
+			fmt.Sprintf("has lost pending messages (at least %d), because the stream was trimmed before they were acked", g.Trimmed),
+			"Remove MAXLEN from XADD and XTRIM, and trim only below the oldest pending entry.")
+		add(g.Abandoned > 0, RulePendingAbandoned, topology.SeverityWarning,
+			fmt.Sprintf("has pending messages (at least %d) that no consumer has claimed for %s", g.Abandoned, topology.FormatDuration(AbandonedAfter)),
+			"Start a consumer that claims idle entries; XGROUP DELCONSUMER would discard them.")
+		add(g.Skips, RuleGroupSkips, topology.SeverityError, "is positioned beyond the end of the stream, so it skips new messages",
+			"Move it back with XGROUP SETID.")
 	}
 	return out
 }

@@ -42,6 +42,11 @@ func (w *Writer) Write(r Record) error {
 	if w.buffer.Len() > MaxLine {
 		return fmt.Errorf("its line is larger than %d MiB and could not be imported: exclude the message with a filter", MaxLine>>20)
 	}
+	if w.buffer.Len() > MaxHeaders {
+		if headers, _ := json.Marshal(r.Headers); len(headers) > MaxHeaders { //nolint:errchkjson // they were just encoded
+			return fmt.Errorf("its headers are larger than %d MiB and could not be imported: exclude the message with a filter", MaxHeaders>>20)
+		}
+	}
 	w.pending = lineEnd
 	_, err := w.to.Write(bytes.TrimSuffix(w.buffer.Bytes(), []byte(lineEnd)))
 	return err

@@ -1,0 +1,90 @@
+// Package redis writes Terraform configuration for the streams and groups of a Redis database.
+package redis
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
+	ops "github.com/redeliver/terraform-provider-redeliver/internal/ops/redis"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redis/discover"
+)
+
+// Write reads a database and writes its configuration. A topic whose own convention is not chosen gets the first that is.
+func Write(ctx context.Context, broker *ops.Broker, o importconfig.Options) (*importconfig.File, error) {
+	chosen, err := o.Chosen(redistopology.Conventions(), "Redis: use one of "+topology.QuotedList(redistopology.Conventions()))
+	if err != nil {
+		return nil, err
+	}
+	db, err := broker.Read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	w := importconfig.NewStreams(redistopology.Name, db.Where, db.Unread)
+	var specs []redistopology.Spec
+	owners := map[string]redistopology.Identity{}
+	for _, t := range db.Topics() {
+		if !slices.Contains(chosen, t.Convention) {
+			t.Convention = chosen[0]
+		}
+		s, err := t.Spec(time.Now())
+		if m, _ := s.Manifest(); err == nil && db.Cluster {
+			err = redistopology.CheckCluster(m)
+		}
+		if err != nil {
+			w.Leave(redistopology.GroupObject(t.Stream.Name, t.Group), err.Error())
+			continue
+		}
+		specs, owners[s.DeadLetterQueue], owners[s.ParkedQueue] = append(specs, s), s.Identity, s.Identity
+	}
+	for _, s := range db.Database {
+		if discover.RoleOf(s.Name) != topology.RoleWork {
+			failureQueue(w, s, cmp.Or(owners[s.Name], redistopology.Identity{Names: topology.Names{Convention: chosen[0]}}))
+		} else if len(s.Groups) == 0 {
+			w.Leave(s.Name, "it has no consumer group")
+		}
+	}
+	for _, s := range specs {
+		topic(w, s)
+	}
+	return w.Finish(), nil
+}
+
+func failureQueue(w *importconfig.Streams, s redistopology.Stream, owner redistopology.Identity) {
+	q, err := discover.FailureQueue(s, owner)
+	if err != nil {
+		w.Leave(s.Name, err.Error())
+		return
+	}
+	id := importconfig.ImportID(importconfig.Encoded(s.Name), q.Convention, "", "topic", q.Topic, "existing_stream", q.ExistingStream)
+	body := w.FailureQueue(q.Role, s.Name, q.Names, id)
+	importconfig.SetText(body, "existing_stream", q.ExistingStream)
+	importconfig.SetText(body, "name", q.Name)
+}
+
+func topic(w *importconfig.Streams, s redistopology.Spec) {
+	q, existing := s.Queue(), ""
+	if q.Existing {
+		existing = "true"
+	}
+	id := importconfig.ImportID(importconfig.Encoded(q.Stream), s.Convention, "", "topic", s.Topic, "group", q.Group, "body_field", s.BodyField, "existing", existing)
+	body := w.Topic(redistopology.GroupObject(q.Stream, q.Group), s.Names, id)
+	importconfig.SetText(body, "existing_stream", s.ExistingStream)
+	importconfig.SetText(body, "group", s.Group)
+	importconfig.SetText(body, "body_field", s.BodyField)
+	w.EndTopic(body, s.Topic, importconfig.Failures{
+		DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Derived: s.FailureKey(topology.RoleDeadLetter), Retry: s.Retry,
+	})
+	if s.BodyField != "" {
+		w.Note(s.Topic, "body_field %q is the largest field of the newest entry: check it", s.BodyField)
+	}
+	if !q.Existing {
+		w.Note(s.Topic, "its consumers delete acked entries from the stream: set keep_acked to keep them for a while")
+	} else if q.Stream == s.Topic {
+		w.Note(s.Topic, "its consumers will never trim the stream: remove existing_stream if no other client needs acked entries")
+	}
+}

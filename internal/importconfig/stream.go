@@ -1,0 +1,93 @@
+package importconfig
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/hcl/v2/hclwrite"
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Streams writes the resources of a broker of streams.
+type Streams struct {
+	*File
+	broker string
+	// labels has the written dead-letter and parked queues, and skipped the reasons why objects are left out.
+	labels, skipped map[string]string
+}
+
+// NewStreams starts the file of a broker. where is the place in words.
+func NewStreams(broker, where string, unread []ops.Unread) *Streams {
+	w := &Streams{File: NewFile(), broker: broker, labels: map[string]string{}, skipped: map[string]string{}}
+	w.Where, w.Place = where, map[string]any{}
+	for _, u := range unread {
+		w.Leave(u.Stream, u.Reason)
+	}
+	return w
+}
+
+// Leave records why an object is left out.
+func (w *Streams) Leave(object, reason string) { w.skipped[object] = reason }
+
+// Finish sorts the lists of objects.
+func (w *Streams) Finish() *File {
+	slices.Sort(w.Adopted)
+	for _, name := range slices.Sorted(maps.Keys(w.skipped)) {
+		w.Skip(name, w.skipped[name])
+	}
+	return w.File
+}
+
+var resourceKinds = map[topology.Role]string{topology.RoleWork: "topic", topology.RoleDeadLetter: "dead_letter_queue", topology.RoleParked: "parked_queue"}
+
+func (w *Streams) resourceType(role topology.Role) string {
+	return "redeliver_" + w.broker + "_" + resourceKinds[role]
+}
+
+// FailureQueue begins the resource of a dead-letter or parked queue.
+func (w *Streams) FailureQueue(role topology.Role, stream string, names topology.Names, id string) *hclwrite.Body {
+	w.labels[stream], w.Adopted = w.LabelOf(string(role), names.Topic), append(w.Adopted, stream)
+	body := w.Import(w.resourceType(role), w.labels[stream], id)
+	SetText(body, "topic", names.Topic)
+	w.Scheme(body, names.Convention, "")
+	return body
+}
+
+// Topic begins the resource of a topic. object is its consumer or group.
+func (w *Streams) Topic(object string, names topology.Names, id string) *hclwrite.Body {
+	w.Topics, w.Adopted = append(w.Topics, names.Topic), append(w.Adopted, object)
+	body := w.Import(w.resourceType(topology.RoleWork), w.Label(names.Topic), id)
+	SetText(body, "name", names.Topic)
+	w.Scheme(body, names.Convention, "")
+	return body
+}
+
+// Failures are where a topic's failed messages go. Derived is the convention's name for the dead-letter queue.
+type Failures struct {
+	DeadLetterQueue, ParkedQueue, Derived string
+	Retry                                 topology.RetryPolicy
+}
+
+// EndTopic ends the resource of a topic. It refers to the queues that were written before.
+func (w *Streams) EndTopic(body *hclwrite.Body, topic string, f Failures) {
+	w.refer(body, topology.RoleDeadLetter, f.DeadLetterQueue)
+	w.refer(body, topology.RoleParked, f.ParkedQueue)
+	if f.DeadLetterQueue == "" {
+		body.SetAttributeValue("allow_message_loss", cty.True)
+		w.Note(topic, "no stream is called %q: set dead_letter_queue, and remove allow_message_loss", f.Derived)
+	}
+	body.SetAttributeValue("retry", cty.ObjectVal(map[string]cty.Value{"delays": Durations(f.Retry.Delays)}))
+	w.Note(topic, "the server does not know the retry policy, so retry is a guess: set the delays and max_retries that you want")
+}
+
+// refer sets an attribute to a queue's resource, or to its name if it has none.
+func (w *Streams) refer(body *hclwrite.Body, role topology.Role, queue string) {
+	if label, written := w.labels[queue]; written {
+		body.SetAttributeTraversal(resourceKinds[role], Traversal(w.resourceType(role), label, "name"))
+	} else {
+		SetText(body, resourceKinds[role], queue)
+	}
+}

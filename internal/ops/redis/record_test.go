@@ -1,0 +1,34 @@
+package redis
+
+import (
+	"bytes"
+	"reflect"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer/jsonl"
+)
+
+// FuzzRecord: a handler sees no difference between an entry and its imported export.
+func FuzzRecord(f *testing.F) {
+	f.Add("payload", "\x00\xff", "payload", "base64:a")
+	f.Add("\xff", "", "", "x\ny")
+	f.Add("payload", "", "base64:", "\xfe")
+	f.Fuzz(func(t *testing.T, a, first, b, second string) {
+		var file bytes.Buffer
+		w, want := jsonl.NewWriter(&file), &transfer.Entry{ID: "1-0", Fields: []string{a, first, b, second, a, second}}
+		if w.Write(recordOf(topology.RedisQueue{BodyField: "payload"}, want)) != nil || w.Close(nil) != nil {
+			t.Skip("too large")
+		}
+		var got *transfer.Entry
+		err := jsonl.Read(&file, func(_ int, r *jsonl.Record) (err error) {
+			got, err = entryOf(r, "other")
+			return err
+		})
+		if err != nil || !reflect.DeepEqual(redistopology.Decode(got.ID, "payload", got.Fields), redistopology.Decode(want.ID, "payload", want.Fields)) {
+			t.Errorf("got %q, %v", got, err)
+		}
+	})
+}

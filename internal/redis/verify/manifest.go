@@ -1,0 +1,87 @@
+// Package verify reads streams and groups on Redis, and compares a manifest with them.
+package verify
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
+)
+
+// The kinds of objects on Redis.
+const (
+	Stream verify.Kind = "stream"
+	Group  verify.Kind = "group"
+)
+
+// Manifest reads each stream and group of a topic. One that the user may not read is unknown, and is no error.
+func Manifest(ctx context.Context, conn *api.Conn, m topology.Manifest) (verify.Report, error) {
+	r := verify.Report{Topic: m.Topic}
+	findings, _, err := Servers(ctx, conn)
+	if err != nil {
+		return r, err
+	}
+	for _, role := range []topology.Role{topology.RoleWork, topology.RoleDeadLetter, topology.RoleParked} {
+		q := redistopology.QueueOf(m, role)
+		if q == nil {
+			continue
+		}
+		stream := verify.Object{Kind: Stream, Name: q.Stream, Role: role, Status: verify.Missing}
+		group := verify.Object{Kind: Group, Name: redistopology.GroupObject(q.Stream, q.Group), Role: role, Status: verify.Missing}
+		switch live, keyType, err := Read(ctx, conn, q.Stream); {
+		case api.IsDenied(err):
+			stream.Status, group.Status, r.Unseen = verify.Unknown, verify.Unknown, append(r.Unseen, err.Error())
+		case err != nil:
+			return verify.Report{}, err
+		case keyType != api.TypeNone:
+			if stream.Status, stream.Differences = verify.Present, drift(conn, m, role, live, keyType); stream.Differences != nil {
+				stream.Status = verify.Drifted
+			}
+			own, found := live.Group(q.Group)
+			if live.Groups = []redistopology.Group{own}; found {
+				group.Status = verify.Present
+			}
+			if live.Expiry = 0; role != topology.RoleWork { // an expiry is drift
+				stream.Messages = &verify.Depth{Queue: q.Stream, Total: live.Length, Exists: true, Known: true}
+			}
+			findings = append(findings, redistopology.AuditStream(live)...)
+		}
+		r.Objects = append(r.Objects, stream, group)
+	}
+	for _, f := range findings {
+		r.Warnings = append(r.Warnings, f.Consequence+" "+f.Fix)
+	}
+	return r, nil
+}
+
+func drift(conn *api.Conn, m topology.Manifest, role topology.Role, live redistopology.Stream, keyType string) (out []topology.Difference) {
+	add := func(key, want, have, why string) {
+		out = append(out, topology.Difference{Key: key, Want: want, Live: have, Meaning: topology.ChangesBehaviour, Explanation: why})
+	}
+	if keyType != api.TypeStream {
+		add("type", api.TypeStream, keyType, "the key cannot receive messages; rename or delete it, and run terraform apply")
+	}
+	if live.Expiry > 0 {
+		add("expiry", "", topology.FormatDuration(live.Expiry.Round(time.Second)), "Redis will delete the stream with all its messages; run PERSIST")
+	}
+	if err := redistopology.CheckCluster(m); err != nil && conn.Cluster && role == topology.RoleWork {
+		add("hash_tag", "one for all streams", "several", err.Error())
+	}
+	return out
+}
+
+// Servers audits the settings of each master. hidden has the addresses of those that do not show them.
+func Servers(ctx context.Context, conn *api.Conn) (findings []topology.Finding, hidden []string, err error) {
+	all, err := conn.ServerSettings(ctx)
+	for _, address := range slices.Sorted(maps.Keys(all)) {
+		if findings = append(findings, redistopology.AuditServer(address, all[address])...); len(all[address]) == 0 {
+			hidden = append(hidden, address)
+		}
+	}
+	return findings, hidden, err
+}
