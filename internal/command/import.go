@@ -42,6 +42,9 @@ the tags that the provider's default_tags set.
 On NATS, each durable consumer becomes a topic, and names link it to its dead-letter and parked
 queues. The convention is redeliver, unless you pass --convention shove.
 
+On Redis, each consumer group becomes a topic. A stream becomes an existing_stream, which is never
+trimmed, unless its only group is "redeliver" and it keeps no acked entry older than an hour.
+
 The exit code is 1 if no queue can be imported.`,
 		Example: `  redeliver import-config --vhost / >imported.tf
   redeliver import-config --definitions definitions.json >imported.tf

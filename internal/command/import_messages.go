@@ -38,7 +38,8 @@ Every message is confirmed. After a failure or Ctrl-C, the error gives the --fro
 the import. After kill -9 there is no report, and a new import duplicates what was published.
 
 On RabbitMQ, import refuses to run if the target's length limit would drop messages, unless you pass
---accept-loss. That check needs the management API. On NATS, the checks are those of replay.
+--accept-loss. That check needs the management API. On NATS and Redis, the checks are those of
+replay.
 
 Exit codes:
 

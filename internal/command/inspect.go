@@ -35,7 +35,7 @@ it failed, the number of attempts, the headers and the body. A gzip body is show
 RabbitMQ and Amazon SQS have no peek operation, so inspect receives the messages and then requeues
 them. Other consumers cannot receive them in the meantime. On Amazon SQS, they stay invisible for up
 to five minutes if the command is killed. Notes below the result report side effects, such as a
-higher delivery count or a changed order. On NATS, inspect has no side effects.
+higher delivery count or a changed order. On NATS and Redis, inspect has no side effects.
 
 Inspect refuses to run if requeueing could lose a message, unless you pass --accept-loss. On
 RabbitMQ, it needs the management API to check the delivery limit.

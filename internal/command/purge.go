@@ -44,7 +44,7 @@ then deletes only those. The exit code is 1 if the broker did not deliver some m
 With --other-topics and no filter, it purges the whole queue in one operation. On Amazon SQS, that
 also deletes in-flight messages, and is allowed once every 60 seconds.
 
-On NATS, purge also deletes unacked messages.
+On NATS and Redis, purge also deletes unacked messages.
 
 ` + filterHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s purge orders.json\n  redeliver %[1]s purge orders --vhost shop --group 3f9a1c07be52", s.use),

@@ -61,6 +61,10 @@ could delete older messages to make space. A note names other consumers that rec
 A run that resumes within the stream's duplicate window duplicates nothing. NATS has no exchanges,
 and does not support --keep-count.
 
+On Redis, --to names a stream, and one script adds each copy and deletes its original. Without
+--accept-loss, the command refuses a target that expires or lacks the topic's group. A note names
+other groups that receive the messages. Redis has no exchanges, and does not support --keep-count.
+
 Exit codes:
 
     0  All matching messages were moved.

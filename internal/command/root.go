@@ -101,8 +101,9 @@ REDELIVER_RABBITMQ_ENDPOINTS. HTTP headers, the proxy, timeouts, retries, tokens
 mechanism have environment variables only. Amazon SQS uses the AWS SDK's configuration: environment
 variables (such as AWS_PROFILE or AWS_ACCESS_KEY_ID), shared files or the machine's IAM role. The
 region defaults to the one in the manifest. NATS uses --nats-url or REDELIVER_NATS_URL, and the
-provider's other variables, such as REDELIVER_NATS_CREDENTIALS. A command contacts only the brokers
-that it uses.
+provider's other variables, such as REDELIVER_NATS_CREDENTIALS. Redis uses --redis-url or
+REDELIVER_REDIS_URL, and variables such as REDELIVER_REDIS_PASSWORD. A command contacts only the
+brokers that it uses.
 
 Secrets come from the environment, a file or a prompt, never from the command line. Output is
 coloured only on a terminal; set NO_COLOR to turn colours off.

@@ -29,6 +29,9 @@ refuse messages or delete them early. It needs sqs:GetQueueAttributes.
 On NATS, it reports missing streams and consumers, and drifted settings with their effect. It needs
 the permissions of the role operator.
 
+On Redis, it reports missing streams and groups, and keys that expire or have another type. It warns
+about lost or abandoned pending messages, and about eviction and persistence if it may read them.
+
 An object that the user cannot read is reported as unknown, with the reason, and never as missing.
 
 Verify warns about a dead-letter or parked queue that drops messages at its delivery limit. A

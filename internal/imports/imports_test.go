@@ -66,7 +66,7 @@ var rules = []rule{
 	},
 	{
 		why:  "moving messages knows neither Terraform nor consumers",
-		dirs: []string{"internal/rabbitmq/transfer"},
+		dirs: []string{"internal/rabbitmq/transfer", "internal/nats/transfer", "internal/redis/transfer"},
 		deny: []string{terraform, module + "internal/provider", module + "internal/consumer", module + "redeliver"},
 	},
 	{

@@ -17,32 +17,32 @@ import (
 
 func TestVerifyAndStatus(t *testing.T) {
 	f := setup(t)
-	f.run("verify orders.json", 0, "on NATS JetStream: OK (6 present)")
-	f.run("status orders.json", 0, "no problems found")
-	f.run("graph orders.json", 0, "orders-dlq", "orders-consumer")
-	f.run("manifest show orders.json", 0, "stream=orders", "ack_wait=30s")
-	f.run("permissions --role operator orders.json", 0, "$JS.API.STREAM.MSG.GET.orders-dlq")
+	f.Run("verify orders.json", 0, "on NATS JetStream: OK (6 present)")
+	f.Run("status orders.json", 0, "no problems found")
+	f.Run("graph orders.json", 0, "orders-dlq", "orders-consumer")
+	f.Run("manifest show orders.json", 0, "stream=orders", "ack_wait=30s")
+	f.Run("permissions --role operator orders.json", 0, "$JS.API.STREAM.MSG.GET.orders-dlq")
 
 	f.dead("orders-dlq", "orders", "a")
 	_, err := f.js.Publish(t.Context(), "orders.created", nil)
-	f.must(err)
-	f.run("status orders.json", 1, "1 message and no consumers", "redeliver dlq summary orders-dlq --nats")
-	f.run("dlq list orders.json", 0, "orders-dlq")
+	f.Must(err)
+	f.Run("status orders.json", 1, "1 message and no consumers", "redeliver dlq summary orders-dlq --nats")
+	f.Run("dlq list orders.json", 0, "orders-dlq")
 
 	c, err := f.js.Consumer(t.Context(), "orders", "orders-consumer")
-	f.must(err)
+	f.Must(err)
 	config := c.CachedInfo().Config
 	config.MaxDeliver = 3
 	_, err = f.js.UpdateConsumer(t.Context(), "orders", config)
-	f.must(err)
-	f.must(f.js.DeleteStream(t.Context(), "orders-parked"))
+	f.Must(err)
+	f.Must(f.js.DeleteStream(t.Context(), "orders-parked"))
 	_, err = f.js.UpdateStream(t.Context(), jetstream.StreamConfig{Name: "orders-dlq", Subjects: []string{"other"}, Retention: jetstream.WorkQueuePolicy, MaxAge: time.Hour})
-	f.must(err)
-	f.run("verify orders.json", 1, "2 missing, 2 drifted", "max_deliver", "stuck", "subjects", "deletes messages after 1h")
+	f.Must(err)
+	f.Run("verify orders.json", 1, "2 missing, 2 drifted", "max_deliver", "stuck", "subjects", "deletes messages after 1h")
 
 	f.provision(spec("mail", "mail-dlq"))
-	f.run("verify mail.json", 1, "4 unknown", `may not subscribe to "_INBOX.redeliver.operator.mail.>"`)
-	f.run("status mail.json", 1, "not checked")
+	f.Run("verify mail.json", 1, "4 unknown", `may not subscribe to "_INBOX.redeliver.operator.mail.>"`)
+	f.Run("status mail.json", 1, "not checked")
 }
 
 func TestFlags(t *testing.T) {
@@ -62,7 +62,7 @@ func TestFlags(t *testing.T) {
 		"dlq replay orders-dlq --nats-url " + f.server.Address(): "no such file",
 		"verify orders.json --nats-url " + f.server.URL():        "contains credentials",
 	} {
-		f.run(line, 2, want)
+		f.Run(line, 2, want)
 	}
 	f.has("orders-dlq", "a")
 }
@@ -72,36 +72,36 @@ func TestSharedDeadLetterQueue(t *testing.T) {
 	mail := f.provision(spec("mail", "orders-dlq"))
 	f.dead("orders-dlq", "orders", "a", "b", "c", "d", "e")
 	f.dead("orders-dlq", "mail", "m", "n")
-	f.run("dlq inspect orders.json", 0, "7 scanned, 5 shown", "the card was declined", "orders.created", "2 messages from other topics")
-	f.run("dlq summary orders.json", 0, "the card was declined")
-	f.run("dlq replay orders.json --dry-run", 0, "5 would be replayed")
-	f.run("dlq replay orders.json --limit 1", 0, "1 replayed", "6 left")
-	f.run(`dlq replay orders.json --where id=="c" --routing-key orders.fixed`, 0, "1 replayed")
+	f.Run("dlq inspect orders.json", 0, "7 scanned, 5 shown", "the card was declined", "orders.created", "2 messages from other topics")
+	f.Run("dlq summary orders.json", 0, "the card was declined")
+	f.Run("dlq replay orders.json --dry-run", 0, "5 would be replayed")
+	f.Run("dlq replay orders.json --limit 1", 0, "1 replayed", "6 left")
+	f.Run(`dlq replay orders.json --where id=="c" --routing-key orders.fixed`, 0, "1 replayed")
 	if got := f.stored("orders"); len(got) != 2 || got[0].Subject != "orders.created" || got[1].Subject != "orders.fixed" || got[0].Header[topology.HeaderAttempts] != nil {
 		t.Errorf("replayed: %+v", got)
 	}
-	f.run("dlq move orders.json --to orders-parked --limit 1", 0, "1 moved")
-	f.run(`dlq purge orders.json --yes --where id=="d"`, 0, "1 message deleted")
-	f.run("dlq purge orders.json", 2, "--yes")
-	f.run("dlq purge orders.json --yes", 0, "1 message deleted")
-	f.run("dlq replay orders.json --other-topics", 1, "2 failed", "mail.created")
+	f.Run("dlq move orders.json --to orders-parked --limit 1", 0, "1 moved")
+	f.Run(`dlq purge orders.json --yes --where id=="d"`, 0, "1 message deleted")
+	f.Run("dlq purge orders.json", 2, "--yes")
+	f.Run("dlq purge orders.json --yes", 0, "1 message deleted")
+	f.Run("dlq replay orders.json --other-topics", 1, "2 failed", "mail.created")
 	f.has("orders-dlq", "m", "n")
-	f.run("parked replay orders.json", 0, "1 replayed")
+	f.Run("parked replay orders.json", 0, "1 replayed")
 	f.has("orders", "a", "c", "b")
 
 	f.discovering(f.m, mail)
 	f.dead("orders-dlq", "orders", "f")
 	f.dead("orders-dlq", "gone", "g", "h")
-	f.run("status --nats-url "+f.server.Address(), 1, "2 topics in the NATS account")
-	f.run("graph orders-parked --nats", 0, "orders-dlq")
-	f.run("dlq inspect orders-dql --nats", 2, `did you mean "orders-dlq"`)
-	f.run("dlq purge orders --nats --yes", 2, "pass its own name")
-	f.run("dlq replay orders-dlq --nats", 1, "3 replayed, 2 failed", `queue "gone"`)
+	f.Run("status --nats-url "+f.server.Address(), 1, "2 topics in the NATS account")
+	f.Run("graph orders-parked --nats", 0, "orders-dlq")
+	f.Run("dlq inspect orders-dql --nats", 2, `did you mean "orders-dlq"`)
+	f.Run("dlq purge orders --nats --yes", 2, "pass its own name")
+	f.Run("dlq replay orders-dlq --nats", 1, "3 replayed, 2 failed", `queue "gone"`)
 	f.has("mail", "m", "n")
 	f.has("orders", "a", "c", "b", "f")
-	f.run("dlq purge orders-dlq --nats --yes", 0, "2 messages deleted")
+	f.Run("dlq purge orders-dlq --nats --yes", 0, "2 messages deleted")
 	f.dead("orders-dlq", "mail", "o")
-	f.run("dlq purge orders.json --other-topics --yes", 0, "1 message deleted")
+	f.Run("dlq purge orders.json --other-topics --yes", 0, "1 message deleted")
 	f.has("orders-dlq")
 }
 
@@ -111,12 +111,12 @@ func TestExportAndImport(t *testing.T) {
 	odd.Data = []byte{0, 0xff, '\n', 0x80}
 	odd.Header["Tag"], odd.Header["tag"] = []string{"b", "a", "\xff", "base64:x"}, []string{"lower"}
 	_, err := f.js.PublishMsg(t.Context(), odd)
-	f.must(err)
+	f.Must(err)
 	f.dead("orders-dlq", "orders", "plain")
-	f.run("dlq export orders.json backup.jsonl", 0)
-	f.run("dlq purge orders.json --yes", 0)
-	f.run("dlq import orders.json backup.jsonl", 0, "2 imported") // within the duplicate window of the originals
-	f.run("dlq import orders.json backup.jsonl --replay", 0, "2 imported")
+	f.Run("dlq export orders.json backup.jsonl", 0)
+	f.Run("dlq purge orders.json --yes", 0)
+	f.Run("dlq import orders.json backup.jsonl", 0, "2 imported") // within the duplicate window of the originals
+	f.Run("dlq import orders.json backup.jsonl --replay", 0, "2 imported")
 	for _, stream := range []string{"orders-dlq", "orders"} {
 		f.has(stream, "odd", "plain")
 		got := f.stored(stream)[0]
@@ -131,8 +131,8 @@ func TestExportAndImport(t *testing.T) {
 		`{"broker":"nats","body":"","headers":{"a b":"x"}}`:             "name is not valid",
 		`{"broker":"nats","body":"` + strings.Repeat("x", 1<<20) + `"}`: "max_payload",
 	} {
-		f.must(os.WriteFile(filepath.Join(f.dir, "bad.jsonl"), []byte(`{"broker":"nats","body":"fine"}`+"\n"+line+"\n"), 0o600))
-		f.run("dlq import orders.json bad.jsonl", 2, "line 2", want, "nothing was published")
+		f.Must(os.WriteFile(filepath.Join(f.Dir, "bad.jsonl"), []byte(`{"broker":"nats","body":"fine"}`+"\n"+line+"\n"), 0o600))
+		f.Run("dlq import orders.json bad.jsonl", 2, "line 2", want, "nothing was published")
 	}
 	f.has("orders-dlq", "odd", "plain")
 }
@@ -140,28 +140,28 @@ func TestExportAndImport(t *testing.T) {
 func TestExistingStream(t *testing.T) {
 	f := setup(t)
 	events, err := f.js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "EVENTS", Subjects: []string{"billing.>"}, MaxMsgs: 2})
-	f.must(err)
+	f.Must(err)
 	_, err = events.CreateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: "archive", MaxDeliver: 2})
-	f.must(err)
+	f.Must(err)
 	_, err = f.js.CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "settings"})
-	f.must(err)
+	f.Must(err)
 	s := spec("billing", "billing-dlq")
 	s.ExistingStream = "EVENTS"
 	m := f.provision(s)
 	f.as(f.server.As(t, m, topology.AccessOperator))
 	f.dead("billing-dlq", "billing", "a", "b", "c")
-	f.run("verify billing.json", 0, "deletes its oldest messages")
-	f.run("dlq replay billing.json", 2, "deletes its oldest messages", "--accept-loss")
-	f.run("dlq replay billing.json --limit 1", 0, "1 replayed", `also receive these messages: "archive"`)
+	f.Run("verify billing.json", 0, "deletes its oldest messages")
+	f.Run("dlq replay billing.json", 2, "deletes its oldest messages", "--accept-loss")
+	f.Run("dlq replay billing.json --limit 1", 0, "1 replayed", `also receive these messages: "archive"`)
 
 	f.discovering(m)
-	f.run("dlq replay billing-dlq --nats --limit 1", 0, "1 replayed")
+	f.Run("dlq replay billing-dlq --nats --limit 1", 0, "1 replayed")
 	f.has("EVENTS", "a", "b")
 	f.has("billing-dlq", "c")
-	f.run("audit --nats", 1, "nats-max-deliver:EVENTS/archive", "nats-discard-old:EVENTS", "Checked 5 queues: 1 error, 1 warning")
-	f.run("audit --nats --ignore nats-max-deliver,nats-discard-old:EVENTS", 0)
-	f.run("audit --nats --name-prefix orders", 0, "Checked 3 queues")
-	f.run("import-config --nats", 0, `"EVENTS/billing-consumer"`, `"EVENTS/archive" is skipped`, "max_deliver from 2 to unset")
+	f.Run("audit --nats", 1, "nats-max-deliver:EVENTS/archive", "nats-discard-old:EVENTS", "Checked 5 queues: 1 error, 1 warning")
+	f.Run("audit --nats --ignore nats-max-deliver,nats-discard-old:EVENTS", 0)
+	f.Run("audit --nats --name-prefix orders", 0, "Checked 3 queues")
+	f.Run("import-config --nats", 0, `"EVENTS/billing-consumer"`, `"EVENTS/archive" is skipped`, "max_deliver from 2 to unset")
 }
 
 // TestShoveDeadLetters: discovery cannot tell the convention, and shove records neither a subject nor our origin header.
@@ -173,11 +173,22 @@ func TestShoveDeadLetters(t *testing.T) {
 	msg, h := deadLetter("orders-dlq", "", ""), natstopology.Headers(topology.Shove)
 	msg.Header = map[string][]string{natstopology.HeaderMessageID: {"j-dlq"}, h.OriginalQueue: {"jobs"}, h.RetryCount: {"3"}, h.Error: {"too slow"}}
 	_, err := f.js.PublishMsg(t.Context(), msg)
-	f.must(err)
-	f.run("dlq inspect orders-dlq --nats", 0, "too slow")
-	f.run("dlq replay orders-dlq --nats", 0, "1 replayed")
+	f.Must(err)
+	f.Run("dlq inspect orders-dlq --nats", 0, "too slow")
+	f.Run("dlq replay orders-dlq --nats", 0, "1 replayed")
 	if got := f.stored("jobs"); len(got) != 1 || got[0].Header[h.RetryCount] != nil {
 		t.Errorf("replayed: %+v", got)
 	}
 	f.has("orders-dlq")
+}
+
+func TestUI(t *testing.T) {
+	f := setup(t)
+	f.discovering(f.m)
+	f.dead("orders-dlq", "orders", "a", "b", "c")
+	_, err := f.js.UpdateConsumer(t.Context(), "orders", jetstream.ConsumerConfig{Durable: "orders-consumer", MaxDeliver: 3})
+	f.Must(err)
+	f.UsePage("nats-max-deliver:orders/orders-consumer")
+	f.has("orders", "a")
+	f.has("orders-dlq", "c")
 }

@@ -79,6 +79,10 @@ func topic(w *importconfig.Streams, s redistopology.Spec) {
 	w.EndTopic(body, s.Topic, importconfig.Failures{
 		DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Derived: s.FailureKey(topology.RoleDeadLetter), Retry: s.Retry,
 	})
+	if s.DeadLetterQueue != s.FailureKey(topology.RoleDeadLetter) && s.DeadLetterQueue != "" ||
+		s.ParkedQueue != s.FailureKey(topology.RoleParked) && s.ParkedQueue != "" {
+		w.Note(s.Topic, "a queue for its failed messages has another convention's name, so the first plan adds that name to the state")
+	}
 	if s.BodyField != "" {
 		w.Note(s.Topic, "body_field %q is the largest field of the newest entry: check it", s.BodyField)
 	}

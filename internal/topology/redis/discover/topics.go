@@ -60,6 +60,10 @@ func (d Database) topic(name string, s redistopology.Stream, group string) Topic
 				*key = live.Name
 			}
 		}
+		if t.linked() && !slices.Contains(conventions, topology.Convention(group)) {
+			t.Convention = c
+			break
+		}
 	}
 	return t
 }

@@ -1,4 +1,4 @@
-package nats_test
+package commandtest
 
 import (
 	"bufio"
@@ -6,10 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"testing"
 	"time"
-
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
@@ -30,26 +27,25 @@ type uiAnswer struct {
 	}
 }
 
-func TestUI(t *testing.T) {
-	f := setup(t)
-	f.discovering(f.m)
-	f.dead("orders-dlq", "orders", "a", "b", "c")
-	_, err := f.js.UpdateConsumer(t.Context(), "orders", jetstream.ConsumerConfig{Durable: "orders-consumer", MaxDeliver: 3})
-	f.must(err)
-	cmd := f.command("ui orders.json --allow-writes")
+// UsePage opens the web page of orders.json, a topic with drift, this audit finding and three dead letters. It replays the
+// first of them and purges the second.
+func (f *Shell) UsePage(finding string) {
+	t := f.T
+	t.Helper()
+	cmd := f.Command("ui orders.json --allow-writes")
 	out, err := cmd.StdoutPipe()
-	f.must(err)
-	f.must(cmd.Start())
+	f.Must(err)
+	f.Must(cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // the test's context kills it
 	link, err := bufio.NewReader(out).ReadString('\n')
-	f.must(err)
+	f.Must(err)
 	address, token, _ := strings.Cut(strings.TrimSpace(link), "#token=")
 	ask := func(method, path, body string) (a uiAnswer) {
 		r, err := http.NewRequestWithContext(t.Context(), method, address+"api/"+path, strings.NewReader(body))
-		f.must(err)
+		f.Must(err)
 		r.Header.Set("Authorization", "Bearer "+token)
 		response, err := http.DefaultClient.Do(r)
-		f.must(err)
+		f.Must(err)
 		defer response.Body.Close()
 		if err := json.NewDecoder(response.Body).Decode(&a); err != nil || a.Error != "" {
 			t.Fatalf("%s: %v %s", path, err, a.Error)
@@ -57,7 +53,7 @@ func TestUI(t *testing.T) {
 		return a
 	}
 	await := func(path string, done func(uiAnswer) bool) uiAnswer {
-		for deadline := time.Now().Add(2 * time.Minute); ; f.must(sleep.For(t.Context(), 20*time.Millisecond)) {
+		for deadline := time.Now().Add(2 * time.Minute); ; f.Must(sleep.For(t.Context(), 20*time.Millisecond)) {
 			if a := ask(http.MethodGet, path, ""); done(a) {
 				return a
 			} else if time.Now().After(deadline) {
@@ -71,7 +67,7 @@ func TestUI(t *testing.T) {
 
 	id := await("overview", func(a uiAnswer) bool { return len(a.Topics) > 0 }).Topics[0].ID
 	topic := await("topics/"+id, func(a uiAnswer) bool { return a.Topic.Audit.Value != nil && a.Topic.Drift.Value != nil }).Topic
-	if got := fmt.Sprint(topic.Audit.Value, topic.Drift.Value); !strings.Contains(got, "nats-max-deliver:orders/orders-consumer") || !strings.Contains(got, "drifted") {
+	if got := fmt.Sprint(topic.Audit.Value, topic.Drift.Value); !strings.Contains(got, finding) || !strings.Contains(got, "drifted") {
 		t.Errorf("audit and drift: %s", got)
 	}
 	queue := fmt.Sprintf(`"topic":%q,"role":"dead_letter"`, id)
@@ -85,6 +81,4 @@ func TestUI(t *testing.T) {
 			t.Errorf("%s: %+v", action, done)
 		}
 	}
-	f.has("orders", "a")
-	f.has("orders-dlq", "c")
 }

@@ -1,0 +1,89 @@
+// Package commandtest runs the command in a process of its own, for the tests of one broker.
+package commandtest
+
+import (
+	"context"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/command"
+)
+
+// asCommand makes the test binary the command, which saves a build.
+const asCommand = "REDELIVER_TEST_AS_COMMAND"
+
+// Main is the TestMain of a package that uses a [Shell].
+func Main(m *testing.M) {
+	if os.Getenv(asCommand) != "" {
+		os.Exit(command.Run(context.Background(), "test", os.Args[1:], command.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}))
+	}
+	os.Exit(m.Run())
+}
+
+// Shell is a directory and an environment.
+type Shell struct {
+	T        *testing.T
+	Dir      string
+	password string
+	env      []string
+}
+
+// New returns a shell whose users have this password.
+func New(t *testing.T, password string) *Shell {
+	t.Helper()
+	return &Shell{T: t, Dir: t.TempDir(), password: password}
+}
+
+// Must ends the test on an error.
+func (f *Shell) Must(err error) {
+	f.T.Helper()
+	if err != nil {
+		f.T.Fatal(err)
+	}
+}
+
+// Write writes a file.
+func (f *Shell) Write(name string, content []byte) {
+	f.T.Helper()
+	f.Must(os.WriteFile(filepath.Join(f.Dir, name), content, 0o600))
+}
+
+// As takes the user of a URL. It sets the whole environment, so the command knows of no other server.
+func (f *Shell) As(userURL, server string, envName func(string) string) {
+	u, err := url.Parse(userURL)
+	f.Must(err)
+	f.env = []string{
+		asCommand + "=1", "GORACE=atexit_sleep_ms=0", envName("url") + "=" + server,
+		envName("username") + "=" + u.User.Username(), envName("password") + "=" + f.password,
+	}
+}
+
+// Command is the command with the words of a line as its arguments.
+func (f *Shell) Command(line string) *exec.Cmd {
+	self, err := os.Executable()
+	f.Must(err)
+	cmd := exec.CommandContext(f.T.Context(), self, strings.Fields(line)...) //nolint:gosec // the test's own binary
+	cmd.Dir, cmd.Env = f.Dir, f.env
+	return cmd
+}
+
+// Run checks a command's exit code, and that it prints all texts and no password.
+func (f *Shell) Run(line string, code int, texts ...string) string {
+	f.T.Helper()
+	cmd := f.Command(line)
+	raw, err := cmd.CombinedOutput()
+	out := string(raw)
+	if cmd.ProcessState.ExitCode() != code || strings.Contains(out, f.password) {
+		f.T.Fatalf("redeliver %s: %v, want exit code %d and no password:\n%s", line, err, code, out)
+	}
+	for _, text := range texts {
+		if !strings.Contains(out, text) {
+			f.T.Errorf("redeliver %s: %q is not in:\n%s", line, text, out)
+		}
+	}
+	return out
+}

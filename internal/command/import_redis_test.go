@@ -1,0 +1,47 @@
+package command_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+)
+
+// TestImportConfigRedis is here because this package builds the provider. Package redis has the other tests on Redis.
+func TestImportConfigRedis(t *testing.T) {
+	b := offline(t)
+	server := redistest.New(t, redistest.Options{})
+	conn := server.Connect(t)
+	b.env = append(b.env, config.EnvName("url")+"="+server.URL())
+	for stream, groups := range map[string]string{
+		"orders": "redeliver", "{orders}-dlq": "redeliver", "{orders}-parked": "redeliver", "{gone}-dlq": "redeliver",
+		"events": "archive billing", "{events}-billing-dlq": "redeliver", "logs": "archive", "jobs": "shove", "jobs-dlq": "redeliver",
+		"mail": "sender", "{mail}-dlq": "redeliver", "history": "redeliver", "shared": "redeliver search", "a${b}%é/&": "redeliver",
+		"bad name": "redeliver", "old-dlq": "shove",
+	} {
+		for group := range strings.FieldsSeq(groups) {
+			must(conn.XGroupCreateMkStream(t.Context(), stream, group, "0").Result())(t)
+		}
+	}
+	for _, command := range [][]any{
+		{"xadd", "events", "*", "kind", "a", "data", "the body"},
+		{"xadd", "plain", "*", "a", "b"},
+		{"xadd", "history", "1700000000000", "payload", "acked long ago"},
+		{"xgroup", "setid", "history", "redeliver", "$"},
+	} {
+		must(conn.Do(t.Context(), command...).Result())(t)
+	}
+	r := b.run("import-config", "--redis").exits(0).says("10 topics in", `"bad name/redeliver" is skipped`, `"plain" is skipped`, `"old-dlq" is skipped`)
+	var trimmed []string
+	for _, note := range regexp.MustCompile(`topic "(.*)": its consumers delete acked`).FindAllStringSubmatch(r.out, -1) {
+		trimmed = append(trimmed, note[1])
+	}
+	if got := strings.Join(trimmed, " "); got != "a${b}%é/& orders" || strings.Count(r.out, "  existing_stream ") != 9 || !strings.Contains(r.out, `= "data"`) {
+		t.Errorf("consumers would trim %q:\n%s", got, r.out)
+	}
+	if out := b.planAt("{}", r.out); !strings.Contains(out, "Plan: 16 to import, 0 to add, 0 to change, 0 to destroy") {
+		t.Errorf("the plan is not clean:\n%s\n%s", out, r.out)
+	}
+}
