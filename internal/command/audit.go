@@ -27,7 +27,7 @@ func (a *app) auditCommand() *cobra.Command {
 		rules = append(rules, string(rule))
 	}
 	cmd := &cobra.Command{
-		Use:   "audit {--vhost VHOST | --all-vhosts | --definitions FILE | " + strings.Join(selectorFlags(), " | ") + "}",
+		Use:   "audit {--vhost VHOST|--all-vhosts|--definitions FILE|" + strings.Join(selectorFlags(), "|") + "}",
 		Short: "Find where a broker can lose messages or leave them stuck",
 		Long: `Audit checks a RabbitMQ broker, a definitions file or another broker for topology that loses
 messages or leaves them stuck. It needs no Terraform and no manifest, and changes nothing.
