@@ -26,6 +26,8 @@ type schedule struct {
 	unread, expired bool
 	// claimed: the last fetch was a claim. Reads and claims take turns, so that neither starves the other.
 	claimed bool
+	// loaded: the server has the script that settles. Without it, a turn would read before it has settled.
+	loaded bool
 }
 
 // turn is what the loop does next.
@@ -115,7 +117,11 @@ func (s *session) take(ctx context.Context, t turn) error {
 		s.changed.Broadcast()
 	}()
 	if len(plain) > 0 {
-		settled = settleScript.EvalSha(ctx, pipe, s.b.keys(), s.b.settleArgs(s.owner, plain)...)
+		eval := settleScript.EvalSha
+		if !s.loaded {
+			eval, s.loaded = settleScript.Eval, true
+		}
+		settled = eval(ctx, pipe, s.b.keys(), s.b.settleArgs(s.owner, plain)...)
 	}
 	finishCopies := s.sendCopies(ctx, pipe, t.settle)
 	if t.read {
