@@ -74,10 +74,10 @@ func (b *Broker) keys(ctx context.Context, conn *api.Conn) (keys []string, err e
 	var mu sync.Mutex
 	err = conn.EachMaster(ctx, func(ctx context.Context, node redis.UniversalClient, _ string) error {
 		scan := node.ScanType(ctx, 0, "", scanPage, api.TypeStream).Iterator()
-		for scan.Next(ctx) {
-			if strings.HasPrefix(withoutBraces(scan.Val()), withoutBraces(b.access.Prefix)) {
+		for key := range scan.Vals(ctx) {
+			if strings.HasPrefix(withoutBraces(key), withoutBraces(b.access.Prefix)) {
 				mu.Lock()
-				keys = append(keys, scan.Val())
+				keys = append(keys, key)
 				mu.Unlock()
 			}
 		}
