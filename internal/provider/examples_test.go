@@ -152,6 +152,9 @@ func natsExampleLine(t *testing.T, text string) *commandLine {
 		t.Fatal(err)
 	}
 	c := (&bundle{t: t}).commandLine(text)
+	if strings.Contains(text, "required_providers") {
+		c.write("main.tf", text)
+	}
 	c.env = append(c.env, "REDELIVER_NATS_URL="+server.URL())
 	return c
 }
