@@ -14,14 +14,14 @@ func TestReadFile(t *testing.T) {
 		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := read(CA, name); err != nil || string(got) != "--" {
+		if got, err := Read(CA, name); err != nil || string(got) != "--" {
 			t.Errorf("file %q: %q, %v", content, got, err)
 		}
 	}
 	if err := os.Truncate(name, maxFileSize+1); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := read(CA, name); err == nil || !strings.Contains(err.Error(), "larger than 8 MiB") {
+	if _, err := Read(CA, name); err == nil || !strings.Contains(err.Error(), "larger than 8 MiB") {
 		t.Errorf("a file over the limit: %v", err)
 	}
 }

@@ -57,7 +57,7 @@ func TestRefusedDeadLetterStaysPending(t *testing.T) {
 			reason     string
 			harm, mend []any
 		}{
-			{"OOM", []any{"config", "set", "maxmemory", 1}, []any{"config", "set", "maxmemory", 0}},
+			{"last possible ID", []any{"xsetid", dlq, "18446744073709551615-18446744073709551615"}, []any{"del", dlq}},
 			{"WRONGTYPE", []any{"set", dlq, "text"}, []any{"del", dlq}},
 		} {
 			o.publish(step.reason)
@@ -74,6 +74,21 @@ func TestRefusedDeadLetterStaysPending(t *testing.T) {
 			if dead := o.stored(dlq); len(dead) != 1 || dead[0].ID != step.reason || o.left() > 0 {
 				t.Errorf("%s: the dead letters are %+v", step.reason, dead)
 			}
+		}
+	})
+}
+
+// The rejected entry would keep the stream from being trimmed, so memory would stay full.
+func TestDeadLettersWhenMemoryIsFull(t *testing.T) {
+	t.Parallel()
+	each(t, func(t *testing.T, o *topic) {
+		o.publish("a")
+		o.do("config", "set", "maxmemory", 1)
+		c := o.consume(redeliver.Config{}, always(redeliver.Reject(errBoom)))
+		untilStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 1 })
+		until(t, func() (bool, string) { return len(o.stored(work)) == 0, "the stream is not trimmed" })
+		if dead := o.stored(dlq); len(dead) != 1 {
+			t.Errorf("the dead letters are %+v", dead)
 		}
 	})
 }

@@ -39,7 +39,7 @@
 //
 // # Trimming
 //
-// Consumers delete the oldest entries of the topic's own stream once every group has acked them. One waiting retry keeps
-// all later entries. An existing stream is never trimmed. If another client deletes a pending entry, the consumer logs the
-// message as lost, and health is degraded.
+// Consumers delete the oldest entries of the topic's own stream once every group has acked them. Behind a waiting retry
+// they delete entries as they ack them, unless the stream has another group or keep_acked is set. An existing stream is never
+// trimmed. If another client deletes a pending entry, the consumer logs the message as lost, and health is degraded.
 package redis

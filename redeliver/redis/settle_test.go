@@ -291,6 +291,37 @@ func TestTrimsOnlyWhatEveryGroupHasAcked(t *testing.T) {
 	})
 }
 
+func TestWaitingRetryDoesNotKeepLaterEntries(t *testing.T) {
+	t.Parallel()
+	const pinned = 1100
+	each(t, func(t *testing.T, o *topic) {
+		handler := func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
+			if m.ID == "retried" {
+				return later(ctx, m)
+			}
+			return redeliver.Ack()
+		}
+		publisher := o.publisher(time.Minute)
+		consume := func(n int) int64 {
+			t.Helper()
+			c := o.consume(redeliver.Config{}, handler) // opening trims
+			must(t, publisher.Publish(t.Context(), make([]redeliver.Outgoing, n)...))
+			untilStats(t, c, func(s redeliver.Stats) bool { return int(s.Acked) == n })
+			must(t, c.Close())
+			return o.admin.XLen(t.Context(), work).Val()
+		}
+		o.publish("retried")
+		kept := consume(pinned)
+		if n := consume(100); n != kept {
+			t.Errorf("the stream grew from %d to %d entries", kept, n)
+		}
+		o.do("xgroup", "create", work, "audit", 0)
+		if n := consume(100); n != kept+100 || len(o.pending()) != 1 {
+			t.Errorf("with another group, the stream went from %d to %d entries", kept, n)
+		}
+	})
+}
+
 func TestKeepAckedAndExistingStreams(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[int]func(*redistopology.Spec){

@@ -32,6 +32,8 @@ type Broker struct {
 
 	session                 atomic.Pointer[session]
 	leasesLost, deletedSeen atomic.Uint64
+	// pinned: an old pending entry keeps the stream from being trimmed.
+	pinned atomic.Bool
 
 	mu sync.Mutex
 	// orphans are what ended sessions could not release.
@@ -64,11 +66,23 @@ func (b *Broker) keys() []string       { return b.streams[:1] }
 func (b *Broker) lease() time.Duration { return time.Duration(b.queue.Redis.Lease) }
 func (b *Broker) trims() bool          { return b.work && !b.queue.Redis.Existing }
 
+// deletes says when settle.lua deletes what it acks. Trimming is cheaper and keeps the group's lag known, but without XDEL
+// one waiting retry would keep all later entries in memory.
+func (b *Broker) deletes() string {
+	switch {
+	case !b.work:
+		return "always"
+	case b.pinned.Load():
+		return "alone"
+	}
+	return "never"
+}
+
 // Subscribe implements consumer.Transport.
 func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session, error) {
 	commands := slices.Clone(mayConsume)
 	if b.trims() {
-		commands = append(commands, mayTrim)
+		commands = append(commands, mayTrim, mayDelete)
 	} else if !b.work {
 		commands = append(commands, mayDelete)
 	}

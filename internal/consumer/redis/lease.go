@@ -37,7 +37,11 @@ func (l *lease) interrupt() {
 
 // admit starts the leases of entries that were asked for at a time. s.mu is held.
 func (s *session) admit(entries []entry, asked time.Time) {
-	if len(entries) > 0 {
+	switch {
+	case len(entries) == 0:
+	case s.tags == 0: // the first fetch assumed large entries
+		s.largest = 0
+	default:
 		s.largest /= 2
 	}
 	for _, e := range entries {

@@ -64,7 +64,7 @@ var (
 func openSession(ctx context.Context, b *Broker, prefetch int) (*session, error) {
 	s := &session{
 		b: b, owner: redistopology.ConsumerPrefix + rand.Text(), ended: make(chan struct{}), wake: make(chan struct{}, 1), idle: make(chan struct{}, 1),
-		window: window{size: prefetch}, schedule: schedule{unread: true}, leases: map[string]*lease{},
+		window: window{size: prefetch, largest: fetchBytes}, schedule: schedule{unread: true}, leases: map[string]*lease{},
 	}
 	s.changed.L = &s.mu
 	// The first turn fetches nothing. It fails on a replica, and it finds out the queue's health.

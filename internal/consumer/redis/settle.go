@@ -103,7 +103,7 @@ func compareIDs(a, b string) int {
 // settleArgs also sorts the batch into the order of the script's indexes.
 func (b *Broker) settleArgs(owner string, batch []settlement) []any {
 	byID := func(x, y settlement) int { return compareIDs(x.id, y.id) }
-	args := append(make([]any, 0, 6+3*len(batch)), b.queue.Redis.Group, owner, !b.work, slices.MinFunc(batch, byID).id, slices.MaxFunc(batch, byID).id)
+	args := append(make([]any, 0, 6+3*len(batch)), b.queue.Redis.Group, owner, b.deletes(), slices.MinFunc(batch, byID).id, slices.MaxFunc(batch, byID).id)
 	usual := 0
 	for i, x := range batch {
 		if x.verb == verbAck && x.count == 1 {

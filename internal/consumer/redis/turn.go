@@ -151,8 +151,9 @@ func (s *session) sweep(ctx context.Context) error {
 		return err
 	}
 	q := s.b.queue.Redis
-	more, err := trimScript.Run(ctx, s.b.conn, s.b.keys(), q.Group, s.owner, time.Duration(q.KeepAcked).Milliseconds(), trimBatch).Bool()
-	if more {
+	state, err := trimScript.Run(ctx, s.b.conn, s.b.keys(), q.Group, s.owner, time.Duration(q.KeepAcked).Milliseconds(), trimBatch).Text()
+	s.b.pinned.Store(state == "pinned" && q.KeepAcked == 0)
+	if state == "more" {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.sweepAt = time.Now().Add(linger)

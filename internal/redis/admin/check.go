@@ -139,11 +139,11 @@ func (r *Report) checkUpdate(ctx context.Context, conn *api.Conn, key api.Key, c
 		r.Notes = append(r.Notes, fmt.Sprintf("Stream %q becomes the topic's own: consumers trim its acked entries, and a destroy deletes it.", key.Name))
 	}
 	if adopts && hadGroup {
-		read, err := conn.XRangeN(ctx, key.Name, "-", old.LastDeliveredID, old.Pending+1).Result()
+		read, err := countEntries(ctx, conn, key.Name, old.LastDeliveredID, old.Pending+1)
 		if err != nil {
 			return fmt.Errorf("reading stream %q: %w", key.Name, err)
 		}
-		if int64(len(read)) > old.Pending {
+		if read > old.Pending {
 			r.Losses = append(r.Losses, fmt.Sprintf("Without existing_stream, consumers trim stream %q. It has entries that group %q "+
 				"has acked or skipped, and readers without a group would lose them.", key.Name, old.Name))
 		}
@@ -152,6 +152,19 @@ func (r *Report) checkUpdate(ctx context.Context, conn *api.Conn, key api.Key, c
 		return r.checkBacklog(ctx, conn, key, c.From.Group)
 	}
 	return nil
+}
+
+// countEntries counts a stream's entries up to the id last, and stops once it has enough. Its replies are small.
+func countEntries(ctx context.Context, conn *api.Conn, stream, last string, enough int64) (n int64, err error) {
+	const pageSize = 64
+	for from := "-"; n < enough; {
+		page, err := conn.XRangeN(ctx, stream, from, last, pageSize).Result()
+		if n += int64(len(page)); len(page) < pageSize {
+			return n, err
+		}
+		from = "(" + page[len(page)-1].ID
+	}
+	return n, nil
 }
 
 func (r *Report) noteRepeats(key api.Key, group string) {

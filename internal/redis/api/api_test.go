@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"crypto/tls"
 	"strings"
 	"testing"
 
@@ -46,9 +47,17 @@ func TestConsumerInspectsAndCannotPublishWork(t *testing.T) {
 
 func TestInvalidURLIsNotQuoted(t *testing.T) {
 	t.Parallel()
-	for _, url := range []string{"", "redis://u:secret/x@host", "redis://u:1#secret@host", "u:secret@host", "redis://u:secret%zz@host", "redis://host?secret=1"} {
+	for _, url := range []string{"", "redis://u:secret/x@host", "redis://u:1#secret@host", "u:secret@host", "redis://u:secret%zz@host", "redis://host?secret=1", "redis://u:p@secret#x@host"} {
 		if _, err := (api.Config{URL: url}).Options(); err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: %v", url, err)
 		}
+	}
+}
+
+func TestSettingsAddToTheURL(t *testing.T) {
+	t.Parallel()
+	o, err := api.Config{URL: "rediss://app@redis.test", Password: "p", TLS: &tls.Config{MinVersion: tls.VersionTLS12}}.Options()
+	if err != nil || o.Username != "app" || o.Password != "p" || o.TLSConfig.ServerName != "redis.test" {
+		t.Errorf("got %+v, %v", o, err)
 	}
 }

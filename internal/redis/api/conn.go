@@ -3,10 +3,12 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"net/url"
 	"strings"
 	"time"
@@ -44,15 +46,15 @@ type Conn struct {
 // Options reads the configuration. Its error quotes nothing of the URL, because any part may be a password.
 func (cfg Config) Options() (*redis.Options, error) {
 	o, err := redis.ParseURL(cfg.URL)
-	if u, _ := url.Parse(cfg.URL); err != nil || u.Scheme != "unix" && u.Host == "" || u.User == nil && strings.Contains(cfg.URL, "@") {
+	if u, _ := url.Parse(cfg.URL); err != nil || u.Fragment != "" || u.Scheme != "unix" && u.Host == "" || u.User == nil && strings.Contains(cfg.URL, "@") {
 		return nil, errors.New("the Redis URL is empty or invalid: use redis://HOST:6379 or rediss://HOST:6379, " +
 			"and percent-encode special characters in a user or password")
 	}
-	if cfg.Username != "" || cfg.Password != "" {
-		o.Username, o.Password = cfg.Username, cfg.Password
-	}
+	o.Username, o.Password = cmp.Or(cfg.Username, o.Username), cmp.Or(cfg.Password, o.Password)
 	if cfg.TLS != nil {
+		host, _, _ := net.SplitHostPort(o.Addr) // a cluster's nodes have the URL's name in their certificates, not their addresses
 		o.TLSConfig = cfg.TLS.Clone()
+		o.TLSConfig.ServerName = cmp.Or(cfg.TLS.ServerName, host)
 	}
 	// A command that is sent twice could add an entry twice, so callers decide what to repeat.
 	o.MaxRetries, o.DialerRetries, o.DisableIdentity, o.ContextTimeoutEnabled, o.Protocol = -1, 1, true, true, 2

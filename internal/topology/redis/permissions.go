@@ -39,13 +39,13 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 	case topology.AccessConsumer:
 		commands := consuming
 		if !m.WorkQueue.Redis.Existing {
-			commands += " +xtrim"
+			commands += " +xtrim +xdel"
 		}
 		rules = []string{all, connecting, inspecting, scripting, "+time", only(work, commands), only(failure, "+xadd")}
 	case topology.AccessPublisher:
 		rules = []string{work[0], connecting, inspecting, scripting, "+xadd"}
 	case topology.AccessOperator:
-		rules = []string{all, connecting, inspecting, scripting, "+time +xadd +xpending +xinfo|stream +xinfo|consumers", only(failure, consuming, "+xrange +xdel +xtrim")}
+		rules = []string{all, connecting, inspecting, scripting, "+time +xadd +xpending +xinfo|stream +xinfo|consumers", only(failure, consuming, "+xrange +xdel")}
 		g.Notes = append(g.Notes, "To find topics without a manifest and to audit, also allow +scan, +config|get and reading all keys (%R~*).")
 	default:
 		return g, fmt.Errorf("role %q does not exist on Redis, where topic %q cannot delay a new message; use %q", role, m.Topic, topology.AccessPublisher)

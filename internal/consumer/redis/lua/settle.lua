@@ -1,6 +1,7 @@
 -- Settles and renews entries that the owner still has with the same delivery count.
--- ARGV: group, owner, whether to delete acked entries, the lowest and the highest id, and a number n. Then come n ids to ack
--- at their first delivery, which is the usual case, and then id, count and action of each other entry.
+-- ARGV: group, owner, when to delete acked entries ("never", "always", or "alone" if the stream has no other group), the
+-- lowest and the highest id, and a number n. Then come n ids to ack at their first delivery, which is the usual case,
+-- and then id, count and action of each other entry.
 -- An action is "ack", "renew", or a delay in milliseconds after "+" for a retry or "=" for a wait that spends no count.
 -- Returns the index of each entry that is not the owner's, and the negated index of each that was deleted.
 local counts, acked, failed, now = {}, {}, {}, nil
@@ -29,6 +30,7 @@ for i = 7 + index, #ARGV, 3 do
   elseif action == 'renew' then
     if #redis.call('XCLAIM', key, group, owner, 0, id, 'JUSTID') == 0 then failed[#failed + 1] = -index end
   else
+    counts[id] = nil -- a renewal later in the batch would take the entry back
     now = now or clock()
     if action:sub(1, 1) == '=' then count = count - 1 end
     if not wait(id, count, now, tonumber(action:sub(2))) then failed[#failed + 1] = -index end
@@ -36,6 +38,8 @@ for i = 7 + index, #ARGV, 3 do
 end
 if #acked > 0 then
   redis.call('XACK', key, group, unpack(acked))
-  if ARGV[3] == '1' then redis.call('XDEL', key, unpack(acked)) end
+  if ARGV[3] == 'always' or ARGV[3] == 'alone' and #redis.call('XINFO', 'GROUPS', key) == 1 then
+    redis.call('XDEL', key, unpack(acked))
+  end
 end
 return failed
