@@ -84,7 +84,7 @@ func topic(w *importconfig.Streams, s redistopology.Spec) {
 		w.Note(s.Topic, "a queue for its failed messages has another convention's name, so the first plan adds that name to the state")
 	}
 	if s.BodyField != "" {
-		w.Note(s.Topic, "body_field %q is the largest field of the newest entry: check it", s.BodyField)
+		w.Note(s.Topic, "body_field %q is a guess from the newest entry: check it", s.BodyField)
 	}
 	if !q.Existing {
 		w.Note(s.Topic, "its consumers delete acked entries from the stream: set keep_acked to keep them for a while")

@@ -39,7 +39,8 @@ func liveMirror(q topology.RedisQueue, key api.Key) mirror {
 // drift gives the consequence of each difference that an apply repairs. The check refuses the others.
 func (m mirror) drift(q topology.RedisQueue) (lines []string) {
 	if m[keyType] == api.TypeNone && !q.Existing {
-		return []string{fmt.Sprintf("  stream %q is missing: Its messages were deleted, evicted or lost in a restart, and consumers cannot use it.", q.Stream)}
+		return []string{fmt.Sprintf("  stream %q is missing: Its messages were deleted, evicted or lost in a restart, "+
+			"or the URL names another server or database.", q.Stream)}
 	}
 	if m[keyType] != api.TypeStream {
 		return nil

@@ -39,7 +39,7 @@ const startAtFirst, startAtEnd = "first", "end"
 
 func topicAttributes() map[string]schema.Attribute {
 	delays := fmt.Sprintf("Each can be at most `%s`, including jitter.", topology.FormatDuration(redistopology.MaxDelay))
-	return streams.TopicAttributes(redistopology.Name, delays, "Each is a list of rules for `ACL SETUSER`.", map[string]schema.Attribute{
+	return streams.TopicAttributes(redistopology.Name, delays, "Each is one line of rules for `ACL SETUSER`.", map[string]schema.Attribute{
 		"existing_stream": schema.StringAttribute{
 			Optional: true, Validators: streams.NotEmpty(),
 			MarkdownDescription: "The key of a stream that is managed elsewhere. The topic adds its group, and never trims or deletes the stream.",

@@ -21,7 +21,8 @@ func (m *Model) RefuseTaken(typeName, object, cause, id string, diags *diag.Diag
 // RefuseNoStream reports that existing_stream does not exist.
 func RefuseNoStream(stream string, diags *diag.Diagnostics) {
 	diags.AddError(fmt.Sprintf("Stream %q does not exist", stream), "Create the stream first, or correct existing_stream. "+
-		"If this configuration creates it, refer to an attribute that is unknown until then, such as its id.")
+		"If this configuration creates it, refer to an attribute that is unknown until then, such as its id. "+
+		"If this blocks a destroy, add -refresh=false.")
 }
 
 // RefuseConflicts reports what no setting allows, if there is any.

@@ -22,9 +22,12 @@ const (
 // Manifest reads each stream and group of a topic. One that the user may not read is unknown, and is no error.
 func Manifest(ctx context.Context, conn *api.Conn, m topology.Manifest) (verify.Report, error) {
 	r := verify.Report{Topic: m.Topic}
-	findings, _, err := Servers(ctx, conn)
+	findings, hidden, err := Servers(ctx, conn)
 	if err != nil {
 		return r, err
+	}
+	if len(hidden) > 0 {
+		r.Notes = append(r.Notes, "Eviction and persistence were not checked, because the server refuses CONFIG GET; allow +config|get.")
 	}
 	for _, role := range []topology.Role{topology.RoleWork, topology.RoleDeadLetter, topology.RoleParked} {
 		q := redistopology.QueueOf(m, role)

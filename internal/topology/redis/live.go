@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -51,13 +52,16 @@ func (s Stream) Group(name string) (group Group, found bool) {
 	return group, false
 }
 
-// GuessBodyField is the default field if an entry has it, or else its largest field that does not look like a header.
+// GuessBodyField is the default field if an entry has it, or else "data" or "body", or else its largest field that does not
+// look like a header.
 func GuessBodyField(fields []string) string {
 	guess, largest := DefaultBodyField, -1
 	for i := 0; i+1 < len(fields); i += 2 {
 		switch name, size := fields[i], len(fields[i+1]); {
 		case name == DefaultBodyField:
 			return name
+		case name == "data", name == "body":
+			guess, largest = name, math.MaxInt
 		case size > largest && !strings.HasPrefix(name, "x-") && ValidateName("field", name) == nil:
 			guess, largest = name, size
 		}
