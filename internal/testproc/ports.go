@@ -2,6 +2,7 @@
 package testproc
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -42,7 +43,7 @@ func Ports(n int) ([]int, error) {
 		if port == defaultDistributionPort {
 			continue
 		}
-		l, err := net.Listen("tcp4", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
+		l, err := new(net.ListenConfig).Listen(context.Background(), "tcp4", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 		if err != nil {
 			continue
 		}
