@@ -71,7 +71,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 func moveOf(doc topology.Manifest, source topology.ManifestQueue, o redeliver.ReplayOptions) natstransfer.Options {
 	work := doc.WorkQueue.JetStream
 	move := natstransfer.Options{
-		Source: source.JetStream.Stream, Limit: o.Limit, Rate: o.Rate, DryRun: o.DryRun,
+		Source: source.JetStream.Stream, Selection: natstransfer.Selection{Limit: o.Limit, Rate: o.Rate, DryRun: o.DryRun},
 		Target: natstransfer.Target{
 			Stream: work.Stream, Consumer: work.Consumer, Subject: o.RoutingKey, Redirect: o.OtherTopics, AcceptLoss: o.AcceptLoss,
 			Without: append(doc.Headers.Counts(), doc.Headers.FirstSeen),

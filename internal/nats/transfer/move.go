@@ -6,32 +6,25 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
+// Selection says which messages a run takes, and how fast.
+type Selection = transfer.Selection[*Message]
+
 // Options say which messages go where.
 type Options struct {
+	Selection
 	Conn *api.Conn
 	// Source is the stream that has the messages.
 	Source string
 	// Target receives the copies. Without a target stream, set Discard, or set DryRun to scan.
 	Target Target
-	// Own selects the topic's messages, and Filter selects among those. Nil selects all.
-	Own, Filter func(*Message) bool
-	// Limit is the most messages to move, and Rate the most per second; 0 is no limit.
-	Limit int
-	Rate  float64
-	// Discard deletes the messages without copying them. DryRun only counts them as moved.
-	Discard, DryRun bool
-	// Progress, if set, is called a few times a second.
-	Progress func(transfer.Report)
 }
 
 // Report is the result of a run.
@@ -46,8 +39,6 @@ type run struct {
 	transfer.Report
 	source source
 	route  *Route
-	// told is the time of the last progress call, and due is when the rate allows the next messages.
-	told, due time.Time
 }
 
 // Move copies the selected messages to the target, and deletes each after its copy is confirmed. It ignores messages that
@@ -57,13 +48,13 @@ func Move(ctx context.Context, o Options) (Report, error) {
 	if err := r.open(ctx); err != nil {
 		return Report{Report: r.Report}, err
 	}
-	err := r.all(ctx)
+	err := o.Run(ctx, transfer.Stream[*Message]{Window: Window, Done: r.source.done, Read: r.source.read, Move: r.move}, &r.Report)
 	if !errors.Is(err, ErrUnconfirmed) {
 		if stream, err := o.Conn.Stream(context.WithoutCancel(ctx), o.Source); err == nil {
 			r.Left = Count(stream)
 		}
 	}
-	r.tell(true)
+	o.Tell(r.Report)
 	out := Report{Report: r.Report}
 	if r.route != nil {
 		out.Warnings = r.route.Warnings()
@@ -108,59 +99,23 @@ func (r *run) open(ctx context.Context) error {
 	return err
 }
 
-func (r *run) all(ctx context.Context) error {
-	batch, paced := uint64(Window), r.Rate > 0 && !r.DryRun
-	if paced {
-		batch = uint64(min(Window, max(1, r.Rate/10)))
+// copies returns the messages that can be copied with their copies, and counts the others as failed.
+func (r *run) copies(messages []*Message) (copied []*Message, copies []*nats.Msg) {
+	if r.route == nil {
+		return messages, nil
 	}
-	for !r.source.done() && !r.full(0) {
-		if sleep.For(ctx, time.Until(r.due)) != nil { // before the read, so that no stale message is moved
-			return context.Cause(ctx)
-		}
-		begun, before := time.Now(), r.Moved
-		messages, err := r.source.read(batch)
-		if err == nil {
-			err = r.move(r.choose(ctx, messages))
-		}
-		if err = cmp.Or(err, context.Cause(ctx)); err != nil {
-			return err
-		}
-		if paced {
-			r.due = begun.Add(time.Duration(float64(r.Moved-before) / r.Rate * float64(time.Second)))
-		}
-		r.tell(false)
-	}
-	return nil
-}
-
-func (r *run) full(chosen int) bool { return r.Limit > 0 && r.Moved+r.Doubtful+chosen >= r.Limit }
-
-// choose returns the messages to move with their copies, and counts the others.
-func (r *run) choose(ctx context.Context, messages []*Message) (chosen []*Message, copies []*nats.Msg) {
 	for _, m := range messages {
-		switch {
-		case ctx.Err() != nil || r.full(len(chosen)):
-			r.source.next = m.Sequence // a failure below frees a place for it
-			return chosen, copies
-		case r.Own != nil && !r.Own(m):
-			r.Skipped++
-			r.Others++
-		case r.Filter != nil && !r.Filter(m):
-			r.Skipped++
-		case r.route == nil:
-			chosen = append(chosen, m)
-		default:
-			if made, err := r.route.Copy(m, m.copyID()); err != nil {
-				r.Fail(m.ID(), err, false, SameReason)
-			} else {
-				chosen, copies = append(chosen, m), append(copies, made)
-			}
+		if made, err := r.route.Copy(m, m.copyID()); err != nil {
+			r.Fail(m.ID(), err, false, SameReason)
+		} else {
+			copied, copies = append(copied, m), append(copies, made)
 		}
 	}
-	return chosen, copies
+	return copied, copies
 }
 
-func (r *run) move(messages []*Message, copies []*nats.Msg) (fatal error) {
+func (r *run) move(messages []*Message) (fatal error) {
+	messages, copies := r.copies(messages)
 	if r.DryRun || len(messages) == 0 {
 		r.Moved += len(messages)
 		return nil
@@ -187,11 +142,4 @@ func (r *run) move(messages []*Message, copies []*nats.Msg) (fatal error) {
 		fatal = err
 	}
 	return fatal
-}
-
-func (r *run) tell(last bool) {
-	if now := time.Now(); r.Progress != nil && (last || now.Sub(r.told) >= transfer.ProgressEvery) {
-		r.told = now
-		r.Progress(r.Clone())
-	}
 }

@@ -67,10 +67,12 @@ func (f *fixture) dead(id string) {
 func (f *fixture) has(stream string, want []string) {
 	f.t.Helper()
 	var got []string
-	r, err := transfer.Move(f.t.Context(), transfer.Options{Conn: f.o.Conn, Source: stream, DryRun: true, Filter: func(m *transfer.Message) bool {
+	o := transfer.Options{Conn: f.o.Conn, Source: stream}
+	o.DryRun, o.Filter = true, func(m *transfer.Message) bool {
 		got = append(got, m.ID())
 		return true
-	}})
+	}
+	r, err := transfer.Move(f.t.Context(), o)
 	if err != nil || !slices.Equal(got, want) || r.Found != len(want) {
 		f.t.Errorf("stream %s has %d messages, want %d: %v\n%.400s", stream, r.Found, len(want), err, fmt.Sprint(got))
 	}

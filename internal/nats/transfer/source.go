@@ -30,8 +30,8 @@ const readBytes = 16 << 20
 func (s *source) done() bool { return s.next > s.last }
 
 // read returns up to n of the next messages, in order. Each request asks for the first message at or after a sequence.
-func (s *source) read(n uint64) ([]*Message, error) {
-	requests := make([]*nats.Msg, min(n, s.width, s.last-s.next+1))
+func (s *source) read(n int) ([]*Message, error) {
+	requests := make([]*nats.Msg, min(uint64(max(0, n)), s.width, s.last-s.next+1))
 	seq := s.next
 	for i := range requests {
 		requests[i] = &nats.Msg{Subject: "$JS.API.STREAM.MSG.GET." + s.stream, Data: fmt.Appendf(nil, `{"seq":%d,"next_by_subj":">"}`, seq)}

@@ -20,10 +20,7 @@ func (t *topic) source(role topology.Role, to natstransfer.Target) (ops.Stream[*
 		Manifest: t.m, Name: queue.Name,
 		Message: func(m *natstransfer.Message) ops.Message { return messageOf(t.m, m) },
 		Run: func(ctx context.Context, s transfer.Selection[*natstransfer.Message]) (transfer.Report, []string, error) {
-			r, err := natstransfer.Move(ctx, natstransfer.Options{
-				Conn: t.conn, Source: queue.JetStream.Stream, Target: to,
-				Own: s.Own, Filter: s.Filter, Limit: s.Limit, Rate: s.Rate, Discard: s.Discard, DryRun: s.DryRun, Progress: s.Progress,
-			})
+			r, err := natstransfer.Move(ctx, natstransfer.Options{Selection: s, Conn: t.conn, Source: queue.JetStream.Stream, Target: to})
 			return r.Report, r.Warnings, err
 		},
 	}, err
