@@ -31,6 +31,7 @@ func TestBuilds(t *testing.T) {
 		module + "examples/consumer": true, module + "redeliver": true, module + "redeliver/rabbitmq": true,
 		module + "internal/consumer": true, module + "internal/consumer/rabbitmq": true, module + "internal/topology": true,
 		module + "internal/topology/brokers": true, module + "internal/topology/rabbitmq": true, module + "internal/topology/sqs": true,
+		module + "internal/topology/nats": true, module + "internal/topology/redis": true,
 		module + "internal/rabbitmq/amqp": true, module + "internal/rabbitmq/transfer": true, module + "internal/transfer": true,
 		module + "internal/publisher": true, module + "internal/sleep": true, module + "internal/tlsconfig": true,
 		"github.com/rabbitmq/amqp091-go": true, "github.com/hashicorp/go-version": true, "golang.org/x/time/rate": true,

@@ -56,7 +56,7 @@ func listAll[T any](ctx context.Context, c *Client, kind, columns string) ([]T, 
 	if _, err := c.Administrator(ctx); err != nil {
 		return nil, err
 	}
-	return get[[]T](c.newCall(ctx, opList, "the "+kind, ""), query("columns", columns), kind)
+	return getExisting[T](c.newCall(ctx, opList, "the "+kind, ""), query("columns", columns), kind)
 }
 
 func put[T any](ctx context.Context, c *Client, object string, body T, path ...string) error {

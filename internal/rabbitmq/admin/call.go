@@ -85,6 +85,23 @@ func get[T any](x *call, params url.Values, path ...string) (got T, err error) {
 	return got, nil
 }
 
+// getExisting is get for a list in which RabbitMQ writes [] for an object that was deleted meanwhile, as it does for vhosts.
+func getExisting[T any](x *call, params url.Values, path ...string) ([]T, error) {
+	items, err := get[[]json.RawMessage](x, params, path...)
+	var all []T
+	for _, item := range items {
+		if string(item) == "[]" {
+			continue
+		}
+		var one T
+		if err := json.Unmarshal(item, &one); err != nil {
+			return nil, x.strange(x.answer, err)
+		}
+		all = append(all, one)
+	}
+	return all, err
+}
+
 // send makes a request that rabbit-hole has no method or no field for.
 func (x *call) send(method string, params url.Values, body []byte, path ...string) error {
 	target := base + "/api"

@@ -371,3 +371,22 @@ func TestRetriedDeleteIsSuccess(t *testing.T) {
 		t.Errorf("requests: %q", f.requests())
 	}
 }
+
+func TestVHostDeletedWhileListed(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/api/vhosts" {
+			_, _ = w.Write([]byte(`[[],{"name":"/"}]`))
+		} else {
+			_, _ = w.Write([]byte(`{"name":"admin","tags":["administrator"]}`))
+		}
+	}))
+	defer server.Close()
+	c, _ := newClient(t, nil, server.URL)
+	if live, err := c.LiveVHosts(t.Context()); err != nil || len(live) != 1 {
+		t.Errorf("got %v, %v", live, err)
+	}
+	if all, err := c.listVHosts(t.Context()); err != nil || len(all) != 1 {
+		t.Errorf("got %v, %v", all, err)
+	}
+}

@@ -121,7 +121,7 @@ func (c *Client) listVHosts(ctx context.Context) (map[string]VHost, error) {
 		DefaultQueueType string            `json:"default_queue_type"`
 		ClusterState     map[string]string `json:"cluster_state"`
 	}
-	got, err := get[[]wireVHost](c.newCall(ctx, opList, "the vhosts", ""), query("columns", "name,default_queue_type,cluster_state"), "vhosts")
+	got, err := getExisting[wireVHost](c.newCall(ctx, opList, "the vhosts", ""), query("columns", "name,default_queue_type,cluster_state"), "vhosts")
 	out := make(map[string]VHost, len(got))
 	for _, w := range got {
 		v := VHost{Nodes: len(w.ClusterState)}
