@@ -108,8 +108,8 @@ func (a *app) printManifest(m topology.Manifest) {
 
 // attributesText is a queue that has no arguments, on one line.
 func attributesText(q topology.ManifestQueue) string {
-	if text := q.StreamText(); text != "" {
-		return text
+	if stream := q.Stream(); stream != nil {
+		return stream.String()
 	}
 	out := []string{string(q.Type), q.ARN}
 	for _, name := range slices.Sorted(maps.Keys(q.Attributes)) {

@@ -75,7 +75,7 @@ type permissionView struct {
 	Rules     string          `json:"rules,omitempty"`
 	Notes     []string        `json:"notes"`
 
-	location string
+	location, command string
 }
 
 func permissionsOf(m topology.Manifest, role string) (permissionView, error) {
@@ -83,17 +83,17 @@ func permissionsOf(m topology.Manifest, role string) (permissionView, error) {
 	return permissionView{
 		VHost: m.VHost, Topic: m.Topic, Role: role, Configure: grant.Configure, Write: grant.Write, Read: grant.Read,
 		Policy: json.RawMessage(grant.Policy), Rules: grant.Rules, Notes: append([]string{}, grant.Notes...), location: brokers.All.Location(m),
+		command: grant.Command,
 	}, err
 }
 
 func (a *app) printPermissions(v permissionView, user string) {
 	text := string(v.Policy)
 	if v.Rules != "" {
-		text = "redis-cli ACL SETUSER " + ops.ShellQuote(user)
+		text = v.command + " " + ops.ShellQuote(user)
 		for rule := range strings.FieldsSeq(v.Rules) {
 			text += " " + ops.ShellQuote(rule)
 		}
-		v.Notes = append(v.Notes, "A new user also needs the rule on and a password. Run ACL SAVE afterwards, and repeat both on every node.")
 	}
 	if text != "" {
 		a.printf("%s\n", text)

@@ -13,7 +13,7 @@ import (
 )
 
 // ownBroker matches the files that may ask which broker they are on: those of one broker, and the type of the table of brokers.
-var ownBroker = regexp.MustCompile(`(^|/)(rabbitmq|sqs|nats|redis|sqstest|brokertest)/|_test\.go$|^internal/topology/(kind|manifest_decode)\.go$`)
+var ownBroker = regexp.MustCompile(`(^|/)(rabbitmq|sqs|nats|redis|sqstest|brokertest)/|_test\.go$|^internal/topology/(kind|manifest_decode|manifest_streams)\.go$`)
 
 // TestBrokersAreNotCompared: everything else asks a table or a capability, so that a new broker is new packages and an entry
 // in each table.
@@ -47,6 +47,7 @@ func TestComparisons(t *testing.T) {
 	for code, want := range map[string]int{
 		`m.Broker == "sqs"`: 1, `rmqtopology.Name != kind`: 1, `func() { switch m.Broker { case "sqs": } }`: 1,
 		`func() { switch kind { case sqstopology.Name: } }`: 1, `tables[m.Broker]`: 0, `a.Name == b.Name`: 0,
+		`q.Redis != nil`: 1, `func() { if js := q.JetStream; js != nil {} }`: 1, `q.Stream() != nil`: 0,
 	} {
 		file, err := parser.ParseFile(token.NewFileSet(), "x.go", "package x\n\nvar _ = "+code, 0)
 		if err != nil {
@@ -58,7 +59,7 @@ func TestComparisons(t *testing.T) {
 	}
 }
 
-// comparisons are where a manifest's broker, or the name of a broker, is compared.
+// comparisons are where a manifest's broker, the name of a broker, or a broker's object in a queue is compared.
 func comparisons(file *ast.File) (found []token.Pos) {
 	ast.Inspect(file, func(n ast.Node) bool {
 		var compared []ast.Expr
@@ -67,12 +68,16 @@ func comparisons(file *ast.File) (found []token.Pos) {
 			if n.Op == token.EQL || n.Op == token.NEQ {
 				compared = []ast.Expr{n.X, n.Y}
 			}
+		case *ast.IfStmt:
+			if init, ok := n.Init.(*ast.AssignStmt); ok && slices.ContainsFunc(init.Rhs, isQueueObject) {
+				found = append(found, n.Pos())
+			}
 		case *ast.SwitchStmt:
 			compared = []ast.Expr{n.Tag}
 		case *ast.CaseClause:
 			compared = n.List
 		}
-		if slices.ContainsFunc(compared, namesBroker) {
+		if slices.ContainsFunc(compared, namesBroker) || slices.ContainsFunc(compared, isQueueObject) {
 			found = append(found, n.Pos())
 		}
 		return true
@@ -87,4 +92,9 @@ func namesBroker(e ast.Expr) bool {
 	}
 	pkg, _ := s.X.(*ast.Ident)
 	return s.Sel.Name == "Broker" || s.Sel.Name == "Name" && pkg != nil && pkg.Name != "topology" && strings.HasSuffix(pkg.Name, "topology")
+}
+
+func isQueueObject(e ast.Expr) bool {
+	s, ok := e.(*ast.SelectorExpr)
+	return ok && (s.Sel.Name == "JetStream" || s.Sel.Name == "Redis")
 }

@@ -16,9 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
-	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
-	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
@@ -61,15 +59,15 @@ func option[T any](o *options, name, kind string) (value T) {
 	return value
 }
 
-func (o *options) text(name string) string { return option[string](o, name, "a string") }
+func (o *options) Text(name string) string { return option[string](o, name, "a string") }
 
 func (o *options) number(name string) int { return int(option[int64](o, name, "a whole number")) }
 
-func (o *options) flag(name string) bool { return option[bool](o, name, "true or false") }
+func (o *options) Flag(name string) bool { return option[bool](o, name, "true or false") }
 
 // broker is the kind of broker that a function is asked about: RabbitMQ unless told otherwise.
 func (o *options) broker() topology.Broker {
-	broker, err := brokers.All.Find(cmp.Or(o.text("broker"), rmqtopology.Name))
+	broker, err := brokers.All.Find(cmp.Or(o.Text("broker"), rmqtopology.Name))
 	if err != nil && o.err == nil {
 		o.err = fmt.Errorf("option broker: %w", err)
 	}
@@ -85,7 +83,7 @@ func (o *options) fraction(name string) float64 {
 }
 
 func (o *options) duration(name string) time.Duration {
-	text := o.text(name)
+	text := o.Text(name)
 	if text == "" || o.err != nil {
 		return 0
 	}
@@ -168,21 +166,17 @@ func (buildNamesFunction) Run(ctx context.Context, req function.RunRequest, resp
 		return
 	}
 	o := newOptions(raw)
-	if set, ok := setNames[o.broker().Name]; ok {
-		resp.Error = set(ctx, topic, convention, &o, &resp.Result)
+	if broker := o.broker(); broker.Names != nil {
+		resp.Error = setInPlaceNames(ctx, broker, topic, convention, &o, &resp.Result)
 	} else {
-		resp.Error = argumentError(2, o.finish())
+		resp.Error = setLadderNames(ctx, topic, convention, &o, &resp.Result)
 	}
 }
 
-// setNames answer with the names of a topic on each broker.
-var setNames = map[string]func(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError{
-	rmqtopology.Name: setRabbitMQNames, sqstopology.Name: setSQSNames, natstopology.Name: setNATSNames, redistopology.Name: setRedisNames,
-}
-
-func setRabbitMQNames(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError {
+// setLadderNames answers with the names of a topic on RabbitMQ.
+func setLadderNames(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError {
 	spec := rmqtopology.Spec{
-		Identity:   rmqtopology.Identity{Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.text("consumer_group")},
+		Identity:   rmqtopology.Identity{Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.Text("consumer_group")},
 		HoldDelays: o.durations("delays"), JitterShards: o.number("jitter_shards"), SequenceShards: o.number("sequence_shards"),
 	}
 	spec.JitterFactor = o.fraction("jitter_factor")
@@ -223,57 +217,22 @@ func setRabbitMQNames(ctx context.Context, topic, convention string, o *options,
 	}))
 }
 
-// setSQSNames answers with the names of a topic on SQS.
-func setSQSNames(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError {
-	identity := sqstopology.Identity{Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.text("consumer_group"), FIFO: o.flag("fifo")}
-	if err := o.finish(); err != nil {
-		return argumentError(2, err)
-	}
-	if _, err := topology.ParseConvention(convention); err != nil {
-		return argumentError(1, err)
-	}
-	if err := identity.Validate(topology.RoleWork); err != nil {
-		return argumentError(0, err)
-	}
-	return setInPlaceNames(ctx, identity.WorkQueueName(), identity.DeadLetterQueueName(), identity.ParkedQueueName(), result)
-}
-
-func setNATSNames(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError {
-	names := topology.Names{Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.text("consumer_group")}
-	if err := o.finish(); err != nil {
-		return argumentError(2, err)
-	}
-	if _, err := topology.ParseConvention(convention); err != nil {
-		return argumentError(1, err)
-	}
-	if err := (natstopology.Spec{Names: names, AllowMessageLoss: true}).Validate(); err != nil {
-		return argumentError(0, err)
-	}
-	return setInPlaceNames(ctx, topic, names.DeadLetterQueue(), names.ParkedQueue(), result)
-}
-
-func setRedisNames(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError {
-	id := redistopology.Identity{
-		Names: topology.Names{Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.text("consumer_group")}, ExistingStream: o.text("existing_stream"),
-	}
-	if err := o.finish(); err != nil {
-		return argumentError(2, err)
-	}
-	if _, err := topology.ParseConvention(convention); err != nil {
-		return argumentError(1, err)
-	}
-	if err := (redistopology.Spec{Identity: id, AllowMessageLoss: true}).Validate(); err != nil {
-		return argumentError(0, err)
-	}
-	return setInPlaceNames(ctx, id.Key(), id.FailureKey(topology.RoleDeadLetter), id.FailureKey(topology.RoleParked), result)
-}
-
 // setInPlaceNames answers with the names of a topic on a broker without hold queues and exchanges.
-func setInPlaceNames(ctx context.Context, workQueue, deadLetter, parked string, result *function.ResultData) *function.FuncError {
-	work := types.StringValue(workQueue)
+func setInPlaceNames(ctx context.Context, broker topology.Broker, topic, convention string, o *options, result *function.ResultData) *function.FuncError {
+	names, invalid := broker.Names(topology.Names{Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.Text("consumer_group")}, o)
+	if err := o.finish(); err != nil {
+		return argumentError(2, err)
+	}
+	if _, err := topology.ParseConvention(convention); err != nil {
+		return argumentError(1, err)
+	}
+	if invalid != nil {
+		return argumentError(0, invalid)
+	}
+	work := types.StringValue(names.Work)
 	return result.Set(ctx, types.ObjectValueMust(namesAttrTypes, map[string]attr.Value{
 		"work_queue": work, "work_queues": types.ListValueMust(types.StringType, []attr.Value{work}), "sequence_exchange": types.StringNull(),
-		"dead_letter_queue": textOrNull(deadLetter), "parked_queue": textOrNull(parked),
+		"dead_letter_queue": textOrNull(names.DeadLetter), "parked_queue": textOrNull(names.Parked),
 		"retry_exchange": types.StringNull(), "hold_queues": types.ListValueMust(types.StringType, []attr.Value{}),
 	}))
 }
@@ -395,11 +354,8 @@ func (buildPermissionsFunction) Run(ctx context.Context, req function.RunRequest
 	}))
 }
 
-// permissionsOn says where a configuration gets the permissions on each broker.
-var permissionsOn = map[string]string{
-	rmqtopology.Name: "build_permissions", sqstopology.Name: "build_iam_policy", natstopology.Name: "the topic's attribute permissions",
-	redistopology.Name: "the topic's attribute permissions",
-}
+// permissionsOn names the functions that compute permissions. Topics on the other brokers have an attribute instead.
+var permissionsOn = map[string]string{rmqtopology.Name: "build_permissions", sqstopology.Name: "build_iam_policy"}
 
 // manifestAndRole are the arguments of a function about access to a topic on one kind of broker.
 func manifestAndRole(ctx context.Context, req function.RunRequest, resp *function.RunResponse, broker string) (m topology.Manifest, role topology.AccessRole, ok bool) {
@@ -410,7 +366,7 @@ func manifestAndRole(ctx context.Context, req function.RunRequest, resp *functio
 	m, err := brokers.All.Decode([]byte(text))
 	if err == nil {
 		if err = brokers.All.Require(m, broker); err != nil {
-			err = fmt.Errorf("%w, or use %s", err, permissionsOn[m.Broker])
+			err = fmt.Errorf("%w, or use %s", err, cmp.Or(permissionsOn[m.Broker], "the topic's attribute permissions"))
 		}
 	}
 	if err != nil {

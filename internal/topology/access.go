@@ -34,4 +34,6 @@ type PermissionSet struct {
 type Grant struct {
 	PermissionSet
 	Policy, Rules string
+	// Command grants Rules, once a user's name and the rules are added to it.
+	Command string
 }

@@ -10,6 +10,10 @@ import (
 type Broker struct {
 	// Name is what manifests call it, and Title what people do.
 	Name, Title string
+	// QueueObject is the JSON name of its [StreamQueue]; "" if it has none.
+	QueueObject string
+	// Names validates a topic's names and computes those of its queues. It is nil if the broker has hold queues.
+	Names func(Names, NameOptions) (QueueNames, error)
 	// Validate refuses a manifest that a consumer could not act on.
 	Validate func(Manifest) error
 	// Capabilities are what it does for a consumer of the queue that has a role.
@@ -25,6 +29,15 @@ type Broker struct {
 	// Draw adds a topic to a picture. details are lines for its clients.
 	Draw func(g *Graph, m Manifest, details []string)
 }
+
+// NameOptions are a broker's own settings that names depend on. An option that is absent has the zero value.
+type NameOptions interface {
+	Text(name string) string
+	Flag(name string) bool
+}
+
+// QueueNames are the names of a topic's queues; "" for one that its convention lacks.
+type QueueNames struct{ Work, DeadLetter, Parked string }
 
 // Brokers are kinds of broker, by which manifests are read and drawn.
 type Brokers []Broker

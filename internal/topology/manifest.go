@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -96,57 +95,6 @@ type ManifestQueue struct {
 	// Redis is the queue's stream and consumer group on Redis; absent on other brokers.
 	Redis *RedisQueue `json:"redis,omitempty"`
 }
-
-// RedisQueue is a queue on Redis: a stream and a consumer group of it.
-type RedisQueue struct {
-	// Stream is the stream's key.
-	Stream string `json:"stream"`
-	// Existing says that the stream is managed elsewhere: only the group belongs to the topic, and nothing is trimmed.
-	Existing bool `json:"existing,omitempty"`
-	// Group is the consumer group's name.
-	Group string `json:"group"`
-	// BodyField is the field of an entry that holds the message's body. The other fields are its headers.
-	BodyField string `json:"body_field"`
-	// Lease is how soon the entries of a crashed consumer are claimed by another.
-	Lease Duration `json:"lease"`
-	// KeepAcked is the age until which entries stay in the stream after every group has acked them; absent is not at all.
-	KeepAcked Duration `json:"keep_acked,omitempty"`
-}
-
-// String describes the queue on one line.
-func (q RedisQueue) String() string {
-	return fmt.Sprintf("stream=%s group=%s body_field=%s lease=%s keep_acked=%s", q.Stream, q.Group, q.BodyField, q.Lease, q.KeepAcked)
-}
-
-// JetStreamQueue is a queue on NATS JetStream: a stream and a durable pull consumer of it.
-type JetStreamQueue struct {
-	// Stream is the stream's name.
-	Stream string `json:"stream"`
-	// Existing says that the stream is managed elsewhere, and only the consumer belongs to the topic.
-	Existing bool `json:"existing,omitempty"`
-	// Subjects are the subjects of the queue's messages, and can have wildcards; absent for all subjects of an existing stream.
-	Subjects []string `json:"subjects,omitempty"`
-	// Consumer is the durable consumer's name.
-	Consumer string `json:"consumer"`
-	// StreamSettings are the stream's settings; absent for an existing stream, and for a dead-letter or parked queue.
-	StreamSettings JetStreamSettings `json:"stream_settings,omitempty"`
-	// ConsumerSettings are the consumer's settings; absent for a dead-letter or parked queue.
-	ConsumerSettings JetStreamSettings `json:"consumer_settings,omitempty"`
-}
-
-// String describes the queue on one line.
-func (q JetStreamQueue) String() string {
-	words := []string{"stream=" + q.Stream, "consumer=" + q.Consumer}
-	for _, settings := range []JetStreamSettings{q.StreamSettings, q.ConsumerSettings} {
-		for _, name := range slices.Sorted(maps.Keys(settings)) {
-			words = append(words, name+"="+settings[name])
-		}
-	}
-	return strings.Join(words, " ")
-}
-
-// JetStreamSettings are the settings of a stream or consumer, by their names in the JetStream API. topology/nats reads them.
-type JetStreamSettings map[string]string
 
 // SQSAttributes are the attributes of a queue on Amazon SQS, by name. topology/sqs reads them.
 type SQSAttributes map[string]string

@@ -68,6 +68,10 @@ type Limits struct {
 	Limited      bool
 	// Lease is how long a consumer asks the broker to hide a received message; 0 if the broker needs no lease.
 	Lease time.Duration
+	// Trims says that consumers delete acked messages from the stream.
+	Trims bool
+	// Other has any further settings that consumers act on, in a comparable form.
+	Other string
 }
 
 // consumerView is a manifest with what its broker does for consumers.
@@ -110,9 +114,7 @@ func (v consumerView) problemsOn(live consumerView) []string {
 	add(v.NativeDeadLetter && v.Final == FinalBroker && !live.NativeDeadLetter, "expect the queue to dead-letter failed messages, and it does not")
 	add(live.MaxUnacked < v.MaxUnacked, "can hold messages beyond the consumer timeout of %s", live.Retry.ConsumerTimeout)
 	add(live.Retention > 0 && (live.Retention < v.Retention || v.Retention == 0), "can delay messages beyond the retention of %s", FormatDuration(live.Retention))
-	if q, on := v.WorkQueue.Redis, live.WorkQueue.Redis; q != nil && on != nil {
-		add(!q.Existing && on.Existing, "trim a stream that is managed elsewhere")
-	}
+	add(v.Trims && !live.Trims, "trim a stream that is managed elsewhere")
 	return problems
 }
 
@@ -122,15 +124,7 @@ func (v consumerView) settings() string {
 	if v.Counts == CountsDeliveries {
 		receives = v.Redeliveries
 	}
-	return fmt.Sprint(CanonicalJSON(v.Retry), v.Headers, v.Capabilities, receives, v.Lease, v.Sequence != nil, v.targets(), v.deadLetter(), v.WorkQueue.Redis.settings())
-}
-
-// settings are those of a queue on Redis, which may be nil.
-func (q *RedisQueue) settings() string {
-	if q == nil {
-		return ""
-	}
-	return fmt.Sprint(q.String(), q.Existing)
+	return fmt.Sprint(CanonicalJSON(v.Retry), v.Headers, v.Capabilities, receives, v.Lease, v.Sequence != nil, v.targets(), v.deadLetter(), v.Trims, v.Other)
 }
 
 // route is how a queue is reached.
@@ -147,11 +141,9 @@ func (v consumerView) sources() []string {
 	sources := []string{v.Broker, v.VHost}
 	for _, q := range v.WorkQueues() {
 		sources = append(sources, q.Name, q.URL)
-		if js := q.JetStream; js != nil {
-			sources = append(sources, js.Stream, js.Consumer)
-		}
-		if r := q.Redis; r != nil {
-			sources = append(sources, r.Stream, r.Group)
+		if s := q.Stream(); s != nil {
+			stream, reader := s.Address()
+			sources = append(sources, stream, reader)
 		}
 	}
 	return sources
@@ -203,11 +195,8 @@ func targetOf(t *ManifestTarget) []target {
 		return nil
 	}
 	address := t.URL
-	if t.JetStream != nil {
-		address = t.JetStream.Stream
-	}
-	if t.Redis != nil {
-		address = t.Redis.Stream
+	if s := t.Stream(); s != nil {
+		address, _ = s.Address()
 	}
 	return []target{{route: route{t.Name, address, t.Exchange, t.RoutingKey}}}
 }

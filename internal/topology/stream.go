@@ -37,17 +37,6 @@ func (m Manifest) QueueOf(role Role) ManifestQueue {
 	return ManifestQueue{}
 }
 
-// StreamText describes a queue on one line; "" if it is not part of a stream.
-func (q ManifestQueue) StreamText() string {
-	switch {
-	case q.JetStream != nil:
-		return q.JetStream.String()
-	case q.Redis != nil:
-		return q.Redis.String()
-	}
-	return ""
-}
-
 // ValidateStream refuses a manifest that a consumer could not act on. streamOf validates the broker's part of a queue, and
 // returns its stream.
 func (m Manifest) ValidateStream(broker string, streamOf func(ManifestQueue) (string, error)) error {

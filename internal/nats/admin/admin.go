@@ -68,7 +68,7 @@ func Delete(ctx context.Context, c *api.Conn, q topology.JetStreamQueue, nonEmpt
 		return deleteStream(ctx, c, q.Stream)
 	}
 	// NATS has no conditional delete. The stream first loses its subjects, so that it confirms no message after the count.
-	err = writeStream(ctx, c, "UPDATE", q.Stream, live.Config.WithSubject("_redeliver.deleting."+q.Stream))
+	err = writeStream(ctx, c, "UPDATE", q.Stream, live.Config.WithSubject(natstopology.DeletingSubject(q.Stream)))
 	if err == nil {
 		err = deleteEmptyStream(ctx, c, q.Stream)
 	}

@@ -18,9 +18,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
-	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
-	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
@@ -180,13 +178,18 @@ func constrain(root *jsonschema.Schema) error {
 // byBroker are the fields that depend on the kind of broker.
 func byBroker() []*jsonschema.Schema {
 	properties := func(p map[string]*jsonschema.Schema) *jsonschema.Schema { return &jsonschema.Schema{Properties: p} }
+	streams := slices.DeleteFunc(slices.Clone(brokers.All), func(b topology.Broker) bool { return b.QueueObject == "" })
+	fields := []string{"arguments", "url", "arn", "attributes"}
+	for _, broker := range streams {
+		fields = append(fields, broker.QueueObject)
+	}
 	// queue requires some of the brokers' fields, allows the optional ones and forbids the rest.
 	queue := func(types []any, required []string, optional ...string) *jsonschema.Schema {
 		s := properties(map[string]*jsonschema.Schema{"type": never()})
 		if s.Required = required; types != nil {
 			s.Properties["type"] = &jsonschema.Schema{Enum: types}
 		}
-		for _, name := range []string{"arguments", "url", "arn", "attributes", "jetstream", "redis"} {
+		for _, name := range fields {
 			if !slices.Contains(required, name) && !slices.Contains(optional, name) {
 				s.Properties[name] = never()
 			}
@@ -207,13 +210,15 @@ func byBroker() []*jsonschema.Schema {
 	}
 	rabbitMQ := queue(values(rmqtopology.Classic, rmqtopology.Quorum), []string{"arguments"})
 	types := values(sqstopology.Standard, sqstopology.FIFO)
-	nats, redis := queue(nil, []string{"jetstream"}), queue(nil, []string{"redis"})
-	return []*jsonschema.Schema{
+	all := []*jsonschema.Schema{
 		on(rmqtopology.Name, true, rabbitMQ, rabbitMQ),
 		on(sqstopology.Name, false, queue(types, []string{"url", "arn", "attributes"}), queue(types, []string{"url", "arn"}, "attributes")),
-		on(natstopology.Name, false, nats, nats),
-		on(redistopology.Name, false, redis, redis),
 	}
+	for _, broker := range streams {
+		q := queue(nil, []string{broker.QueueObject})
+		all = append(all, on(broker.Name, false, q, q))
+	}
+	return all
 }
 
 // never allows nothing: a field of this schema is absent.

@@ -11,10 +11,18 @@ import (
 // Broker is the broker's entry in the table of brokers.
 var Broker = topology.Broker{
 	Name: Name, Title: "NATS JetStream", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw, Grant: grant,
+	QueueObject: "jetstream", Names: queueNames,
 	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
 	Limits: func(m topology.Manifest) topology.Limits {
 		return topology.Limits{Lease: DurationOf(m.WorkQueue.JetStream.ConsumerSettings, AckWait)}
 	},
+}
+
+func queueNames(n topology.Names, _ topology.NameOptions) (topology.QueueNames, error) {
+	if err := (Spec{Names: n, AllowMessageLoss: true}).Validate(); err != nil {
+		return topology.QueueNames{}, err
+	}
+	return topology.QueueNames{Work: n.Topic, DeadLetter: n.DeadLetterQueue(), Parked: n.ParkedQueue()}, nil
 }
 
 func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {

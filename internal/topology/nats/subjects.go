@@ -68,3 +68,6 @@ func Overlap(a, b string) bool {
 func OverlapsAny(patterns []string, subject string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool { return Overlap(pattern, subject) })
 }
+
+// DeletingSubject replaces the subjects of a stream that is about to be deleted. Nothing publishes to it.
+func DeletingSubject(stream string) string { return "_redeliver.deleting." + stream }

@@ -13,10 +13,20 @@ const ConsumerPrefix = "redeliver-consumer-"
 // Broker is the broker's entry in the table of brokers.
 var Broker = topology.Broker{
 	Name: Name, Title: "Redis Streams", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw, Grant: grant,
+	QueueObject: "redis", Names: queueNames,
 	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
 	Limits: func(m topology.Manifest) topology.Limits {
-		return topology.Limits{Lease: time.Duration(m.WorkQueue.Redis.Lease)}
+		q := m.WorkQueue.Redis
+		return topology.Limits{Lease: time.Duration(q.Lease), Trims: !q.Existing, Other: q.String()}
 	},
+}
+
+func queueNames(n topology.Names, o topology.NameOptions) (topology.QueueNames, error) {
+	id := Identity{Names: n, ExistingStream: o.Text("existing_stream")}
+	if err := (Spec{Identity: id, AllowMessageLoss: true}).Validate(); err != nil {
+		return topology.QueueNames{}, err
+	}
+	return topology.QueueNames{Work: id.Key(), DeadLetter: id.FailureKey(topology.RoleDeadLetter), Parked: id.FailureKey(topology.RoleParked)}, nil
 }
 
 func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {

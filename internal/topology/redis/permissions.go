@@ -51,5 +51,7 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 		return g, fmt.Errorf("role %q does not exist on Redis, where topic %q cannot delay a new message; use %q", role, m.Topic, topology.AccessPublisher)
 	}
 	g.Rules = strings.TrimSpace(strings.Join(rules, " "))
+	g.Command = "redis-cli ACL SETUSER"
+	g.Notes = append(g.Notes, "A new user also needs the rule on and a password. Run ACL SAVE afterwards, and repeat both on every node.")
 	return g, nil
 }

@@ -1,0 +1,83 @@
+package topology
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// StreamQueue is the object that a broker of streams adds to a queue of the manifest.
+type StreamQueue interface {
+	fmt.Stringer
+	// Address names the stream, and the consumer or group that reads it.
+	Address() (stream, reader string)
+}
+
+// Stream returns the queue's own object on a broker of streams, and nil on other brokers.
+func (q ManifestQueue) Stream() StreamQueue {
+	switch {
+	case q.JetStream != nil:
+		return q.JetStream
+	case q.Redis != nil:
+		return q.Redis
+	}
+	return nil
+}
+
+// RedisQueue is a queue on Redis: a stream and a consumer group of it.
+type RedisQueue struct {
+	// Stream is the stream's key.
+	Stream string `json:"stream"`
+	// Existing says that the stream is managed elsewhere: only the group belongs to the topic, and nothing is trimmed.
+	Existing bool `json:"existing,omitempty"`
+	// Group is the consumer group's name.
+	Group string `json:"group"`
+	// BodyField is the field of an entry that holds the message's body. The other fields are its headers.
+	BodyField string `json:"body_field"`
+	// Lease is how soon the entries of a crashed consumer are claimed by another.
+	Lease Duration `json:"lease"`
+	// KeepAcked is the age until which entries stay in the stream after every group has acked them; absent is not at all.
+	KeepAcked Duration `json:"keep_acked,omitempty"`
+}
+
+// String describes the queue on one line.
+func (q RedisQueue) String() string {
+	return fmt.Sprintf("stream=%s group=%s body_field=%s lease=%s keep_acked=%s", q.Stream, q.Group, q.BodyField, q.Lease, q.KeepAcked)
+}
+
+// Address implements [StreamQueue].
+func (q RedisQueue) Address() (stream, reader string) { return q.Stream, q.Group }
+
+// JetStreamQueue is a queue on NATS JetStream: a stream and a durable pull consumer of it.
+type JetStreamQueue struct {
+	// Stream is the stream's name.
+	Stream string `json:"stream"`
+	// Existing says that the stream is managed elsewhere, and only the consumer belongs to the topic.
+	Existing bool `json:"existing,omitempty"`
+	// Subjects are the subjects of the queue's messages, and can have wildcards; absent for all subjects of an existing stream.
+	Subjects []string `json:"subjects,omitempty"`
+	// Consumer is the durable consumer's name.
+	Consumer string `json:"consumer"`
+	// StreamSettings are the stream's settings; absent for an existing stream, and for a dead-letter or parked queue.
+	StreamSettings JetStreamSettings `json:"stream_settings,omitempty"`
+	// ConsumerSettings are the consumer's settings; absent for a dead-letter or parked queue.
+	ConsumerSettings JetStreamSettings `json:"consumer_settings,omitempty"`
+}
+
+// String describes the queue on one line.
+func (q JetStreamQueue) String() string {
+	words := []string{"stream=" + q.Stream, "consumer=" + q.Consumer}
+	for _, settings := range []JetStreamSettings{q.StreamSettings, q.ConsumerSettings} {
+		for _, name := range slices.Sorted(maps.Keys(settings)) {
+			words = append(words, name+"="+settings[name])
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// Address implements [StreamQueue].
+func (q JetStreamQueue) Address() (stream, reader string) { return q.Stream, q.Consumer }
+
+// JetStreamSettings are the settings of a stream or consumer, by their names in the JetStream API. topology/nats reads them.
+type JetStreamSettings map[string]string
