@@ -48,7 +48,7 @@ func (c *Consumer) receive(s *session) {
 
 // received ends the receiving: nothing more comes from a session.
 func (c *Consumer) received(s *session, err error) {
-	if !errors.Is(err, io.EOF) {
+	if _, lost := errors.AsType[*LostError](err); lost || !errors.Is(err, io.EOF) { // a closed connection causes io.EOF too
 		s.end() // before anything else: what it delivered is the broker's again
 		s.lost = err
 		if d, ok := s.Session.(Diagnoser); ok {

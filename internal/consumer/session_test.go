@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -69,6 +71,24 @@ func TestLostSession(t *testing.T) {
 		}
 		if s := r.Stats(); s.Dropped != 2+5+3 || s.Acked != 3 {
 			t.Errorf("at the end: %+v", s)
+		}
+	})
+}
+
+// A server that closes the connection causes io.EOF, which is also how a stopped session ends.
+func TestLostSessionKeepsItsCause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newFakeBroker()
+		r := run(t, setup{broker: b, handler: func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() }})
+		b.mu.Lock()
+		b.session.end(&LostError{Reason: LostConnection, Err: io.EOF})
+		b.mu.Unlock()
+		synctest.Wait()
+		if reasons := fmt.Sprint(r.Health().Reasons); !strings.Contains(reasons, "connection lost: EOF") {
+			t.Errorf("health says %s", reasons)
+		}
+		if err := r.wait(); err != nil {
+			t.Error(err)
 		}
 	})
 }
