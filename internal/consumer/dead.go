@@ -87,6 +87,20 @@ func named(headers map[string]any, name string) any {
 var errOtherTopic = errors.New("the message failed in another topic that shares this dead-letter queue; " +
 	"handle that topic's dead letters too, set OtherTopics, or give each topic its own queue")
 
+// DeadOptions are those of a consumer of the manifest's dead-letter queue, except for Connect.
+func DeadOptions(m topology.Manifest, cfg redeliver.Config, handle redeliver.DeadHandler) (Options, error) {
+	switch {
+	case m.Topic == "":
+		return Options{}, redeliver.ErrNoManifest
+	case m.DeadLetter == nil:
+		return Options{}, fmt.Errorf("topic %q has no dead-letter queue in its manifest", m.Topic)
+	case handle == nil:
+		return Options{}, errors.New("there is no handler")
+	}
+	cfg.Sequence, cfg.MaxMessageSize = nil, math.MaxInt
+	return Options{Manifest: m, Queue: m.DeadLetter.ManifestQueue, Dead: true, Handler: DeadHandler(m, handle, cfg.OtherTopics), Config: cfg}, nil
+}
+
 // DeadHandler is a handler that hands messages of a dead-letter queue to handle,
 // with what is known about how they got there. Those of other topics stay, unless
 // others is set.
@@ -104,21 +118,4 @@ func DeadHandler(m topology.Manifest, handle redeliver.DeadHandler, others bool)
 		}
 		return redeliver.Ack()
 	})
-}
-
-// Replayed is the queue that a replay takes messages from.
-func Replayed(doc topology.Manifest, from redeliver.ReplayFrom) (topology.ManifestQueue, error) {
-	var target *topology.ManifestTarget
-	switch from {
-	case redeliver.ReplayDead, "":
-		from, target = redeliver.ReplayDead, doc.DeadLetter
-	case redeliver.ReplayParked:
-		target = doc.Parked
-	default:
-		return topology.ManifestQueue{}, fmt.Errorf("from %q is not valid; use %q or %q", from, redeliver.ReplayDead, redeliver.ReplayParked)
-	}
-	if target == nil {
-		return topology.ManifestQueue{}, fmt.Errorf("topic %q has no %s in its manifest", doc.Topic, from)
-	}
-	return target.ManifestQueue, nil
 }

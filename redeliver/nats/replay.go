@@ -40,53 +40,25 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	if err != nil {
 		return report, fmt.Errorf("replaying: %w", err)
 	}
-	report.From, report.RoutingKey = source.Name, doc.WorkQueue.Name
-	move := moveOf(doc, source, o)
-	if o.Progress != nil {
-		move.Progress = func(moved transfer.Report) {
-			so := report
-			consumer.FillReplay(&so, moved)
-			o.Progress(so)
-		}
-	}
-	if move.Conn, err = api.Dial(ctx, to.Connection); err != nil {
+	conn, err := api.Dial(ctx, to.Connection)
+	if err != nil {
+		report.From, report.RoutingKey = source.Name, doc.WorkQueue.Name
 		return report, fmt.Errorf("replaying: %w", to.BindError(source, err))
 	}
-	defer move.Conn.Close()
-	log := cfg.Consumer.WithDefaults().Logger.With("topic", doc.Topic, "queue", source.Name, "target", move.Target.Stream)
-	log.Info("replaying", "dry_run", o.DryRun, "limit", o.Limit)
-	moved, err := natstransfer.Move(ctx, move)
-	for _, warning := range moved.Warnings {
-		log.Warn(warning)
-	}
-	consumer.FillReplay(&report, moved.Report)
-	consumer.LogReplay(log, report)
-	if err != nil {
-		return report, fmt.Errorf("replaying queue %q of topic %q: %w", source.Name, doc.Topic, err)
-	}
-	return report, nil
-}
-
-// moveOf says which messages of a queue go where.
-func moveOf(doc topology.Manifest, source topology.ManifestQueue, o redeliver.ReplayOptions) natstransfer.Options {
+	defer conn.Close()
 	work := doc.WorkQueue.JetStream
-	move := natstransfer.Options{
-		Source: source.JetStream.Stream, Selection: natstransfer.Selection{Limit: o.Limit, Rate: o.Rate, DryRun: o.DryRun},
-		Target: natstransfer.Target{
-			Stream: work.Stream, Consumer: work.Consumer, Subject: o.RoutingKey, Redirect: o.OtherTopics, AcceptLoss: o.AcceptLoss,
-			Without: append(doc.Headers.Counts(), doc.Headers.FirstSeen),
+	target := natstransfer.Target{
+		Stream: work.Stream, Consumer: work.Consumer, Subject: o.RoutingKey, Redirect: o.OtherTopics, AcceptLoss: o.AcceptLoss,
+		Without: append(doc.Headers.Counts(), doc.Headers.FirstSeen),
+	}
+	return consumer.StreamReplay[*natstransfer.Message]{
+		Manifest: doc, Source: source, Options: o, Log: cfg.Consumer.WithDefaults().Logger,
+		Message: func(m *natstransfer.Message) redeliver.Message {
+			return transport.MessageOf(m.Subject, m.Header, m.Data, m.Time)
 		},
-	}
-	parse := func(m *natstransfer.Message) *redeliver.DeadMessage {
-		dead := consumer.ParseDead(transport.MessageOf(m.Subject, m.Header, m.Data, m.Time), doc.Headers)
-		dead.Topic = doc.Topic
-		return &dead
-	}
-	if !o.OtherTopics {
-		move.Own = func(m *natstransfer.Message) bool { return doc.Owns(parse(m).OriginalQueue) }
-	}
-	if o.Filter != nil {
-		move.Filter = func(m *natstransfer.Message) bool { return o.Filter(parse(m)) }
-	}
-	return move
+		Move: func(chosen natstransfer.Selection) (transfer.Report, []string, error) {
+			moved, err := natstransfer.Move(ctx, natstransfer.Options{Conn: conn, Source: source.JetStream.Stream, Target: target, Selection: chosen})
+			return moved.Report, moved.Warnings, err
+		},
+	}.Run()
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
@@ -103,7 +102,7 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 	if doc.Topic == "" {
 		return nil, fmt.Errorf("opening a consumer: %w", redeliver.ErrNoManifest)
 	}
-	c, err := cfg.open(ctx, consumer.Options{Handler: cfg.Handler}, doc.WorkQueues()...)
+	c, err := cfg.open(ctx, consumer.Options{Manifest: doc, Handler: cfg.Handler, Config: cfg.Consumer}, doc.WorkQueues()...)
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer: %w", err)
 	}
@@ -127,17 +126,11 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 // permission on the dead-letter queue (the role operator of build_permissions includes it). Run and close the consumer
 // like one from [Open].
 func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) (*Consumer, error) {
-	doc := cfg.Manifest.Contract()
-	switch {
-	case doc.Topic == "":
-		return nil, fmt.Errorf("opening a consumer of dead letters: %w", redeliver.ErrNoManifest)
-	case doc.DeadLetter == nil:
-		return nil, fmt.Errorf("opening a consumer of dead letters: topic %q has no dead-letter queue in its manifest", doc.Topic)
-	case handler == nil:
-		return nil, fmt.Errorf("opening a consumer of dead letters: there is no handler")
+	o, err := consumer.DeadOptions(cfg.Manifest.Contract(), cfg.Consumer, handler)
+	var c *Consumer
+	if err == nil {
+		c, err = cfg.open(ctx, o, o.Queue)
 	}
-	cfg.Consumer.Sequence, cfg.Consumer.MaxMessageSize = nil, math.MaxInt
-	c, err := cfg.open(ctx, consumer.Options{Handler: consumer.DeadHandler(doc, handler, cfg.Consumer.OtherTopics), Dead: true}, doc.DeadLetter.ManifestQueue)
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer of dead letters: %w", err)
 	}
@@ -145,7 +138,7 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 }
 
 func (cfg Config) open(ctx context.Context, o consumer.Options, queues ...topology.ManifestQueue) (*Consumer, error) {
-	o.Manifest, o.Config, o.Connect = cfg.Manifest.Contract(), cfg.Consumer, cfg.connect
+	o.Connect = cfg.connect
 	shards, err := consumer.Open(ctx, o, queues...)
 	if err != nil {
 		return nil, err

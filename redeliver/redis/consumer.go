@@ -1,11 +1,11 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"math"
 
 	"github.com/redis/go-redis/v9"
 
@@ -96,7 +96,7 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 	case cfg.Consumer.Sequence != nil:
 		err = fmt.Errorf("topic %q: Redis delivers later messages while a retry waits, so it cannot keep order; remove Config.Sequence", to.Manifest.Topic)
 	default:
-		c, err = open(ctx, to, consumer.Options{Handler: cfg.Handler, Config: cfg.Consumer}, to.Manifest.WorkQueue)
+		c, err = open(ctx, to, consumer.Options{Manifest: to.Manifest, Queue: to.Manifest.WorkQueue, Handler: cfg.Handler, Config: cfg.Consumer})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer: %w", err)
@@ -112,17 +112,10 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 // of the role operator. Run and close the consumer like one from [Open].
 func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) (*Consumer, error) {
 	to, err := cfg.connection()
+	o, invalid := consumer.DeadOptions(to.Manifest, cfg.Consumer, handler)
 	var c *Consumer
-	switch doc := to.Manifest; {
-	case err != nil:
-	case doc.DeadLetter == nil:
-		err = fmt.Errorf("topic %q has no dead-letter queue in its manifest", doc.Topic)
-	case handler == nil:
-		err = errors.New("there is no handler")
-	default:
-		cfg.Consumer.Sequence, cfg.Consumer.MaxMessageSize = nil, math.MaxInt
-		o := consumer.Options{Handler: consumer.DeadHandler(doc, handler, cfg.Consumer.OtherTopics), Config: cfg.Consumer, Dead: true}
-		c, err = open(ctx, to, o, doc.DeadLetter.ManifestQueue)
+	if err = cmp.Or(err, invalid); err == nil {
+		c, err = open(ctx, to, o)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer of dead letters: %w", err)
@@ -130,13 +123,12 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 	return c, nil
 }
 
-func open(ctx context.Context, to transport.Config, o consumer.Options, queue topology.ManifestQueue) (*Consumer, error) {
-	o.Manifest = to.Manifest
+func open(ctx context.Context, to transport.Config, o consumer.Options) (*Consumer, error) {
 	o.Connect = func(_ topology.Manifest, queue topology.ManifestQueue, _ []*topology.ManifestTarget) (consumer.Transport, consumer.Publisher, error) {
 		broker := transport.NewBroker(to, queue, o.Config)
 		return broker, broker, nil // the engine closes the connection with its publisher
 	}
-	shards, err := consumer.Open(ctx, o, queue)
+	shards, err := consumer.Open(ctx, o, o.Queue)
 	if err != nil {
 		return nil, err
 	}

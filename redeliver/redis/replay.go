@@ -8,7 +8,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/redis"
 	redistransfer "github.com/redeliver/terraform-provider-redeliver/internal/redis/transfer"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -39,50 +38,22 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	if err != nil {
 		return report, fmt.Errorf("replaying: %w", err)
 	}
-	report.From, report.RoutingKey = source.Name, doc.WorkQueue.Name
-	move := moveOf(doc, source, o)
-	if o.Progress != nil {
-		move.Progress = func(moved transfer.Report) {
-			so := report
-			consumer.FillReplay(&so, moved)
-			o.Progress(so)
-		}
-	}
-	if move.Conn, err = to.Dial(ctx); err != nil {
+	conn, err := to.Dial(ctx)
+	if err != nil {
+		report.From, report.RoutingKey = source.Name, doc.WorkQueue.Name
 		return report, fmt.Errorf("replaying: %w", to.BindError(source, err))
 	}
-	defer move.Conn.Close()
-	log := cfg.Consumer.WithDefaults().Logger.With("topic", doc.Topic, "queue", source.Name, "target", move.Target.Stream)
-	log.Info("replaying", "dry_run", o.DryRun, "limit", o.Limit)
-	moved, err := redistransfer.Move(ctx, move)
-	for _, warning := range moved.Warnings {
-		log.Warn(warning)
-	}
-	consumer.FillReplay(&report, moved.Report)
-	consumer.LogReplay(log, report)
-	if err != nil {
-		return report, fmt.Errorf("replaying queue %q of topic %q: %w", source.Name, doc.Topic, err)
-	}
-	return report, nil
-}
-
-// moveOf says which messages of a queue go where.
-func moveOf(doc topology.Manifest, source topology.ManifestQueue, o redeliver.ReplayOptions) redistransfer.Options {
+	defer conn.Close()
 	work := doc.WorkQueue.Redis
-	move := redistransfer.Options{
-		Source: source.Redis.Stream, Selection: redistransfer.Selection{Limit: o.Limit, Rate: o.Rate, DryRun: o.DryRun},
-		Target: redistransfer.Target{Stream: work.Stream, Group: work.Group, AcceptLoss: o.AcceptLoss, Without: append(doc.Headers.Counts(), doc.Headers.FirstSeen)},
-	}
-	parse := func(e *redistransfer.Entry) *redeliver.DeadMessage {
-		dead := consumer.ParseDead(transport.MessageOf(e.ID, source.Redis.BodyField, e.Fields), doc.Headers)
-		dead.Topic = doc.Topic
-		return &dead
-	}
-	if !o.OtherTopics {
-		move.Own = func(e *redistransfer.Entry) bool { return doc.Owns(parse(e).OriginalQueue) }
-	}
-	if o.Filter != nil {
-		move.Filter = func(e *redistransfer.Entry) bool { return o.Filter(parse(e)) }
-	}
-	return move
+	target := redistransfer.Target{Stream: work.Stream, Group: work.Group, AcceptLoss: o.AcceptLoss, Without: append(doc.Headers.Counts(), doc.Headers.FirstSeen)}
+	return consumer.StreamReplay[*redistransfer.Entry]{
+		Manifest: doc, Source: source, Options: o, Log: cfg.Consumer.WithDefaults().Logger,
+		Message: func(e *redistransfer.Entry) redeliver.Message {
+			return transport.MessageOf(e.ID, source.Redis.BodyField, e.Fields)
+		},
+		Move: func(chosen redistransfer.Selection) (transfer.Report, []string, error) {
+			moved, err := redistransfer.Move(ctx, redistransfer.Options{Conn: conn, Source: source.Redis.Stream, Target: target, Selection: chosen})
+			return moved.Report, moved.Warnings, err
+		},
+	}.Run()
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"net/http"
 	"strings"
 
@@ -89,7 +88,7 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer: %w", err)
 	}
-	c, err := cfg.open(ctx, doc, consumer.Options{Handler: cfg.Handler}, doc.WorkQueue)
+	c, err := cfg.open(ctx, consumer.Options{Manifest: doc, Queue: doc.WorkQueue, Handler: cfg.Handler, Config: cfg.Consumer})
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer: %w", err)
 	}
@@ -109,18 +108,11 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 // the consumer like one from [Open].
 func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) (*Consumer, error) {
 	doc, err := cfg.contract()
-	switch {
-	case err != nil:
-	case doc.DeadLetter == nil:
-		err = fmt.Errorf("topic %q has no dead-letter queue in its manifest", doc.Topic)
-	case handler == nil:
-		err = errors.New("there is no handler")
+	o, invalid := consumer.DeadOptions(doc, cfg.Consumer, handler)
+	var c *Consumer
+	if err = cmp.Or(err, invalid); err == nil {
+		c, err = cfg.open(ctx, o)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("opening a consumer of dead letters: %w", err)
-	}
-	cfg.Consumer.Sequence, cfg.Consumer.MaxMessageSize = nil, math.MaxInt
-	c, err := cfg.open(ctx, doc, consumer.Options{Handler: consumer.DeadHandler(doc, handler, cfg.Consumer.OtherTopics), Dead: true}, doc.DeadLetter.ManifestQueue)
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer of dead letters: %w", err)
 	}
@@ -136,12 +128,11 @@ func (cfg Config) contract() (topology.Manifest, error) {
 	return doc, brokers.All.Require(doc, sqstopology.Name)
 }
 
-func (cfg Config) open(ctx context.Context, doc topology.Manifest, o consumer.Options, queue topology.ManifestQueue) (*Consumer, error) {
-	client, err := cfg.client(ctx, doc)
+func (cfg Config) open(ctx context.Context, o consumer.Options) (*Consumer, error) {
+	client, err := cfg.client(ctx, o.Manifest)
 	if err != nil {
 		return nil, err
 	}
-	o.Manifest, o.Config = doc, cfg.Consumer
 	o.Connect = func(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget) (consumer.Transport, consumer.Publisher, error) {
 		broker := transport.NewBroker(transport.Config{
 			Client: client, Topic: m.Topic, Queue: queue, Headers: m.Headers, AckEach: cfg.Consumer.AckEach, MaxReceives: sqstopology.MaxReceiveCount(m),
@@ -152,7 +143,7 @@ func (cfg Config) open(ctx context.Context, doc topology.Manifest, o consumer.Op
 		}
 		return broker, transport.NewPublisher(broker), nil
 	}
-	shards, err := consumer.Open(ctx, o, queue)
+	shards, err := consumer.Open(ctx, o, o.Queue)
 	if err != nil {
 		return nil, err
 	}
