@@ -113,7 +113,7 @@ func TestPermissionsLine(t *testing.T) {
 	f.do(args...)
 	f.as("redis://on$call@host")
 	f.Run("dlq replay a$HOME;b|c`d`.json", 0)
-	f.Run("dlq replay orders.json", 2, "NOPERM")
+	f.Run("dlq replay orders.json", 2, "NOPERM", "redeliver permissions --role operator")
 	f.Run("permissions --role consumer --output json orders.json", 0, `"rules": "~orders `)
 }
 

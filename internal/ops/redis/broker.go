@@ -79,6 +79,14 @@ func (b *Broker) connect(ctx context.Context) (*api.Conn, error) {
 	return b.conn, err
 }
 
+// Advise returns the fix for a command that an ACL refused; "" for any other error.
+func Advise(err error) string {
+	if !api.IsDenied(err) {
+		return ""
+	}
+	return `give the user the rules and follow the notes that "redeliver permissions --role operator" prints for each topic involved`
+}
+
 type topic struct {
 	conn *api.Conn
 	m    topology.Manifest
