@@ -3,7 +3,6 @@ package nats
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 
@@ -13,14 +12,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 )
-
-// priorKey is the private state that has the queue from before the plan. Terraform plans a replacement twice, and the
-// second call has no state. Only that call knows of a -replace.
-const priorKey = "prior"
 
 func (r *queueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
@@ -47,14 +43,13 @@ func (r *queueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	diags.Append(resp.Plan.Set(ctx, plan)...)
 	tfutil.PassToDelete(ctx, resp.Private, c.model.DeleteNonEmpty, diags)
 	if !exists {
-		c.From = r.replaced(ctx, req.Private, c.To)
+		c.From = streams.Replaced(ctx, r.rt.Run, req.Private, c.To, ownedKey)
 		c.Replace = c.From != nil
 		r.checkPlan(ctx, c, diags)
 		return
 	}
 	c.From = before.stored(ctx)
-	prior, _ := json.Marshal(topology.JetStreamQueue{Stream: c.From.Stream, Consumer: c.From.Consumer, Existing: c.From.Existing}) // it always encodes
-	diags.Append(resp.Private.SetKey(ctx, priorKey, prior)...)
+	streams.NotePrior(ctx, resp.Private, topology.JetStreamQueue{Stream: c.From.Stream, Consumer: c.From.Consumer, Existing: c.From.Existing}, diags)
 	resp.RequiresReplace = c.forcesReplacement()
 	c.explainDrift(state.wanted(ctx, &diag.Diagnostics{}), diags)
 	tfutil.WarnOfRedeploy(ctx, req.Private, natstopology.Broker, state.manifest(), plan.manifest(), diags)
@@ -81,18 +76,6 @@ func (r *queueResource) compute(ctx context.Context, plan model, before *queueMo
 		m.StreamSettings = types.MapNull(types.StringType)
 	}
 	return c
-}
-
-// replaced is the queue that a planned create replaces; nil if there is none.
-func (r *queueResource) replaced(ctx context.Context, private tfutil.PrivateState, to *topology.JetStreamQueue) *topology.JetStreamQueue {
-	var prior topology.JetStreamQueue
-	if text, _ := private.GetKey(ctx, priorKey); json.Unmarshal(text, &prior) == nil {
-		return &prior
-	}
-	if to != nil && r.rt.WasSeen(ownedKey(*to)) { // a tainted resource has no private state
-		return to
-	}
-	return nil
 }
 
 // forcesReplacement lists the attributes that no update can change. An unknown value may turn out to be such a change.

@@ -37,50 +37,40 @@ func (r *queueResource) Configure(_ context.Context, req resource.ConfigureReque
 func (r *queueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer r.Identity.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	state := r.load(ctx, req.State.Get, &resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	r.rt.Refreshed.Store(true)
-	imported := state.shared().Stream.IsNull()
-	if tfutil.NoteImported(ctx, imported, resp); imported {
-		if err := r.readImport(ctx, state); err != nil {
-			tfutil.AddError(&resp.Diagnostics, "Could not import the "+r.noun, err)
-			return
-		}
-	}
-	switch err := r.refresh(ctx, state); {
-	case errors.Is(err, errUnknown):
-		warnUnchecked(&resp.Diagnostics, err)
-	case api.IsMissing(err):
-		resp.State.RemoveResource(ctx)
-	case err != nil:
-		tfutil.AddError(&resp.Diagnostics, "Could not read the "+r.noun, err)
-	default:
-		resp.Diagnostics.Append(resp.State.Set(ctx, state)...)
-	}
+	streams.Reading[model]{Noun: r.noun, State: state, Imported: state.shared().Stream.IsNull(), Import: r.readImport, Refresh: r.refresh}.Read(ctx, r.rt.Run, resp)
 }
 
 // refresh mirrors the server's settings. A resource whose own stream lost its consumer stays, with no consumer settings.
-func (r *queueResource) refresh(ctx context.Context, state model) error {
+func (r *queueResource) refresh(ctx context.Context, state model, diags *diag.Diagnostics) error {
 	conn, err := r.rt.connect(ctx)
-	if err != nil {
+	if errors.Is(err, errUnknown) {
+		warnUnchecked(diags, err)
+		return nil
+	} else if err != nil {
 		return err
 	}
 	m, q := state.shared(), state.wanted(ctx, &diag.Diagnostics{})
 	if !q.Existing {
 		stream, err := conn.Stream(ctx, q.Stream)
 		if err != nil {
-			return err
+			return goneIfMissing(err)
 		}
 		m.StreamSettings = tfutil.StringMap(stream.Settings())
 	}
 	consumer, err := conn.Consumer(ctx, q.Stream, q.Consumer)
 	if err != nil && (q.Existing || !api.IsMissing(err)) {
-		return err
+		return goneIfMissing(err)
 	}
 	m.ConsumerSettings = tfutil.StringMap(consumer.Settings())
 	r.rt.See(ownedKey(q.JetStreamQueue))
 	return nil
+}
+
+func goneIfMissing(err error) error {
+	if api.IsMissing(err) {
+		return streams.ErrGone
+	}
+	return err
 }
 
 func (r *queueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {

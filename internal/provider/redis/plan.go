@@ -2,22 +2,17 @@ package redis
 
 import (
 	"context"
-	"encoding/json"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
 )
-
-// priorKey is the private state that has the queue from before the plan. Terraform plans a replacement twice, and the
-// second call has no state. Only that call knows of a -replace.
-const priorKey = "prior"
 
 func (r *queueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
@@ -41,14 +36,13 @@ func (r *queueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	diags.Append(resp.Plan.Set(ctx, plan)...)
 	tfutil.PassToDelete(ctx, resp.Private, c.model.DeleteNonEmpty, diags)
 	if !exists {
-		c.From = r.replaced(ctx, req.Private, c.To)
+		c.From = streams.Replaced(ctx, r.rt.Run, req.Private, c.To, ownedKey)
 		c.Replace = c.From != nil
 		r.checkPlan(ctx, c, diags)
 		return
 	}
 	c.From = new(state.wanted().RedisQueue)
-	prior, _ := json.Marshal(c.From) // it always encodes
-	diags.Append(resp.Private.SetKey(ctx, priorKey, prior)...)
+	streams.NotePrior(ctx, resp.Private, c.From, diags)
 	tfutil.WarnOfRedeploy(ctx, req.Private, redistopology.Broker, state.manifest(), plan.manifest(), diags)
 	if !c.model.Stream.Equal(before.Stream) {
 		resp.RequiresReplace = path.Paths{path.Root("stream")}
@@ -73,18 +67,6 @@ func (r *queueResource) compute(ctx context.Context, plan model, before *queueMo
 		m.StreamSettings = tfutil.StringMap(wantedMirror(c.wanted.RedisQueue))
 	}
 	return c
-}
-
-// replaced is the queue that a planned create replaces; nil if there is none.
-func (r *queueResource) replaced(ctx context.Context, private tfutil.PrivateState, to *topology.RedisQueue) *topology.RedisQueue {
-	var prior topology.RedisQueue
-	if text, _ := private.GetKey(ctx, priorKey); json.Unmarshal(text, &prior) == nil {
-		return &prior
-	}
-	if to != nil && r.rt.WasSeen(ownedKey(*to)) { // a tainted resource has no private state
-		return to
-	}
-	return nil
 }
 
 // checkPlan compares a planned change with the rest of the plan and with the server.

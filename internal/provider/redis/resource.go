@@ -36,32 +36,17 @@ func (r *queueResource) Configure(_ context.Context, req resource.ConfigureReque
 func (r *queueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer r.Identity.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	state := r.load(ctx, req.State.Get, &resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	r.rt.Refreshed.Store(true)
-	imported := state.shared().Stream.IsNull()
-	if tfutil.NoteImported(ctx, imported, resp); imported {
-		if err := r.readImport(ctx, state); err != nil {
-			tfutil.AddError(&resp.Diagnostics, "Could not import the "+r.noun, err)
-			return
-		}
-	}
-	switch err := r.refresh(ctx, state); {
-	case errors.Is(err, errUnknown):
-		warnUnchecked(&resp.Diagnostics, err)
-	case err != nil:
-		tfutil.AddError(&resp.Diagnostics, "Could not read the "+r.noun, err)
-	default:
-		resp.Diagnostics.Append(resp.State.Set(ctx, state)...)
-	}
+	streams.Reading[model]{Noun: r.noun, State: state, Imported: state.shared().Stream.IsNull(), Import: r.readImport, Refresh: r.refresh}.Read(ctx, r.rt.Run, resp)
 }
 
 // refresh mirrors the server. A resource whose stream or group is gone stays in the state, so that the plan explains the
 // loss and the repair ignores start_at.
-func (r *queueResource) refresh(ctx context.Context, state model) error {
+func (r *queueResource) refresh(ctx context.Context, state model, diags *diag.Diagnostics) error {
 	conn, err := r.rt.connect(ctx)
-	if err != nil {
+	if errors.Is(err, errUnknown) {
+		warnUnchecked(diags, err)
+		return nil
+	} else if err != nil {
 		return err
 	}
 	q := state.wanted().RedisQueue
