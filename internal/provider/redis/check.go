@@ -64,6 +64,10 @@ func (r *queueResource) check(ctx context.Context, conn *api.Conn, c change, dia
 	if report.NoStream && !r.rt.awaitStream(ctx, c) {
 		streams.RefuseNoStream(c.To.Stream, diags)
 	}
+	if report.NothingToDelete && !c.planned {
+		diags.AddWarning(fmt.Sprintf("Stream %q is already gone", stream), fmt.Sprintf("Redis at %s has no such stream, so the destroy only "+
+			"removes the resource from the state. If the stream should exist, check the server and the database in the URL first.", conn.Address))
+	}
 	if others := r.rt.staying(ctx, stream, report.OtherGroups); len(others) > 0 {
 		report.Conflicts = append(report.Conflicts, fmt.Sprintf("Stream %q has other groups, which would be deleted with it: %s. "+
 			"Delete them first, or keep the stream with a removed block.", stream, topology.QuotedList(others)))

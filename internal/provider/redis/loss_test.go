@@ -1,6 +1,9 @@
 package redis_test
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+)
 
 func TestLossesFailThePlan(t *testing.T) {
 	w := quick(t)
@@ -75,4 +78,11 @@ func TestDeadLetterQueueInUseStays(t *testing.T) {
 	w.holds(map[string]int64{"orders": 0, "failed": 0})
 	w.Configure("removed {\nfrom = redeliver_redis_topic.orders\nlifecycle { destroy = false }\n}", dlq(`name = "failed"`)).Apply()
 	w.Configure().Run(true, "plan").Says(`Stream "failed" may still be in use`)
+}
+
+func TestDestroyWarnsOfTheWrongDatabase(t *testing.T) {
+	w := full(t)
+	w.Configure(topic("a")).Apply()
+	w.Provider = fmt.Sprintf(`redis = { url = "%s/1" }`, w.server.URL())
+	w.Configure(topic("a")).Run(true, "plan", "-destroy").Says(`Stream "a" is already gone`, "check the server and the database")
 }

@@ -31,6 +31,8 @@ type Report struct {
 	Taken string
 	// NoStream says that the existing stream is missing.
 	NoStream bool
+	// NothingToDelete says that the change deletes a queue whose stream is missing.
+	NothingToDelete bool
 	// OtherGroups read the stream that the change deletes.
 	OtherGroups []string
 	// Conflicts always forbid the change, Losses do unless they are accepted, and Notes do not.
@@ -66,6 +68,7 @@ func Check(ctx context.Context, conn *api.Conn, c Change) (r Report, err error) 
 func (r *Report) checkDelete(ctx context.Context, conn *api.Conn, c Change) error {
 	key, err := conn.Inspect(ctx, c.From.Stream)
 	if err != nil || key.Type != api.TypeStream {
+		r.NothingToDelete = err == nil
 		return err
 	}
 	if !c.From.Existing {
