@@ -67,14 +67,8 @@ func TestClientsFollowACrashFailover(t *testing.T) {
 		slots := o.admin.ClusterSlots(t.Context()).Val()
 		return len(slots) == 1 && len(slots[0].Nodes) == 2, "the master does not list the replica"
 	})
-	publisher, handled := o.publisher(5*time.Minute), make(chan string, 100)
-	c := o.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
-		if m.ID == "retried" && m.RetryCount == 0 {
-			return redeliver.RetryAfter(time.Hour, errBoom)
-		}
-		handled <- fmt.Sprint(m.ID, " ", m.RetryCount)
-		return redeliver.Ack()
-	})
+	handler, handled := retryingOnce()
+	publisher, c := o.publisher(5*time.Minute), o.consume(redeliver.Config{}, handler)
 	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "retried"}))
 	id := o.untilWaiting(1)[0].ID
 	master := o.server
@@ -100,9 +94,5 @@ func TestClientsFollowACrashFailover(t *testing.T) {
 	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "new"}))
 	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked > 0 })
 	o.makeDue(id)
-	for got := <-handled; got != "retried 1"; got = <-handled {
-		if !strings.HasPrefix(got, "new ") {
-			t.Fatalf("handled %q", got)
-		}
-	}
+	receivesOnly(t, handled, "retried 1")
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tftest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testcert"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
@@ -24,8 +25,8 @@ func TestCredentials(t *testing.T) {
 	t.Parallel()
 	files := tftest.New(t)
 	secret, user := "s"+rand.Text(), newKey(files, nkeys.PrefixByteUser)
-	cert, key := files.SelfSigned()
-	certFile, keyFile := files.Write("cert.pem", cert), files.Write("key.pem", key)
+	pair := testcert.New(t)
+	cert, key, certFile, keyFile := pair.Cert, pair.Key, pair.CertFile, pair.KeyFile
 	tls := fmt.Sprintf("cert_file: %q, key_file: %q, ca_file: %[1]q, verify: true, timeout: 60", certFile, keyFile)
 	client := fmt.Sprintf("ca_cert = %q, client_cert = %q, client_key = %q", certFile, cert, key)
 	operator, creds := operatorMode(files, user)

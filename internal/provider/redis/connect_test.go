@@ -6,31 +6,24 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testcert"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 func TestTLSAndSecrets(t *testing.T) {
 	testtier.Full(t)
-	files := tftest.New(t)
-	cert, key := files.SelfSigned()
-	certFile := files.Write("cert.pem", cert)
-	ports, err := testproc.Ports(1)
-	files.Must(err)
-	// The port is not free for long, so this part is not parallel.
-	w := newWorkspace(t, redistest.Options{Args: []string{
-		"--tls-port", strconv.Itoa(ports[0]), "--tls-cert-file", certFile, "--tls-key-file", files.Write("key.pem", key), "--tls-ca-cert-file", certFile,
-	}})
 	t.Parallel()
+	pair := testcert.New(t)
+	cert, key, certFile := pair.Cert, pair.Key, pair.CertFile
+	w := newWorkspace(t, redistest.Options{TLS: &pair})
 	connect := func(password, client string) *tftest.Workspace {
-		w.Provider = fmt.Sprintf(`redis = { url = "rediss://127.0.0.1:%d", username = "default", password = %q, ca_cert = %q, %s }`, ports[0], password, certFile, client)
+		w.Provider = fmt.Sprintf(`redis = { url = "rediss://%s", username = "default", password = %q, ca_cert = %q, %s }`, w.server.TLSAddress(), password, certFile, client)
 		return w.Configure(topic("a"))
 	}
 	client, secrets := fmt.Sprintf("client_cert = %q, client_key = %q", cert, key), []string{w.server.Password(), strings.Fields(key)[3], "127.0.0.1"}

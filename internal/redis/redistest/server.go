@@ -16,6 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testcert"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testproc"
 )
 
@@ -34,6 +35,8 @@ type Options struct {
 	Build string
 	// Cluster starts a cluster of one node, which enforces the rules of slots. That takes two seconds.
 	Cluster bool
+	// TLS adds a port that demands this certificate of clients: see [Server.TLSAddress].
+	TLS *testcert.Pair
 	// Args are further arguments. By default the server has an append-only file, and never syncs it.
 	Args []string
 
@@ -44,7 +47,7 @@ type Options struct {
 // Server is a server whose default user has a password.
 type Server struct {
 	program, dir, password string
-	port, busPort          int
+	port, busPort, tlsPort int
 	args                   []string
 
 	mu      sync.Mutex
@@ -77,11 +80,11 @@ func start(ctx context.Context, opts Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	ports, err := testproc.Ports(2)
+	ports, err := testproc.Ports(3)
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{program: path, password: rand.Text(), port: ports[0], busPort: ports[1]}
+	s := &Server{program: path, password: rand.Text(), port: ports[0], busPort: ports[1], tlsPort: ports[2]}
 	if s.dir, err = os.MkdirTemp("", "redeliver-redis-"); err != nil {
 		return nil, err
 	}
@@ -89,6 +92,9 @@ func start(ctx context.Context, opts Options) (*Server, error) {
 	s.args = []string{"--bind", "127.0.0.1", "--port", strconv.Itoa(s.port), "--dir", s.dir, "--aclfile", users, "--save", "", "--appendonly", "yes", "--appendfsync", "no"}
 	if opts.Cluster {
 		s.args = append(s.args, "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(ports[1]), "--cluster-announce-ip", "127.0.0.1")
+	}
+	if pair := opts.TLS; pair != nil {
+		s.args = append(s.args, "--tls-port", strconv.Itoa(s.tlsPort), "--tls-cert-file", pair.CertFile, "--tls-key-file", pair.KeyFile, "--tls-ca-cert-file", pair.CertFile)
 	}
 	s.args = append(s.args, opts.Args...)
 	acl := []byte("user default on >" + s.password + " ~* &* +@all\n")
@@ -146,6 +152,9 @@ func (s *Server) running() *testproc.Process {
 
 // Address is the server's host and port.
 func (s *Server) Address() string { return "127.0.0.1:" + strconv.Itoa(s.port) }
+
+// TLSAddress is the host and port of [Options.TLS].
+func (s *Server) TLSAddress() string { return "127.0.0.1:" + strconv.Itoa(s.tlsPort) }
 
 // Password is the password of every user.
 func (s *Server) Password() string { return s.password }

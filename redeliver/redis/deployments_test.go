@@ -1,0 +1,135 @@
+package redis_test
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	goredis "github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testcert"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
+)
+
+func TestTLS(t *testing.T) {
+	t.Parallel()
+	pair := testcert.New(t)
+	o := newTopic(t, redistest.Options{TLS: &pair}, orders())
+	secure := func(role topology.AccessRole) redis.Config {
+		cfg := o.config(role)
+		cfg.URL, cfg.TLS, cfg.Handler = strings.Replace(cfg.URL, o.server.Address(), o.server.TLSAddress(), 1), pair.Client, always(redeliver.Reject(errBoom))
+		return cfg
+	}
+	publisher, err := redis.OpenPublisher(t.Context(), secure(topology.AccessPublisher))
+	must(t, err)
+	must(t, errors.Join(publisher.Publish(t.Context(), redeliver.Outgoing{ID: "a"}), publisher.Close()))
+	cfg := secure(topology.AccessConsumer)
+	c := o.run(redis.Open(t.Context(), cfg))
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 1 })
+	must(t, c.Close())
+	if r, err := redis.Replay(t.Context(), secure(topology.AccessOperator), redeliver.ReplayOptions{}); err != nil || r.Replayed != 1 || o.left() != 1 {
+		t.Errorf("%v, error %v", r, err)
+	}
+	cfg.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
+	wantBindError(t, o.open(cfg), redeliver.ErrUnreachable, "provide the server's CA certificate")
+}
+
+// retryingOnce has the message "retried" wait for an hour. It reports the other calls with their retry counts.
+func retryingOnce() (redeliver.HandlerFunc, <-chan string) {
+	handled := make(chan string, 100)
+	return func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		if m.ID == "retried" && m.RetryCount == 0 {
+			return redeliver.RetryAfter(time.Hour, errBoom)
+		}
+		handled <- fmt.Sprint(m.ID, " ", m.RetryCount)
+		return redeliver.Ack()
+	}, handled
+}
+
+// receivesOnly waits for a call of the handler, and allows only the message "new" before it.
+func receivesOnly(t *testing.T, handled <-chan string, want string) {
+	t.Helper()
+	for got := <-handled; got != want; got = <-handled {
+		if !strings.HasPrefix(got, "new ") {
+			t.Fatalf("handled %q", got)
+		}
+	}
+}
+
+func TestClientsFollowSentinel(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	o := newTopic(t, redistest.Options{}, orders())
+	consuming, publishing := o.config(topology.AccessConsumer), o.config(topology.AccessPublisher)
+	master, replica := o.server, o.server.NewReplica(t, redistest.Options{})
+	sentinel, failover := master.NewSentinel(t)
+	for role, cfg := range map[topology.AccessRole]*redis.Config{topology.AccessConsumer: &consuming, topology.AccessPublisher: &publishing} {
+		cfg.URL, cfg.Client = "", goredis.NewFailoverClient(&goredis.FailoverOptions{
+			MasterName: redistest.MasterName, SentinelAddrs: []string{sentinel}, Username: o.user(role), Password: master.Password(),
+		})
+		t.Cleanup(func() { _ = cfg.Client.Close() })
+	}
+	handler, handled := retryingOnce()
+	consuming.Handler, publishing.Publisher.RetryTimeout = handler, 5*time.Minute
+	o.run(redis.Open(t.Context(), consuming))
+	publisher, err := redis.OpenPublisher(t.Context(), publishing)
+	must(t, err)
+	defer publisher.Close()
+	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "retried"}))
+	o.untilWaiting(1)
+	o.server, o.admin = replica, replica.Connect(t)
+	id := o.untilWaiting(1)[0].ID
+	master.Kill()
+	failover()
+
+	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "new"}))
+	receivesOnly(t, handled, "new 0")
+	o.makeDue(id)
+	receivesOnly(t, handled, "retried 1")
+}
+
+// The topic's slot moves to another master while a retry waits and messages are published and rejected.
+func TestClientsFollowAResharding(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	o := newTopic(t, redistest.Options{Cluster: true}, orders())
+	o.config(topology.AccessConsumer)
+	o.config(topology.AccessPublisher)
+	other, publisher := o.server.NewMaster(t), o.publisher(5*time.Minute)
+	retrying, handled := retryingOnce()
+	c := o.consume(redeliver.Config{}, func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
+		if m.ID != "retried" {
+			return redeliver.Reject(errBoom)
+		}
+		return retrying(ctx, m)
+	})
+	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "retried"}))
+	id := o.untilWaiting(1)[0].ID
+	var sent []string
+	o.server.MoveSlot(t, work, other, func() {
+		delivered := c.Stats().Delivered
+		sent = append(sent, fmt.Sprint("new ", len(sent)))
+		must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: sent[len(sent)-1]}))
+		untilStats(t, c, func(s redeliver.Stats) bool { return s.Delivered > delivered })
+	})
+	o.server, o.admin = other, other.Connect(t)
+	o.makeDue(id)
+	receivesOnly(t, handled, "retried 1")
+	until(t, func() (bool, string) { return o.left() == 0, fmt.Sprint(o.pending()) })
+	var dead []string
+	for _, m := range o.stored(dlq) {
+		dead = append(dead, m.ID)
+	}
+	if slices.Sort(dead); len(sent) != 2 || !slices.Equal(dead, sent) {
+		t.Errorf("the dead letters are %q, want %q", dead, sent)
+	}
+}
