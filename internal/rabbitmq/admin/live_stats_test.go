@@ -18,10 +18,12 @@ func TestLiveStats(t *testing.T) {
 	makeQueue(t, c, vhost, "classic", rmqtopology.Classic, nil)
 	makeQueue(t, c, vhost, "quorum", rmqtopology.Quorum, nil)
 	made := time.Now().Add(-time.Hour).Truncate(time.Second)
+	ch := brokertest.Channel(t, b, vhost) // it stays open: the broker can drop the rates of a channel that has closed
 	for _, queue := range []string{"classic", "quorum"} {
-		brokertest.Publish(t, b, vhost, "", queue, amqp091.Publishing{Timestamp: made}, amqp091.Publishing{})
+		for _, m := range []amqp091.Publishing{{Timestamp: made}, {}} {
+			must(t, ch.PublishWithContext(t.Context(), "", queue, false, false, m))
+		}
 	}
-	ch := brokertest.Channel(t, b, vhost)
 	must(t, ch.Qos(1, 0, false))
 	if _, err := ch.Consume("quorum", "", false, false, false, false, nil); err != nil {
 		t.Fatal(err)
