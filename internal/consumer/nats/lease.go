@@ -8,103 +8,76 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/leases"
 )
 
 var inProgress = []byte("+WPI")
 
-// lease is an unsettled delivery. The server redelivers its message ack_wait after the last heartbeat.
-type lease struct {
-	receipt
-	msg  *nats.Msg
-	tag  uint64
-	held bool
-	// renewed is when the last confirmed heartbeat was sent, or the message received. asked is when the oldest unconfirmed
-	// one was sent, or zero.
-	received, renewed, asked time.Time
-	// cancel ends the context of its handler; nil if none has run.
-	cancel context.CancelCauseFunc
+// delivered is a message with its number of deliveries, and the time when it was stored.
+type delivered struct {
+	msg                *nats.Msg
+	deliveries, stored int64
+	// asked is when the oldest unconfirmed heartbeat was sent, or zero.
+	asked time.Time
 }
 
-func (l *lease) interrupt(why error) {
-	if l.cancel != nil {
-		l.cancel(why)
-	}
-}
+// lease is an unsettled delivery by its place in the stream. The server redelivers its message ack_wait after the last
+// heartbeat. It counts as renewed when the last confirmed heartbeat was sent.
+type lease = leases.Lease[int64, delivered]
 
-// admit starts the lease of a delivery. s.mu is held.
+// admit starts the lease of a delivery. s.leases is locked.
 func (s *session) admit(m *nats.Msg, r receipt) {
-	if old := s.bySequence[r.sequence]; old != nil {
+	if old := s.leases.ByKey(r.sequence); old != nil {
 		s.lose(old)
 	}
-	s.tags++
-	now := time.Now()
-	l := &lease{receipt: r, msg: m, tag: s.tags, received: now, renewed: now}
-	s.leases[l.tag], s.bySequence[l.sequence] = l, l
-	s.used++
+	s.leases.Admit(r.sequence, delivered{msg: m, deliveries: r.deliveries, stored: r.stored}, time.Now())
 	s.b.inFlight.Add(1)
-	s.arrived = append(s.arrived, l)
 }
 
-// forget ends a lease and frees its place in the window. s.mu is held.
+// forget ends a lease. s.leases is locked.
 func (s *session) forget(l *lease) {
-	delete(s.leases, l.tag)
-	delete(s.bySequence, l.sequence)
+	s.leases.Forget(l)
 	s.b.inFlight.Add(-1)
-	if l.tag > s.before {
-		s.used--
-		if l.held {
-			s.held--
-		}
-	}
 }
 
-// lose ends a lease whose message another consumer may have. s.mu is held.
+// lose ends a lease whose message another consumer may have. s.leases is locked.
 func (s *session) lose(l *lease) {
 	s.forget(l)
 	s.b.lost.Add(1)
-	l.interrupt(redeliver.ErrLeaseLost)
+	l.Interrupt()
 }
 
-// valid returns the lease of a tag; nil if it is lost. s.mu is held.
+// valid returns the lease of a tag; nil if it is lost. s.leases is locked.
 func (s *session) valid(tag uint64) *lease {
-	l := s.leases[tag]
-	if l != nil && time.Since(l.renewed) >= s.ackWait() {
+	l := s.leases.ByTag(tag)
+	if l != nil && time.Since(l.Renewed) >= s.ackWait() {
 		s.lose(l)
 		return nil
 	}
 	return l
 }
 
-// renew sends a heartbeat for each lease that has used a third of its time. s.mu is held.
+// renew sends a heartbeat for each lease that has used a third of its time. s.leases is locked.
 func (s *session) renew(now time.Time) {
-	for tag, l := range s.leases {
-		if now.Sub(l.renewed) < s.ackWait()/3 || s.valid(tag) == nil {
+	for l := range s.leases.All() {
+		if now.Sub(l.Renewed) < s.ackWait()/3 || s.valid(l.Tag) == nil {
 			continue
 		}
-		if l.asked.IsZero() {
-			l.asked = now
+		if l.Own.asked.IsZero() {
+			l.Own.asked = now
 		}
-		s.send(l.msg.Reply, s.inbox+kindHeartbeat+strconv.FormatUint(tag, 10), inProgress)
+		s.send(l.Own.msg.Reply, s.inbox+kindHeartbeat+strconv.FormatUint(l.Tag, 10), inProgress)
 	}
 }
 
 // Lease implements consumer.Leaser.
 func (s *session) Lease(ctx context.Context, d *consumer.Delivery) (context.Context, func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if l := s.leases[d.Tag]; l != nil {
-		l.cancel = cancel
-	} else {
-		cancel(redeliver.ErrLeaseLost)
-	}
-	return ctx, func() { cancel(nil) }
+	return s.leases.Lease(ctx, s.alive, d)
 }
 
 // Lost implements consumer.Leaser.
 func (s *session) Lost(d *consumer.Delivery) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.leases.Lock()
+	defer s.leases.Unlock()
 	return s.valid(d.Tag) == nil
 }

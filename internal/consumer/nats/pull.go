@@ -20,13 +20,8 @@ const pullExpires = 5 * time.Second
 // pullBytes bounds one pull request. The server has no flow control for pulls, and drops a client that lags by 64 MiB.
 const pullBytes = 8 << 20
 
-// window bounds the unsettled deliveries.
-type window struct {
-	size int
-	// before is the last tag that does not count, because the window was widened after it. used counts the unsettled
-	// deliveries after it, and held those of them that wait in the engine.
-	before     uint64
-	used, held int
+// pulling is the state of the pull requests.
+type pulling struct {
 	// asked is how many messages the open pull requests may still deliver, and pulled is when the last one was sent.
 	// counted is when asked was last known to be exact, which is at 0.
 	asked           int
@@ -35,10 +30,10 @@ type window struct {
 	paused bool
 }
 
-// pull asks for the free places, once half of those that no worker needs are free. s.mu is held.
+// pull asks for the free places, once half of those that no worker needs are free. s.leases is locked.
 func (s *session) pull() {
-	free := s.size - s.used - s.asked
-	if s.stopped || s.paused || free < max(1, (s.size-s.held-s.b.workers)/2) || len(s.unconfirmed) >= maxUnconfirmed {
+	free := s.leases.Free() - s.asked
+	if s.stopped || s.paused || free < max(1, (s.leases.Places()-s.b.workers)/2) || len(s.unconfirmed) >= maxUnconfirmed {
 		return
 	}
 	now := time.Now()
@@ -56,7 +51,7 @@ func (s *session) pull() {
 		fmt.Appendf(nil, `{"batch":%d,"expires":%d,"max_bytes":%d}`, batch, expires, min(bytes, cmp.Or(limits.maxBytes, bytes))))
 }
 
-// pullAgain replaces pull requests that were refused or lost. s.mu is held.
+// pullAgain replaces pull requests that were refused or lost. s.leases is locked.
 func (s *session) pullAgain(now time.Time) {
 	if now.Sub(s.pulled) > 2*pullExpires {
 		s.asked = 0
@@ -67,8 +62,8 @@ func (s *session) pullAgain(now time.Time) {
 
 // onPulled takes a delivery, or the status with which a pull request ended.
 func (s *session) onPulled(m *nats.Msg) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.leases.Lock()
+	defer s.leases.Unlock()
 	if s.alive.Err() != nil {
 		return
 	}
@@ -81,7 +76,7 @@ func (s *session) onPulled(m *nats.Msg) {
 		if s.asked == 0 {
 			s.pull()
 		}
-		s.changed.Broadcast()
+		s.leases.Changed.Broadcast()
 		return
 	}
 	status, description := m.Header.Get(natstopology.HeaderStatus), m.Header.Get(natstopology.HeaderDescription)
@@ -101,21 +96,17 @@ func (s *session) onPulled(m *nats.Msg) {
 
 // Hold implements consumer.Holder.
 func (s *session) Hold(d *consumer.Delivery) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if l := s.leases[d.Tag]; l != nil && !l.held && l.tag > s.before {
-		l.held = true
-		s.held++
-		s.pull()
-	}
+	s.leases.Lock()
+	defer s.leases.Unlock()
+	s.leases.Hold(d)
+	s.pull()
 }
 
 // widen opens a new window of the size prefetch, unless the current one has least places beside the held messages.
 func (s *session) widen(least, prefetch int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.size-s.held < least {
-		s.size, s.before, s.used, s.held = prefetch, s.tags, 0, 0
+	s.leases.Lock()
+	defer s.leases.Unlock()
+	if s.leases.Widen(least, prefetch) {
 		s.pull()
 	}
 }

@@ -4,23 +4,21 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/leases"
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
-	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // inspectEvery is how often a session reads the live state of its queue.
 const inspectEvery = 5 * time.Second
 
-// session is one subscription on a connection of its own. It sends under mu, so no heartbeat follows a message's nak: that
+// session is one subscription on a connection of its own. It sends under its lock, so no heartbeat follows a message's nak: that
 // would replace the delay with ack_wait.
 type session struct {
 	b     *Broker
@@ -31,18 +29,14 @@ type session struct {
 	alive context.Context //nolint:containedctx // it is the session's lifetime
 	kill  context.CancelCauseFunc
 
-	mu sync.Mutex
-	// changed tells of a delivery, of the last confirmation, and of the end.
-	changed sync.Cond
-	window
-	// arrived are the leases that Receive has not returned yet.
-	arrived []*lease
-	// leases are the unsettled deliveries by tag, and bySequence by their place in the stream.
-	leases     map[uint64]*lease
-	bySequence map[int64]*lease
-	tags       uint64
-	// unconfirmed are the settlements that the server has not answered, by tag. unsent counts the acks that it never did.
-	unconfirmed map[uint64]settlement
+	// leases has the lock for the fields below. It also signals the last confirmation.
+	leases *leases.Table[int64, delivered]
+	pulling
+	// unconfirmed are the settlements that the server has not answered, by their reply subjects. spare are subjects that
+	// await no answer, and subjects counts all. unsent counts the acks that were never answered.
+	unconfirmed map[string]settlement
+	spare       []string
+	subjects    int
 	unsent      atomic.Int64
 	// stopped: no more is pulled. drained: no more arrives.
 	stopped, drained bool
@@ -64,11 +58,7 @@ const (
 )
 
 func openSession(b *Broker, conn *api.Conn, prefetch int) (*session, error) {
-	s := &session{
-		b: b, conn: conn, inbox: conn.NewInbox(), window: window{size: prefetch},
-		leases: map[uint64]*lease{}, bySequence: map[int64]*lease{}, unconfirmed: map[uint64]settlement{},
-	}
-	s.changed.L = &s.mu
+	s := &session{b: b, conn: conn, inbox: conn.NewInbox(), leases: leases.New[int64, delivered](prefetch), unconfirmed: map[string]settlement{}}
 	s.alive, s.kill = context.WithCancelCause(context.Background())
 	closed := conn.StatusChanged(nats.CLOSED)
 	confirmations, err := conn.Subscribe(s.inbox+".c.*", s.onConfirmation)
@@ -95,17 +85,17 @@ func openSession(b *Broker, conn *api.Conn, prefetch int) (*session, error) {
 
 // change changes the session's state and wakes whatever waits for it.
 func (s *session) change(how func()) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.leases.Lock()
+	defer s.leases.Unlock()
 	how()
-	s.changed.Broadcast()
+	s.leases.Changed.Broadcast()
 }
 
-// await waits until a condition holds, or the session or ctx has ended. s.mu is held.
+// await waits until a condition holds, or the session or ctx has ended. s.leases is locked.
 func (s *session) await(ctx context.Context, holds func() bool) {
 	defer context.AfterFunc(ctx, func() { s.change(func() {}) })()
 	for !holds() && s.alive.Err() == nil && ctx.Err() == nil {
-		s.changed.Wait()
+		s.leases.Changed.Wait()
 	}
 }
 
@@ -165,20 +155,13 @@ func (s *session) Retention() time.Duration { return s.b.live.Load().maxAge }
 
 // Receive implements consumer.Session.
 func (s *session) Receive(d *consumer.Delivery) error {
-	s.mu.Lock()
-	for len(s.arrived) == 0 && !s.drained && s.alive.Err() == nil {
-		s.changed.Wait()
+	l, err := s.leases.Next(s.alive, func() bool { return s.drained })
+	if err != nil {
+		return err
 	}
-	if s.alive.Err() != nil || len(s.arrived) == 0 {
-		s.mu.Unlock()
-		return cmp.Or(context.Cause(s.alive), io.EOF)
-	}
-	l := s.arrived[0]
-	s.arrived[0], s.arrived = nil, s.arrived[1:]
-	s.mu.Unlock()
-	m := l.msg
+	m := l.Own.msg
 	*d = consumer.Delivery{
-		Message: MessageOf(m.Subject, m.Header, m.Data, time.Unix(0, l.stored)), Count: l.deliveries - 1, Tag: l.tag, Receipt: m.Reply, Received: l.received,
+		Message: MessageOf(m.Subject, m.Header, m.Data, time.Unix(0, l.Own.stored)), Count: l.Own.deliveries - 1, Tag: l.Tag, Receipt: m.Reply, Received: l.Received,
 	}
 	d.Message.Redelivered = d.Count > 0
 	return nil
@@ -187,18 +170,18 @@ func (s *session) Receive(d *consumer.Delivery) error {
 // Stop implements consumer.Session. The server drops the pull requests of an inbox that has no subscriber.
 func (s *session) Stop(ctx context.Context) error {
 	return within(ctx, func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
+		s.leases.Lock()
+		defer s.leases.Unlock()
 		s.stop(ctx)
 	})
 }
 
-// stop ends the pulling and waits for the deliveries in transit. s.mu is held.
+// stop ends the pulling and waits for the deliveries in transit. s.leases is locked.
 func (s *session) stop(ctx context.Context) {
 	if !s.stopped {
 		s.stopped = true
 		s.drained = s.pulls.Drain() != nil
-		s.changed.Broadcast()
+		s.leases.Changed.Broadcast()
 	}
 	s.await(ctx, func() bool { return s.drained })
 }
@@ -209,12 +192,12 @@ var errClosed = errors.New("the session is closed")
 func (s *session) Close(ctx context.Context) error {
 	defer s.kill(errClosed)
 	return within(ctx, func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
+		s.leases.Lock()
+		defer s.leases.Unlock()
 		s.stop(ctx)
 		if s.alive.Err() == nil {
-			for _, l := range s.leases {
-				l.interrupt(redeliver.ErrLeaseLost)
+			for l := range s.leases.All() {
+				l.Interrupt()
 				s.settle(l, consumer.VerbHandBack, 0)
 			}
 		}

@@ -26,7 +26,8 @@ var ack, nak = []byte("+ACK"), []byte("-NAK")
 // settlement is an ack or a nak that the server has not confirmed.
 type settlement struct {
 	subject string
-	ack     bool
+	// resent: more than one answer may come.
+	ack, resent bool
 	// due is when a nak's message is to return. After expires, another consumer may have the message.
 	sent, due, expires time.Time
 }
@@ -44,8 +45,8 @@ func (x settlement) body(now time.Time) []byte {
 
 // Settle implements consumer.Session. It sends at once and does not wait for the confirmation.
 func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Duration) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.leases.Lock()
+	defer s.leases.Unlock()
 	if s.alive.Err() != nil {
 		return context.Cause(s.alive)
 	}
@@ -58,39 +59,50 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 	return nil
 }
 
-// settle ends a lease with an ack or a nak. It never terminates a message, which would delete it. s.mu is held.
+// settle ends a lease with an ack or a nak. It never terminates a message, which would delete it. s.leases is locked.
 func (s *session) settle(l *lease, verb consumer.Verb, after time.Duration) {
 	s.forget(l)
 	now := time.Now()
-	s.submit(l.tag, settlement{subject: l.msg.Reply, ack: verb == consumer.VerbAck, due: now.Add(after), expires: l.renewed.Add(s.ackWait())}, now)
+	s.submit(s.replySubject(), settlement{subject: l.Own.msg.Reply, ack: verb == consumer.VerbAck, due: now.Add(after), expires: l.Renewed.Add(s.ackWait())}, now)
 }
 
-func (s *session) submit(tag uint64, x settlement, now time.Time) {
+// replySubject returns a subject that awaits no answer. It reuses subjects, because the server caches their routes.
+func (s *session) replySubject() (subject string) {
+	if last := len(s.spare) - 1; last >= 0 {
+		subject, s.spare = s.spare[last], s.spare[:last]
+		return subject
+	}
+	s.subjects++
+	return s.inbox + kindSettle + strconv.Itoa(s.subjects)
+}
+
+func (s *session) submit(reply string, x settlement, now time.Time) {
 	x.sent = now
-	s.unconfirmed[tag] = x
-	s.send(x.subject, s.inbox+kindSettle+strconv.FormatUint(tag, 10), x.body(now))
+	s.unconfirmed[reply] = x
+	s.send(x.subject, reply, x.body(now))
 }
 
 // resend repeats the settlements that were lost, as in a leader change. A nak that is due is not repeated: its message may
-// have been delivered again. s.mu is held.
+// have been delivered again. s.leases is locked.
 func (s *session) resend(now time.Time) {
-	for tag, x := range s.unconfirmed {
+	for reply, x := range s.unconfirmed {
 		switch {
 		case now.Sub(x.sent) < resendAfter:
 		case now.After(x.expires):
 			s.b.failed.Add(1)
-			s.giveUp(tag)
+			s.giveUp(reply)
 		case x.ack || x.due.Sub(now) > resendAfter:
-			s.submit(tag, x, now)
+			x.resent = true
+			s.submit(reply, x, now)
 		}
 	}
 }
 
-func (s *session) giveUp(tag uint64) {
-	if s.unconfirmed[tag].ack {
+func (s *session) giveUp(reply string) {
+	if s.unconfirmed[reply].ack {
 		s.unsent.Add(1)
 	}
-	delete(s.unconfirmed, tag)
+	delete(s.unconfirmed, reply)
 }
 
 // onConfirmation takes the server's answer to a settlement or a heartbeat.
@@ -98,42 +110,45 @@ func (s *session) onConfirmation(m *nats.Msg) {
 	if m.Header.Get(natstopology.HeaderStatus) != "" { // the consumer has no leader
 		return
 	}
-	kind := strings.TrimPrefix(m.Subject, s.inbox)
-	tag, _ := strconv.ParseUint(kind[min(len(kind), len(kindSettle)):], 10, 64)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if strings.HasPrefix(kind, kindSettle) {
-		delete(s.unconfirmed, tag)
+	s.leases.Lock()
+	defer s.leases.Unlock()
+	if x, awaited := s.unconfirmed[m.Subject]; awaited {
+		if delete(s.unconfirmed, m.Subject); !x.resent {
+			s.spare = append(s.spare, m.Subject)
+		}
 		s.pull()
 		if s.stopped && len(s.unconfirmed) == 0 {
-			s.changed.Broadcast()
+			s.leases.Changed.Broadcast()
 		}
-	} else if l := s.leases[tag]; l != nil && !l.asked.IsZero() {
-		l.renewed, l.asked = l.asked, time.Time{}
+	} else if number, ok := strings.CutPrefix(m.Subject, s.inbox+kindHeartbeat); ok {
+		tag, _ := strconv.ParseUint(number, 10, 64)
+		if l := s.leases.ByTag(tag); l != nil && !l.Own.asked.IsZero() {
+			l.Renewed, l.Own.asked = l.Own.asked, time.Time{}
+		}
 	}
 }
 
 // abandon leaves the naks that an ended session owes to the next one. It leaves no acks: in a stream that was recreated
-// or has lost its tail, they would remove other messages. s.mu is held.
+// or has lost its tail, they would remove other messages. s.leases is locked.
 func (s *session) abandon() {
 	var orphans []settlement
-	for _, l := range s.leases {
+	for l := range s.leases.All() {
 		s.forget(l)
-		l.interrupt(redeliver.ErrLeaseLost)
-		orphans = append(orphans, settlement{subject: l.msg.Reply, expires: l.renewed.Add(s.ackWait())})
+		l.Interrupt()
+		orphans = append(orphans, settlement{subject: l.Own.msg.Reply, expires: l.Renewed.Add(s.ackWait())})
 	}
-	for tag, x := range s.unconfirmed {
+	for reply, x := range s.unconfirmed {
 		if !x.ack && time.Until(x.due) > resendAfter {
 			orphans = append(orphans, x)
 		}
-		s.giveUp(tag)
+		s.giveUp(reply)
 	}
 	if orphans != nil {
 		s.b.orphans.Store(&orphans)
 	}
 }
 
-// releaseOrphans sends the naks of the last session, so that its messages need not wait for ack_wait. s.mu is held.
+// releaseOrphans sends the naks of the last session, so that its messages need not wait for ack_wait. s.leases is locked.
 func (s *session) releaseOrphans() {
 	orphans := s.b.orphans.Swap(nil)
 	if orphans == nil {
@@ -141,8 +156,7 @@ func (s *session) releaseOrphans() {
 	}
 	for _, x := range *orphans {
 		if now := time.Now(); now.Before(x.expires) {
-			s.tags++
-			s.submit(s.tags, x, now)
+			s.submit(s.replySubject(), x, now)
 		}
 	}
 }

@@ -107,7 +107,7 @@ func (b *Broker) Widen(s consumer.Session, least, prefetch int) { s.(*session).w
 func (b *Broker) Monitor() consumer.Monitored {
 	m := consumer.Monitored{LeasesLost: b.leasesLost.Load()}
 	if s := b.session.Load(); s != nil {
-		m.InFlight = s.inFlight()
+		m.InFlight = s.leases.Len()
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()

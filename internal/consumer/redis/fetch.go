@@ -21,12 +21,12 @@ const (
 	blockFor = 2 * time.Second
 )
 
-// capacity is how many entries the next fetch may return. s.mu is held.
+// capacity is how many entries the next fetch may return. s.leases is locked.
 func (s *session) capacity() int {
 	if s.stopped || s.bytes >= windowBytes {
 		return 0
 	}
-	return max(0, min(s.size-s.used, maxBatch, 1+fetchBytes/(1+s.largest)))
+	return max(0, min(s.leases.Free(), maxBatch, 1+fetchBytes/(1+s.largest)))
 }
 
 // sendRead asks for new entries. The client's own XReadGroup would drop fields whose names repeat.
@@ -52,8 +52,8 @@ func (s *session) finishRead(read *redis.Cmd, want int) ([]entry, error) {
 		}
 	}
 	if len(list) < want {
-		s.mu.Lock()
-		defer s.mu.Unlock()
+		s.leases.Lock()
+		defer s.leases.Unlock()
 		s.unread = false
 		signal(s.idle)
 	}
@@ -107,9 +107,9 @@ func (s *session) watch() {
 			s.kill(lost(fmt.Errorf("waiting for new entries: %w", err)))
 			return
 		}
-		s.mu.Lock()
+		s.leases.Lock()
 		s.unread = true
-		s.mu.Unlock()
+		s.leases.Unlock()
 		signal(s.wake)
 	}
 }

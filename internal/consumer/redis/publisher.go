@@ -42,9 +42,9 @@ type pendingCopy struct {
 // Publish implements consumer.Publisher. The copy is made from the entry, so a handler's changes to its message are not in it.
 func (b *Broker) Publish(c consumer.Copy, done func(error)) {
 	s := b.session.Load()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if l := s.leases[c.Receipt]; l != nil && s.alive.Err() == nil {
+	s.leases.Lock()
+	defer s.leases.Unlock()
+	if l := s.leases.ByKey(c.Receipt); l != nil && s.alive.Err() == nil {
 		s.enqueue(settlement{lease: l, verb: verbCopy, copy: &pendingCopy{stream: c.Target.Redis.Stream, set: c.Set, done: done}})
 	} else {
 		go done(redeliver.ErrLeaseLost)
@@ -79,11 +79,11 @@ func (s *session) sendCopies(ctx context.Context, pipe redis.Pipeliner, batch []
 
 func (s *session) sendCopy(ctx context.Context, pipe redis.Pipeliner, x settlement) *redis.Cmd {
 	q := s.b.queue.Redis
-	m := redistopology.Decode(x.id, q.BodyField, x.fields)
+	m := redistopology.Decode(x.Key, q.BodyField, x.Own.fields)
 	m.Headers = redistopology.CopyHeaders(s.b.queue.Name, m.Headers, x.copy.set)
 	fields, err := m.Encode(q.BodyField)
-	count := x.count
-	if x.deleted { // only the loop changes it
+	count := x.Own.count
+	if x.Own.deleted { // only the loop changes it
 		count = 0
 	}
 	switch {
@@ -92,14 +92,14 @@ func (s *session) sendCopy(ctx context.Context, pipe redis.Pipeliner, x settleme
 	case len(fields) > maxFields: // the engine acks the original after the reply
 		return pipe.Do(ctx, appendTexts([]any{"xadd", x.copy.stream, "nomkstream", "*"}, fields)...)
 	default:
-		return pipe.Eval(ctx, moveLua, []string{q.Stream, x.copy.stream}, appendTexts([]any{q.Group, s.owner, x.id, count}, fields)...)
+		return pipe.Eval(ctx, moveLua, []string{q.Stream, x.copy.stream}, appendTexts([]any{q.Group, s.owner, x.Key, count}, fields)...)
 	}
 }
 
 func (s *session) finishCopy(x settlement, reply *redis.Cmd) error {
 	result, err := reply.Text()
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.leases.Lock()
+	defer s.leases.Unlock()
 	switch {
 	case result == "missing", errors.Is(err, redis.Nil):
 		err = consumer.ErrNoQueue
@@ -107,7 +107,7 @@ func (s *session) finishCopy(x settlement, reply *redis.Cmd) error {
 		s.lose(x.lease)
 		err = redeliver.ErrLeaseLost
 	case err == nil:
-		x.moved = result == "moved"
+		x.Own.moved = result == "moved"
 		return nil
 	}
 	return fmt.Errorf("adding to stream %q: %w", x.copy.stream, err)

@@ -1,16 +1,14 @@
 package redis
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
-	"io"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/leases"
 	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -27,31 +25,17 @@ type session struct {
 	wake, idle chan struct{}
 	unsent     atomic.Int64
 
-	mu sync.Mutex
-	// changed tells Receive of a delivery and of the end.
-	changed sync.Cond
-	window
+	// leases has the lock for the fields below.
+	leases *leases.Table[string, entry]
 	schedule
-	// arrived are the leases that Receive has not returned yet.
-	arrived []*lease
-	// leases are the unsettled deliveries by entry id.
-	leases map[string]*lease
-	tags   uint64
+	// bytes is the size of all unsettled entries, and largest that of the largest recent one. Until one is measured, entries
+	// count as large.
+	bytes, largest int
+	measured       bool
 	// queue are the settlements that were not sent yet.
 	queue []settlement
 	// stopped: no more is fetched. fetching: entries may be in transit.
 	stopped, fetching bool
-}
-
-// window bounds the unsettled deliveries.
-type window struct {
-	size int
-	// before is the last tag that does not count, because the window was widened after it. used counts the unsettled
-	// deliveries after it, and held those of them that wait in the engine.
-	before     uint64
-	used, held int
-	// bytes is the size of all unsettled entries, and largest that of the largest recent one.
-	bytes, largest int
 }
 
 var (
@@ -64,9 +48,8 @@ var (
 func openSession(ctx context.Context, b *Broker, prefetch int) (*session, error) {
 	s := &session{
 		b: b, owner: redistopology.ConsumerPrefix + rand.Text(), ended: make(chan struct{}), wake: make(chan struct{}, 1), idle: make(chan struct{}, 1),
-		window: window{size: prefetch, largest: fetchBytes}, schedule: schedule{unread: true}, leases: map[string]*lease{},
+		leases: leases.New[string, entry](prefetch), schedule: schedule{unread: true}, largest: fetchBytes,
 	}
-	s.changed.L = &s.mu
 	// The first turn fetches nothing. It fails on a replica, and it finds out the queue's health.
 	s.startSweep(time.Now())
 	if err := s.take(ctx, turn{sweep: true, claim: true}); err != nil {
@@ -74,12 +57,12 @@ func openSession(ctx context.Context, b *Broker, prefetch int) (*session, error)
 	}
 	s.alive, s.kill = context.WithCancelCause(context.Background())
 	context.AfterFunc(s.alive, func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		for _, l := range s.leases {
-			l.interrupt()
+		s.leases.Lock()
+		defer s.leases.Unlock()
+		for l := range s.leases.All() {
+			l.Interrupt()
 		}
-		s.changed.Broadcast()
+		s.leases.Changed.Broadcast()
 	})
 	b.session.Store(s)
 	go s.run()   //nolint:contextcheck // the session outlives the context
@@ -96,18 +79,11 @@ func signal(c chan<- struct{}) {
 
 // Receive implements consumer.Session.
 func (s *session) Receive(d *consumer.Delivery) error {
-	s.mu.Lock()
-	for len(s.arrived) == 0 && (!s.stopped || s.fetching) && s.alive.Err() == nil {
-		s.changed.Wait()
+	l, err := s.leases.Next(s.alive, func() bool { return s.stopped && !s.fetching })
+	if err != nil {
+		return err
 	}
-	if s.alive.Err() != nil || len(s.arrived) == 0 {
-		s.mu.Unlock()
-		return cmp.Or(context.Cause(s.alive), io.EOF)
-	}
-	l := s.arrived[0]
-	s.arrived[0], s.arrived = nil, s.arrived[1:]
-	s.mu.Unlock()
-	*d = consumer.Delivery{Message: MessageOf(l.id, s.b.queue.Redis.BodyField, l.fields), Count: l.count - 1, Tag: l.tag, Receipt: l.id, Received: l.received}
+	*d = consumer.Delivery{Message: MessageOf(l.Key, s.b.queue.Redis.BodyField, l.Own.fields), Count: l.Own.count - 1, Tag: l.Tag, Receipt: l.Key, Received: l.Received}
 	d.Message.Redelivered = d.Count > 0
 	return nil
 }
@@ -120,36 +96,26 @@ func MessageOf(entryID, bodyField string, fields []string) redeliver.Message {
 
 // Hold implements consumer.Holder.
 func (s *session) Hold(d *consumer.Delivery) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if l := s.leaseOf(d); l != nil && !l.held && l.tag > s.before {
-		l.held = true
-		s.held++
-	}
+	s.leases.Lock()
+	defer s.leases.Unlock()
+	s.leases.Hold(d)
 }
 
 // widen opens a new window of the size prefetch, unless the current one has least places beside the held messages.
 func (s *session) widen(least, prefetch int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.size-s.held < least {
-		s.size, s.before, s.used, s.held = prefetch, s.tags, 0, 0
+	s.leases.Lock()
+	defer s.leases.Unlock()
+	if s.leases.Widen(least, prefetch) {
 		signal(s.wake)
 	}
 }
 
-func (s *session) inFlight() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.leases)
-}
-
 // Stop implements consumer.Session.
 func (s *session) Stop(context.Context) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.leases.Lock()
+	defer s.leases.Unlock()
 	s.stopped = true
-	s.changed.Broadcast()
+	s.leases.Changed.Broadcast()
 	return nil
 }
 

@@ -64,26 +64,26 @@ func (s *session) Settle(d *consumer.Delivery, how consumer.Verb, after time.Dur
 	if how == consumer.VerbHandBack {
 		x.verb = verbHandBack
 	}
-	s.mu.Lock()
+	s.leases.Lock()
 	if x.lease = s.leaseOf(d); x.lease == nil {
-		s.mu.Unlock()
+		s.leases.Unlock()
 		return cmp.Or(context.Cause(s.alive), redeliver.ErrLeaseLost)
 	}
 	s.forget(x.lease)
-	if x.moved || x.deleted {
+	if x.Own.moved || x.Own.deleted {
 		signal(s.wake)
 	} else {
 		s.enqueue(x)
 	}
-	vanished := x.deleted && !x.moved && x.waits()
-	s.mu.Unlock()
+	vanished := x.Own.deleted && !x.Own.moved && x.waits()
+	s.leases.Unlock()
 	if vanished {
-		s.b.reportDeleted(x.id)
+		s.b.reportDeleted(x.Key)
 	}
 	return nil
 }
 
-// enqueue adds a settlement to the next turn. s.mu is held.
+// enqueue adds a settlement to the next turn. s.leases is locked.
 func (s *session) enqueue(x settlement) {
 	if s.queue = append(s.queue, x); len(s.queue) == 1 {
 		s.flushAt = time.Now().Add(linger)
@@ -102,19 +102,19 @@ func compareIDs(a, b string) int {
 
 // settleArgs also sorts the batch into the order of the script's indexes.
 func (b *Broker) settleArgs(owner string, batch []settlement) []any {
-	byID := func(x, y settlement) int { return compareIDs(x.id, y.id) }
-	args := append(make([]any, 0, 6+3*len(batch)), b.queue.Redis.Group, owner, b.deletes(), slices.MinFunc(batch, byID).id, slices.MaxFunc(batch, byID).id)
+	byID := func(x, y settlement) int { return compareIDs(x.Key, y.Key) }
+	args := append(make([]any, 0, 6+3*len(batch)), b.queue.Redis.Group, owner, b.deletes(), slices.MinFunc(batch, byID).Key, slices.MaxFunc(batch, byID).Key)
 	usual := 0
 	for i, x := range batch {
-		if x.verb == verbAck && x.count == 1 {
+		if x.verb == verbAck && x.Own.count == 1 {
 			batch[usual], batch[i] = x, batch[usual]
 			usual++
 		}
 	}
 	args = append(args, usual)
 	for i, x := range batch {
-		if args = append(args, x.id); i >= usual {
-			args = append(args, x.count, x.action())
+		if args = append(args, x.Key); i >= usual {
+			args = append(args, x.Own.count, x.action())
 		}
 	}
 	return args
@@ -127,8 +127,8 @@ func (s *session) finishSettle(ctx context.Context, batch []settlement, reply *r
 	}
 	failed, err := reply.Int64Slice()
 	s.b.reportDeleted(deletedWhileWaiting(batch, failed)...)
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.leases.Lock()
+	defer s.leases.Unlock()
 	if err != nil {
 		s.queue = append(batch, s.queue...)
 		return fmt.Errorf("settling entries: %w", err)
@@ -141,8 +141,8 @@ func (s *session) finishSettle(ctx context.Context, batch []settlement, reply *r
 	for _, index := range failed {
 		switch x := batch[max(index, -index)-1]; {
 		case index < 0:
-			x.deleted = true
-		case x.moved, x.deleted:
+			x.Own.deleted = true
+		case x.Own.moved, x.Own.deleted:
 		case x.verb == verbRenew:
 			s.lose(x.lease)
 		default:
@@ -156,7 +156,7 @@ func (s *session) finishSettle(ctx context.Context, batch []settlement, reply *r
 func deletedWhileWaiting(batch []settlement, failed []int64) (ids []string) {
 	for _, index := range failed {
 		if index < 0 && batch[-index-1].waits() {
-			ids = append(ids, batch[-index-1].id)
+			ids = append(ids, batch[-index-1].Key)
 		}
 	}
 	return ids
@@ -179,8 +179,8 @@ func (r *remains) acks() (n int64) {
 
 // remains empties a session whose loop has returned. An entry spends a retry if its handler has run.
 func (s *session) remains() *remains {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.leases.Lock()
+	defer s.leases.Unlock()
 	r := &remains{owner: s.owner}
 	for _, x := range s.queue {
 		if x.isCopy() {
@@ -189,8 +189,8 @@ func (s *session) remains() *remains {
 			r.queue = append(r.queue, x)
 		}
 	}
-	for _, l := range s.leases {
-		if l.interrupt(); l.cancel != nil {
+	for l := range s.leases.All() {
+		if l.Interrupt(); l.Started() {
 			r.queue = append(r.queue, settlement{lease: l, verb: verbRetry})
 		}
 		s.forget(l)

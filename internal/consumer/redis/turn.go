@@ -64,8 +64,8 @@ func (s *session) run() {
 
 // plan returns the next turn, or else how long to pause.
 func (s *session) plan(now time.Time) (t turn, pause time.Duration) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.leases.Lock()
+	defer s.leases.Unlock()
 	if t.sweep = !now.Before(s.sweepAt); t.sweep {
 		s.startSweep(now)
 	} else if len(s.queue) > 0 && now.Before(s.flushAt) && !s.ripe() {
@@ -88,12 +88,12 @@ func (s *session) plan(now time.Time) (t turn, pause time.Duration) {
 	return t, 0
 }
 
-// ripe says that the queued settlements should wait for no others. s.mu is held.
+// ripe says that the queued settlements should wait for no others. s.leases is locked.
 func (s *session) ripe() bool {
-	return s.used-s.held < s.b.workers || len(s.queue) >= min(maxBatch, (s.size-s.held-s.b.workers)/2)
+	return s.leases.Active() < s.b.workers || len(s.queue) >= min(maxBatch, (s.leases.Places()-s.b.workers)/2)
 }
 
-// startSweep queues the renewals. s.mu is held.
+// startSweep queues the renewals. s.leases is locked.
 func (s *session) startSweep(now time.Time) {
 	s.sweepAt, s.flushAt, s.expired = now.Add(min(sweepEvery, s.b.lease()/6)), now, true
 	s.renew(now)
@@ -110,11 +110,11 @@ func (s *session) take(ctx context.Context, t turn) error {
 		entries []entry
 	)
 	defer func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
+		s.leases.Lock()
+		defer s.leases.Unlock()
 		s.admit(entries, asked)
 		s.fetching = false
-		s.changed.Broadcast()
+		s.leases.Changed.Broadcast()
 	}()
 	if len(plain) > 0 {
 		eval := settleScript.EvalSha
@@ -154,8 +154,8 @@ func (s *session) sweep(ctx context.Context) error {
 	state, err := trimScript.Run(ctx, s.b.conn, s.b.keys(), q.Group, s.owner, time.Duration(q.KeepAcked).Milliseconds(), trimBatch).Text()
 	s.b.pinned.Store(state == "pinned" && q.KeepAcked == 0)
 	if state == "more" {
-		s.mu.Lock()
-		defer s.mu.Unlock()
+		s.leases.Lock()
+		defer s.leases.Unlock()
 		s.sweepAt = time.Now().Add(linger)
 	}
 	return err
