@@ -103,6 +103,7 @@ func TestExportRoundTrip(t *testing.T) {
 }
 
 func TestImportEditedMessages(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	b.provision(b.spec())
 	b.deadOrders()

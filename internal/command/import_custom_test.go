@@ -14,6 +14,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/adopt"
@@ -54,6 +55,7 @@ func TestImportConfigOfAFile(t *testing.T) {
 
 // TestImportConfigOfAnEstate: the plan changes nothing, every manifest verifies, and verify notices a cut route.
 func TestImportConfigOfAnEstate(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	b.define(b.estate())
 	live := b.run("import-config", "--vhost", b.vhost).exits(0).says("20 of 22 queues")

@@ -10,6 +10,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
@@ -170,6 +171,7 @@ func TestInspectRefuses(t *testing.T) {
 // TestInspectUnasked: without the management API nobody knows what the live queue and its policies allow, whatever the
 // manifest says, and looks may use it up.
 func TestInspectUnasked(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	b.provision(b.spec()) // allows a million
 	b.request("PUT", "policies", "strict", map[string]any{"pattern": "^orders-dlq$", "apply-to": "queues", "definition": map[string]any{"delivery-limit": 3}})
@@ -333,6 +335,7 @@ func TestHandedOut(t *testing.T) {
 
 // TestAMQPRefusals: what the broker refuses over AMQP is said with the object and what to do.
 func TestAMQPRefusals(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
 	b.provision(b.spec())
 	b.publish("orders-dlq", "one")

@@ -21,6 +21,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
@@ -325,6 +326,7 @@ func TestSQSPurge(t *testing.T) {
 
 // TestSQSInterrupted ends looks and replays by Ctrl-C: every message is there, once, and nothing is withheld.
 func TestSQSInterrupted(t *testing.T) {
+	testtier.Full(t)
 	const n = 2000
 	b := setupSQS(t, sqstest.Faux(t))
 	ids := numbered("m", n)

@@ -43,6 +43,7 @@ func (b *bundle) declare(d declared) {
 // TestImportWritesAConfiguration imports the topologies that other tools made, has the command line write the
 // configuration, and finds nothing to change: neither when they are imported nor afterwards.
 func TestImportWritesAConfiguration(t *testing.T) {
+	testtier.Full(t)
 	quorum := func(more amqp091.Table) amqp091.Table {
 		table := amqp091.Table{"x-queue-type": "quorum"}
 		for key, value := range more {

@@ -33,6 +33,9 @@ func TestQueueWithMessagesIsNotDestroyed(t *testing.T) {
 		"without AMQP endpoints": func(b *bundle) string { return b.block("") },
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name == "without AMQP endpoints" {
+				testtier.Full(t)
+			}
 			b := setup(t)
 			config := provider(b) + orders(`bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]`)
 			c := b.commandLine(config)

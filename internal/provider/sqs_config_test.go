@@ -135,6 +135,7 @@ func TestSQSElsewhere(t *testing.T) {
 
 // TestSQSSecrets: no secret is in the state, in a log at any level, or in what is printed.
 func TestSQSSecrets(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	secrets := map[string]string{"access_key": "AKIAVERYSECRETKEYID", "secret_key": "v3ry/s3cr3t", "session_token": "t0k3n-of-tomorrow"}
 	config := strings.NewReplacer(`access_key = "test"`, "access_key = var.access_key\n    session_token = var.session_token", `secret_key = "test"`, "secret_key = var.secret_key").Replace(b.config(sqsDeadLetters("delete_non_empty = true")))

@@ -134,6 +134,7 @@ func (b *sqsBundle) make(queue string, attributes map[string]string) {
 
 // TestSQSIdentity imports by identity what it imports by id, and keeps the identity over a refresh.
 func TestSQSIdentity(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsOrders("") + `
 resource "redeliver_sqs_dead_letter_queue" "mails" {
@@ -182,6 +183,7 @@ resource "redeliver_sqs_dead_letter_queue" "mails" {
 
 // TestSQSLists finds the queues of an account by their names.
 func TestSQSLists(t *testing.T) {
+	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsOrders("") + `
 resource "redeliver_sqs_dead_letter_queue" "lost" {

@@ -27,7 +27,7 @@ import (
 // message is there, once.
 func TestTwoAtOnce(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum} {
+	for _, kind := range testtier.Sample(t, 1, []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum}) {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel() // one of the two waits for as long as a broker may take to give a dead connection up
 			y := newYard(t, brokertest.Shared(t), kind)
@@ -98,7 +98,7 @@ func (y *yard) counted(p *publishing) {
 // TestLockLost: a run whose lock is lost stops at once, and the next one goes on. The run after it waits while it is there.
 func TestLockLost(t *testing.T) {
 	t.Parallel()
-	for _, step := range []Step{StepDivert, StepEmpty, StepReplace, StepReturn, StepRestore} {
+	for _, step := range testtier.Sample(t, 2, []Step{StepDivert, StepEmpty, StepReplace, StepReturn, StepRestore}) {
 		t.Run(string(step), func(t *testing.T) {
 			t.Parallel()
 			y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)

@@ -29,8 +29,8 @@ const patience = 15 * time.Minute
 
 // TestNothingIsLostWhileMessagesArePublished counts at both ends: every message that was confirmed is there, once.
 func TestNothingIsLostWhileMessagesArePublished(t *testing.T) {
-	for _, kind := range []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum} {
-		for _, consumed := range []bool{false, true} {
+	for _, kind := range testtier.Sample(t, 1, []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum}) {
+		for _, consumed := range testtier.Sample(t, 1, []bool{false, true}) {
 			name := string(kind)
 			if consumed {
 				name += ", consumed"

@@ -8,6 +8,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
@@ -83,7 +84,7 @@ func TestCheckRefusesAFullQueue(t *testing.T) {
 // the one that was wanted.
 func TestUndoneMigrationOverflowsNothing(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum} {
+	for _, kind := range testtier.Sample(t, 1, []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum}) {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			const messages, size, most = 10, 10_000, 2
