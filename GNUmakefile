@@ -108,7 +108,7 @@ test-newest: need-npm withbroker ## the consumer and the life of a topic, on the
 .PHONY: test-tofu
 test-tofu: need-npm withbroker ## the provider's acceptance tests on OpenTofu, which it builds first
 	tofu=$$(scripts/terraform.sh tofu); \
-	TF_ACC_TERRAFORM_PATH=$$tofu PACKAGES=./internal/provider bin/withbroker -- scripts/test.sh -timeout 80m $(TESTFLAGS)
+	TF_ACC_TERRAFORM_PATH=$$tofu PACKAGES=./internal/provider/... bin/withbroker -- scripts/test.sh -timeout 80m $(TESTFLAGS)
 
 .PHONY: test-install
 test-install: withbroker ## install from the release files and from a git URL in a temporary home, apply, and consume

@@ -6,6 +6,7 @@
 // function, [Policy.Decide] (decide.go). Everything else carries that out:
 //
 //	transport.go   what the engine needs from a broker; rabbitmq/, sqs/, nats/, redis/ and memory/ implement it
+//	leases/        the unsettled deliveries of a session on NATS or Redis
 //	policy.go      the manifest and the configuration, as the decision needs them
 //	decide.go      outcome -> action, under every strategy
 //	copy.go        the headers of a copy: count, reason, how long it still waits

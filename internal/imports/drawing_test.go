@@ -52,14 +52,16 @@ func arrows(t *testing.T, text string) map[string][]string {
 		paths[node[1]] = strings.TrimSuffix(node[2], "main.go")
 	}
 	drawn := map[string][]string{}
-	for _, arrow := range regexp.MustCompile(`(?m)^ *(\w+)\S* --> (\w+)`).FindAllStringSubmatch(text, -1) {
-		from, known := paths[arrow[1]]
-		to, alsoKnown := paths[arrow[2]]
-		if !known || !alsoKnown {
-			t.Fatalf("an arrow has an end without a package: %q", arrow[0])
+	for _, arrow := range regexp.MustCompile(`(\w+) --> (\w+(?: & \w+)*)`).FindAllStringSubmatch(text, -1) {
+		for name := range strings.SplitSeq(arrow[2], " & ") {
+			from, known := paths[arrow[1]]
+			to, alsoKnown := paths[name]
+			if !known || !alsoKnown {
+				t.Fatalf("an arrow has an end without a package: %q", arrow[0])
+			}
+			drawn[from] = append(drawn[from], to)
+			drawn[to] = append(drawn[to], []string{}...)
 		}
-		drawn[from] = append(drawn[from], to)
-		drawn[to] = append(drawn[to], []string{}...)
 	}
 	if len(drawn) < 10 {
 		t.Fatalf("only %d packages are drawn", len(drawn))

@@ -67,6 +67,31 @@ func TestPullsWithinTheServersLimits(t *testing.T) {
 	}
 }
 
+// A pull request is lost while others are answered, as in a leader change. Its places in the window come back.
+func TestLostPullDoesNotShrinkTheWindow(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	const workers = 4
+	o := newTopic(t, orders())
+	var blocking, dropped atomic.Bool
+	c := o.consume(redeliver.Config{Workers: workers, Prefetch: workers}, func(context.Context, *redeliver.Message) redeliver.Outcome {
+		if blocking.Load() {
+			<-t.Context().Done()
+		}
+		return redeliver.Ack()
+	})
+	sent := 0
+	publish := func() { sent++; o.publish(strconv.Itoa(sent), nil, nil) }
+	until(t, func() (bool, string) { publish(); return c.Stats().Acked > workers, "the window has not opened" })
+	o.wires.dropOn("$JS.API.CONSUMER.MSG.NEXT.", func(string) bool { return !dropped.Swap(true) })
+	until(t, func() (bool, string) { publish(); return dropped.Load(), "nothing was pulled" })
+	blocking.Store(true)
+	for range 2 * workers {
+		publish()
+	}
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.Running == workers })
+}
+
 func TestHealthReportsAPausedConsumer(t *testing.T) {
 	t.Parallel()
 	o := newTopic(t, orders())

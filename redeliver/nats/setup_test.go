@@ -183,8 +183,10 @@ type wires struct {
 	conns []net.Conn
 	// latency delays every read. It is set before the first connection.
 	latency time.Duration
-	// drops, if set, selects the protocol messages that never reach the server, by their bodies.
-	drops func(body string) bool
+	// drops, if set, selects the protocol messages that never reach the server, by their bodies. It sees those whose subjects
+	// start with prefix.
+	drops  func(body string) bool
+	prefix string
 }
 
 func (w *wires) Dial(network, address string) (net.Conn, error) {
@@ -206,10 +208,13 @@ func (w *wires) cut() {
 	}
 }
 
-func (w *wires) drop(drops func(body string) bool) {
+// drop loses settlements and heartbeats.
+func (w *wires) drop(drops func(body string) bool) { w.dropOn("$JS.ACK.", drops) }
+
+func (w *wires) dropOn(prefix string, drops func(body string) bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.drops = drops
+	w.prefix, w.drops = prefix, drops
 }
 
 type lossy struct {
@@ -230,7 +235,7 @@ func (c lossy) Write(p []byte) (int, error) {
 		kept = nil
 		lines := bytes.SplitAfter(p, []byte("\r\n"))
 		for i := 0; i < len(lines); i++ {
-			if bytes.HasPrefix(lines[i], []byte("PUB $JS.ACK.")) && c.w.drops(string(bytes.TrimSpace(lines[i+1]))) {
+			if bytes.HasPrefix(lines[i], []byte("PUB "+c.w.prefix)) && c.w.drops(string(bytes.TrimSpace(lines[i+1]))) {
 				i++
 			} else {
 				kept = append(kept, lines[i]...)

@@ -1,0 +1,78 @@
+package leases_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/leases"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+func TestNextKeepsTheOrder(t *testing.T) {
+	t.Parallel()
+	table, admitted, taken := leases.New[int, struct{}](100), 0, 0
+	drained := func() bool { return true }
+	for _, step := range [][2]int{{1, 1}, {5, 2}, {1, 3}, {10, 1}, {0, 10}} {
+		for range step[0] {
+			table.Admit(admitted, struct{}{}, time.Time{})
+			admitted++
+		}
+		for range step[1] {
+			if l, err := table.Next(t.Context(), drained); err != nil || l.Key != taken {
+				t.Fatalf("got %+v, want key %d: %v", l, taken, err)
+			}
+			taken++
+		}
+	}
+	if _, err := table.Next(t.Context(), drained); !errors.Is(err, io.EOF) {
+		t.Errorf("after the last lease: %v", err)
+	}
+}
+
+func TestWindow(t *testing.T) {
+	t.Parallel()
+	table := leases.New[string, struct{}](2)
+	want := func(free, active, places int) {
+		t.Helper()
+		if got := [3]int{table.Free(), table.Active(), table.Places()}; got != [3]int{free, active, places} {
+			t.Fatalf("free, active and places are %v", got)
+		}
+	}
+	table.Admit("a", struct{}{}, time.Time{})
+	table.Admit("b", struct{}{}, time.Time{})
+	for range 2 {
+		table.Hold(&consumer.Delivery{Tag: table.ByKey("a").Tag})
+	}
+	table.Widen(1, 5)
+	want(0, 1, 1)
+	table.Widen(2, 5)
+	table.Forget(table.ByKey("a")) // it belongs to the old window
+	want(5, 0, 5)
+	table.Admit("c", struct{}{}, time.Time{})
+	want(4, 1, 5)
+}
+
+func TestLostLeaseCancelsItsHandler(t *testing.T) {
+	t.Parallel()
+	table := leases.New[string, struct{}](1)
+	table.Admit("a", struct{}{}, time.Time{})
+	l := table.ByKey("a")
+	running, release := table.Lease(t.Context(), t.Context(), &consumer.Delivery{Tag: l.Tag})
+	defer release()
+	if running.Err() != nil || !l.Started() {
+		t.Fatalf("started = %t: %v", l.Started(), running.Err())
+	}
+	table.Forget(l)
+	l.Interrupt()
+	late, release := table.Lease(t.Context(), t.Context(), &consumer.Delivery{Tag: l.Tag})
+	defer release()
+	for _, ctx := range []context.Context{running, late} {
+		if err := context.Cause(ctx); !errors.Is(err, redeliver.ErrLeaseLost) {
+			t.Errorf("the cause is %v", err)
+		}
+	}
+}

@@ -1,0 +1,26 @@
+package nats
+
+import (
+	"testing"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/leases"
+)
+
+// A settlement that was sent twice may be answered twice. The second answer must not confirm another settlement.
+func TestReplySubjectIsReusedOnlyAfterItsLastAnswer(t *testing.T) {
+	t.Parallel()
+	for _, resent := range []bool{false, true} {
+		s := &session{leases: leases.New[int64, delivered](1), unconfirmed: map[string]settlement{}, stopped: true}
+		first := s.replySubject()
+		s.unconfirmed[first] = settlement{ack: true, resent: resent}
+		if s.replySubject() == first {
+			t.Errorf("%q is used twice before its answer", first)
+		}
+		s.onConfirmation(&nats.Msg{Subject: first})
+		if reused := s.replySubject() == first; reused == resent || len(s.unconfirmed) > 0 {
+			t.Errorf("resent = %t: reused = %t, and %d settlements are unconfirmed", resent, reused, len(s.unconfirmed))
+		}
+	}
+}

@@ -1,0 +1,33 @@
+package redis
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+)
+
+// A sweep can queue a renewal just before the handler asks for a retry, and a batch has no order.
+func TestRenewalDoesNotUndoARetry(t *testing.T) {
+	t.Parallel()
+	conn, ctx := redistest.New(t, redistest.Options{}).Connect(t), t.Context()
+	b := &Broker{work: true, queue: topology.ManifestQueue{Redis: &topology.RedisQueue{Group: "g"}}}
+	l := &lease{Key: "1-0", Own: entry{count: 1}}
+	retry, renewal := settlement{lease: l, verb: verbRetry, due: time.Now().Add(time.Hour)}, settlement{lease: l, verb: verbRenew}
+	for stream, batch := range map[string][]settlement{"retry-first": {retry, renewal}, "renewal-first": {renewal, retry}} {
+		pipe := conn.Pipeline()
+		pipe.XGroupCreateMkStream(ctx, stream, "g", "0")
+		pipe.Do(ctx, "xadd", stream, l.Key, "a", "b")
+		pipe.Do(ctx, "xreadgroup", "group", "g", "me", "streams", stream, ">")
+		settleScript.Eval(ctx, pipe, []string{stream}, b.settleArgs("me", batch)...)
+		pending := pipe.XPendingExt(ctx, &redis.XPendingExtArgs{Stream: stream, Group: "g", Start: "-", End: "+", Count: 1})
+		if _, err := pipe.Exec(ctx); err != nil || len(pending.Val()) != 1 || !strings.HasPrefix(pending.Val()[0].Consumer, redistopology.WaitingPrefix) {
+			t.Errorf("%s: pending are %+v: %v", stream, pending.Val(), err)
+		}
+	}
+}
