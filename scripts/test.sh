@@ -9,12 +9,12 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+# The servers are installed once, before several packages need them. Redis may need root, so it comes before any build.
+scripts/redis-server.sh >/dev/null
+scripts/nats-server.sh >/dev/null
 TF_ACC_TERRAFORM_PATH=$(scripts/terraform.sh)
 export TF_ACC=1 TF_ACC_TERRAFORM_PATH CHECKPOINT_DISABLE=1
 unset TF_CLI_CONFIG_FILE
-# The servers are installed once, before several packages need them.
-scripts/redis-server.sh >/dev/null
-scripts/nats-server.sh >/dev/null
 # Every terraform ends before collecting garbage pays: that is a fifth of its CPU time.
 export GOGC=${GOGC:-400}
 
