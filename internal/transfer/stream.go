@@ -5,6 +5,8 @@ import (
 	"context"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
@@ -35,9 +37,11 @@ type Stream[M any] struct {
 
 // Run moves the selected messages. If ctx ends, it finishes the messages in flight.
 func (s Selection[M]) Run(ctx context.Context, from Stream[M], r *Report) error {
-	batch, paced := from.Window, s.Rate > 0 && !s.DryRun
-	if paced {
+	batch, pace := from.Window, rate.NewLimiter(rate.Inf, 0)
+	if s.Rate > 0 && !s.DryRun {
 		batch = int(min(float64(batch), max(1, s.Rate/10)))
+		pace = rate.NewLimiter(rate.Limit(s.Rate), batch)
+		pace.AllowN(time.Now(), batch) // the first batch does not wait, so it is charged afterwards
 	}
 	var told, due time.Time
 	for !from.Done() && !s.full(r, 0) {
@@ -58,9 +62,7 @@ func (s Selection[M]) Run(ctx context.Context, from Stream[M], r *Report) error 
 				return err
 			}
 		}
-		if paced {
-			due = begun.Add(time.Duration(float64(r.Moved-before) / s.Rate * float64(time.Second)))
-		}
+		due = begun.Add(pace.ReserveN(begun, min(batch, r.Moved-before)).DelayFrom(begun))
 		if time.Since(told) >= ProgressEvery {
 			told = time.Now()
 			s.Tell(*r)
