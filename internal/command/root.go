@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
 )
 
 // The exit codes of every command.
@@ -61,7 +60,7 @@ type errorView struct {
 
 // sayError says why a command failed, as the last thing that is printed to standard error; one line where it is JSON.
 func (a *app) sayError(cmd *cobra.Command, err error, args []string) {
-	v := errorView{Error: brokers.Explain(err), ExitCode: ExitFailed}
+	v := errorView{Error: err.Error(), ExitCode: ExitFailed}
 	var usage *ops.InvalidError
 	if errors.As(err, &usage) || !a.understood {
 		v.Help = cmd.CommandPath() + " --help"

@@ -47,7 +47,7 @@ var Kinds = []Kind{
 			{"redis-url", "Redis server, such as redis://host:6379/0 (or REDELIVER_REDIS_URL); credentials and TLS come from REDELIVER_REDIS_* variables"},
 		},
 		New:        func(s Settings) Broker { return redis.New(redis.Access{URL: s.Flag("redis-url"), Prefix: s.Prefix}) },
-		AuditRules: redistopology.AuditRules(), ImportConfig: importer(redisconfig.Write), Advise: redis.Advise,
+		AuditRules: redistopology.AuditRules(), ImportConfig: importer(redisconfig.Write),
 	},
 }
 
@@ -67,8 +67,6 @@ type Kind struct {
 	New          func(Settings) Broker
 	AuditRules   []topology.AuditRule
 	ImportConfig Importer
-	// Advise, if set, returns the fix for an error that its client words without one; "" for any other error.
-	Advise func(error) string
 	// Locate, if set, reads a queue's address that also names its broker.
 	Locate func(string) (ops.Name, bool)
 }
@@ -99,16 +97,6 @@ func KindOf(name string) Kind {
 		return Kinds[at]
 	}
 	return Kind{}
-}
-
-// Explain is an error's text, with the fix if a broker knows one.
-func Explain(err error) string {
-	for _, k := range Kinds {
-		if k.Advise != nil && k.Advise(err) != "" {
-			return err.Error() + "; " + k.Advise(err)
-		}
-	}
-	return err.Error()
 }
 
 // AuditRules lists the audit rules of all brokers.

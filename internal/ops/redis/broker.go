@@ -75,16 +75,10 @@ func (b *Broker) connect(ctx context.Context) (*api.Conn, error) {
 		return nil, err
 	}
 	silence()
-	b.conn, err = api.Dial(ctx, cfg)
-	return b.conn, err
-}
-
-// Advise returns the fix for a command that an ACL refused; "" for any other error.
-func Advise(err error) string {
-	if !api.IsDenied(err) {
-		return ""
+	if b.conn, err = api.Dial(ctx, cfg); err == nil {
+		b.conn.AddHook(adviser{})
 	}
-	return `give the user the rules and follow the notes that "redeliver permissions --role operator" prints for each topic involved`
+	return b.conn, err
 }
 
 type topic struct {

@@ -1,0 +1,36 @@
+package redis
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
+)
+
+// adviser is a hook of the client. It adds the fix to the error of a command that an ACL refused.
+type adviser struct{}
+
+func advised(err error) error {
+	if !api.IsDenied(err) {
+		return err
+	}
+	return fmt.Errorf(`%w; follow the rules and notes of "redeliver permissions --role operator" for each topic involved`, err)
+}
+
+func (adviser) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+func (adviser) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error { return advised(next(ctx, cmd)) }
+}
+
+func (adviser) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		err := next(ctx, cmds)
+		for _, cmd := range cmds {
+			cmd.SetErr(advised(cmd.Err()))
+		}
+		return advised(err)
+	}
+}
