@@ -28,14 +28,14 @@ type vitals struct {
 	// missing are hold queues that are not there, and when each is looked for again.
 	missing map[string]time.Time
 	// setAside are targets that did not take a message, with the failures and the last of them.
-	setAside map[string]*setAsideTrouble
+	setAside map[string]*copyTrouble
 	// stale says what the work queue does unlike the manifest; "" if this session has seen nothing.
 	stale string
 	// toldFull is when the log said last that max_held is reached.
 	toldFull time.Time
 }
 
-type setAsideTrouble struct {
+type copyTrouble struct {
 	count uint64
 	last  time.Time
 	err   error
@@ -49,7 +49,7 @@ const (
 )
 
 func newVitals() *vitals {
-	return &vitals{phase: phaseNew, missing: make(map[string]time.Time), setAside: make(map[string]*setAsideTrouble)}
+	return &vitals{phase: phaseNew, missing: make(map[string]time.Time), setAside: make(map[string]*copyTrouble)}
 }
 
 func (v *vitals) connect(now time.Time) {
@@ -128,7 +128,7 @@ func (v *vitals) failSetAside(target string, now time.Time, err error) {
 	defer v.mu.Unlock()
 	t := v.setAside[target]
 	if t == nil {
-		t = &setAsideTrouble{}
+		t = &copyTrouble{}
 		v.setAside[target] = t
 	}
 	t.count++

@@ -183,7 +183,6 @@ resource "redeliver_sqs_dead_letter_queue" "mails" {
 
 // TestSQSLists finds the queues of an account by their names.
 func TestSQSLists(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsOrders("") + `
 resource "redeliver_sqs_dead_letter_queue" "lost" {

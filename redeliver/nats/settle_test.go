@@ -67,7 +67,7 @@ func TestPullsWithinTheServersLimits(t *testing.T) {
 	}
 }
 
-// A pull request is lost while others are answered, as in a leader change. Its places in the window come back.
+// A pull request is lost, as in a leader change. Its places in the window come back.
 func TestLostPullDoesNotShrinkTheWindow(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)

@@ -2,6 +2,7 @@ package nats
 
 import (
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -22,5 +23,15 @@ func TestReplySubjectIsReusedOnlyAfterItsLastAnswer(t *testing.T) {
 		if reused := s.replySubject() == first; reused == resent || len(s.unconfirmed) > 0 {
 			t.Errorf("resent = %t: reused = %t, and %d settlements are unconfirmed", resent, reused, len(s.unconfirmed))
 		}
+	}
+}
+
+// While other pulls are answered, a lost one would keep its places forever. So pulling pauses until none is open.
+func TestPullingPausesToRecount(t *testing.T) {
+	t.Parallel()
+	begun := time.Now()
+	s := &session{b: &Broker{}, leases: leases.New[int64, delivered](10), pulling: pulling{asked: 1, pulled: begun, counted: begun.Add(-3 * pullExpires)}}
+	if s.pullAgain(begun); s.asked != 1 {
+		t.Errorf("%d messages are asked for", s.asked)
 	}
 }

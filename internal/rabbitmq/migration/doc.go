@@ -9,7 +9,7 @@
 //	lock.go       one run at a time
 //	rebound.go    bindings of the migration's that somebody else has changed
 //	check.go      what is refused before anything is changed
-//	room.go       length limits: what would not fit is refused, and what returns waits for room
+//	capacity.go   length limits: messages that would not fit are refused, and returning ones wait
 //	dial.go       the client's broker over AMQP
 //
 // # The switch

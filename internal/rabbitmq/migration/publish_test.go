@@ -29,50 +29,53 @@ const patience = 15 * time.Minute
 
 // TestNothingIsLostWhileMessagesArePublished counts at both ends: every message that was confirmed is there, once.
 func TestNothingIsLostWhileMessagesArePublished(t *testing.T) {
-	for _, kind := range testtier.Sample(t, 1, []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum}) {
-		for _, consumed := range testtier.Sample(t, 1, []bool{false, true}) {
-			name := string(kind)
-			if consumed {
-				name += ", consumed"
-			}
-			t.Run(name, func(t *testing.T) { // one after another: they are about load
-				y := newYard(t, brokertest.Shared(t), kind)
-				p := y.publishing(published(kind))
-				var c *consuming
-				if consumed {
-					c = y.consuming()
-				}
-				p.await(published(kind) / 10)
-				began := time.Now()
-				o := y.options()
-				r := y.runWithin(o, patience)
-				took := time.Since(began)
-				p.await(published(kind))
-				p.stop()
-				y.settled(y.after())
-				seen := map[string]int{}
-				if c != nil {
-					c.await(p.count())
-					seen = c.stop()
-				}
-				for _, d := range y.deliveries() {
-					seen[d.MessageId]++
-				}
-				t.Logf("%d published, %d of them meanwhile; moved out %d and back %d in %s", p.count(), p.before(began.Add(took))-p.before(began), r.Out, r.Back, took.Round(time.Millisecond))
-				lost, doubled := 0, 0
-				for i := range p.count() {
-					switch n := seen[strconv.Itoa(i)]; {
-					case n == 0:
-						lost++
-					case n > 1:
-						doubled++
-					}
-				}
-				if lost+doubled+r.Doubtful > 0 || len(seen) != p.count() {
-					t.Errorf("of %d messages %d were lost and %d are there twice (%d different ones, %+v)", p.count(), lost, doubled, len(seen), r)
-				}
-			})
+	type load struct {
+		kind     topology.QueueType
+		consumed bool
+	}
+	for _, l := range testtier.Sample(t, 1, []load{{rmqtopology.Classic, false}, {rmqtopology.Classic, true}, {rmqtopology.Quorum, false}, {rmqtopology.Quorum, true}}) {
+		kind, consumed := l.kind, l.consumed
+		name := string(kind)
+		if consumed {
+			name += ", consumed"
 		}
+		t.Run(name, func(t *testing.T) { // one after another: they are about load
+			y := newYard(t, brokertest.Shared(t), kind)
+			p := y.publishing(published(kind))
+			var c *consuming
+			if consumed {
+				c = y.consuming()
+			}
+			p.await(published(kind) / 10)
+			began := time.Now()
+			o := y.options()
+			r := y.runWithin(o, patience)
+			took := time.Since(began)
+			p.await(published(kind))
+			p.stop()
+			y.settled(y.after())
+			seen := map[string]int{}
+			if c != nil {
+				c.await(p.count())
+				seen = c.stop()
+			}
+			for _, d := range y.deliveries() {
+				seen[d.MessageId]++
+			}
+			t.Logf("%d published, %d of them meanwhile; moved out %d and back %d in %s", p.count(), p.before(began.Add(took))-p.before(began), r.Out, r.Back, took.Round(time.Millisecond))
+			lost, doubled := 0, 0
+			for i := range p.count() {
+				switch n := seen[strconv.Itoa(i)]; {
+				case n == 0:
+					lost++
+				case n > 1:
+					doubled++
+				}
+			}
+			if lost+doubled+r.Doubtful > 0 || len(seen) != p.count() {
+				t.Errorf("of %d messages %d were lost and %d are there twice (%d different ones, %+v)", p.count(), lost, doubled, len(seen), r)
+			}
+		})
 	}
 }
 

@@ -17,8 +17,8 @@ var ErrFull = errors.New("the target queue is full")
 // countEvery is how long a count of the target is believed: others publish to it too.
 const countEvery = 200 * time.Millisecond
 
-// room is what a run may still publish to a queue that drops messages when it is full, and confirms what pushes them out.
-type room struct {
+// capacity is what a run may still publish to a queue that drops messages when it is full, and confirms what pushes them out.
+type capacity struct {
 	messages int64
 	counted  time.Time
 	bytes    int64 // published so far
@@ -28,7 +28,7 @@ type room struct {
 // hasRoom reports whether another copy may be published. Half of the room that is there is used at most before the target
 // is counted again: the rest is for what others publish meanwhile.
 func (m *mover) hasRoom() (bool, error) {
-	r := &m.room
+	r := &m.capacity
 	switch {
 	case r.full:
 		return false, nil
@@ -48,7 +48,7 @@ func (m *mover) hasRoom() (bool, error) {
 
 // take takes the room for a copy, if there is enough: the first one of a run may take twice as much, so that a message which is
 // larger than the others gets there too.
-func (r *room) take(msg amqp091.Publishing, most int64) bool {
+func (r *capacity) take(msg amqp091.Publishing, most int64) bool {
 	size := amqp.Size(msg)
 	if most > 0 && (r.bytes > 0 && r.bytes+size > most || size > 2*most) {
 		r.full = true

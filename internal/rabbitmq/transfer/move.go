@@ -40,7 +40,7 @@ type mover struct {
 	inARow   int      // failures since the last success
 	deferred []uint64 // copied, to be acknowledged when the broker sends nothing for it
 	closing  bool     // the run is ending, and every ack is deferred
-	room     room
+	capacity capacity
 	pace     *rate.Limiter
 	next     time.Time // when the next message may be published
 	told     time.Time
@@ -310,7 +310,7 @@ func (m *mover) publish(d *amqp091.Delivery) {
 	if m.o.Edit != nil {
 		m.o.Edit(d, &msg)
 	}
-	if !m.room.take(msg, m.o.Bytes) {
+	if !m.capacity.take(msg, m.o.Bytes) {
 		m.source.hold(d.DeliveryTag)
 		return
 	}
