@@ -2,7 +2,6 @@ package redis
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/redis/go-redis/v9"
 
@@ -12,25 +11,18 @@ import (
 // adviser is a hook of the client. It adds the fix to the error of a command that an ACL refused.
 type adviser struct{}
 
-func advised(err error) error {
-	if !api.IsDenied(err) {
-		return err
-	}
-	return fmt.Errorf(`%w; follow the rules and notes of "redeliver permissions --role operator" for each topic involved`, err)
-}
-
 func (adviser) DialHook(next redis.DialHook) redis.DialHook { return next }
 
 func (adviser) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
-	return func(ctx context.Context, cmd redis.Cmder) error { return advised(next(ctx, cmd)) }
+	return func(ctx context.Context, cmd redis.Cmder) error { return api.AdviseOperator(next(ctx, cmd)) }
 }
 
 func (adviser) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(ctx context.Context, cmds []redis.Cmder) error {
 		err := next(ctx, cmds)
 		for _, cmd := range cmds {
-			cmd.SetErr(advised(cmd.Err()))
+			cmd.SetErr(api.AdviseOperator(cmd.Err()))
 		}
-		return advised(err)
+		return api.AdviseOperator(err)
 	}
 }

@@ -61,3 +61,17 @@ func TestSettingsAddToTheURL(t *testing.T) {
 		t.Errorf("got %+v, %v", o, err)
 	}
 }
+
+type reply string
+
+func (r reply) Error() string { return string(r) }
+func (reply) RedisError()     {}
+
+func TestAdviceIsGivenOnce(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[reply]int{"NOPERM no": 1, "OOM full": 0} {
+		if got := api.AdviseOperator(api.AdviseOperator(text)).Error(); strings.Count(got, "redeliver permissions") != want {
+			t.Errorf("got %q", got)
+		}
+	}
+}

@@ -143,6 +143,16 @@ func IsDenied(err error) bool {
 		strings.Contains(reply.Error(), "The user executing the script can't"))
 }
 
+var errOperatorRules = errors.New(`give the user what "redeliver permissions --role operator" prints for each topic involved`)
+
+// AdviseOperator adds the fix to the error of an operator's command that an ACL refused, unless the error has it.
+func AdviseOperator(err error) error {
+	if !IsDenied(err) || errors.Is(err, errOperatorRules) {
+		return err
+	}
+	return fmt.Errorf("%w; %w", err, errOperatorRules)
+}
+
 // EachMaster calls do for the server, or concurrently for every master of a cluster.
 func (c *Conn) EachMaster(ctx context.Context, do func(ctx context.Context, node redis.UniversalClient, address string) error) error {
 	if cluster, ok := c.UniversalClient.(*redis.ClusterClient); ok {

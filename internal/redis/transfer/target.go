@@ -159,7 +159,7 @@ func explain(err error) error {
 	case !answered:
 		return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
 	case api.IsDenied(err):
-		return fmt.Errorf("%w; use the rules of `redeliver permissions --role operator`", err)
+		return api.AdviseOperator(err)
 	case strings.Contains(err.Error(), "OOM "):
 		return fmt.Errorf("%w; raise %s", err, redistopology.MaxMemory)
 	}
