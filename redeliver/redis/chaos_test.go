@@ -87,8 +87,8 @@ func TestClientsFollowACrashFailover(t *testing.T) {
 	o.do("client", "kill", "type", "master")
 	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "not replicated"}))
 	master.Kill()
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.SessionsLost > 0 }) // the client would hide a quick failover
 	o.do("cluster", "failover", "takeover")
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.SessionsLost > 0 })
 	c.Resume()
 
 	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "new"}))
