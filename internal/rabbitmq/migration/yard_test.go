@@ -221,6 +221,9 @@ func (y *yard) untouched(got amqp091.Delivery) {
 		y.t.Errorf("the routing key is %q", got.RoutingKey)
 	}
 	delete(got.Headers, topology.HeaderDeliveryCount)
+	if got.Redelivered { // RabbitMQ 4.3 adds this to a message that it has requeued; a copy must not have it
+		delete(got.Headers, topology.HeaderAcquiredCount)
+	}
 	have := []any{string(got.Body), got.ContentType, got.ContentEncoding, got.DeliveryMode, got.Priority, got.CorrelationId, got.ReplyTo, got.Expiration, got.Timestamp.UTC(), got.Type, got.AppId, got.Headers}
 	wanted := []any{string(want.Body), want.ContentType, want.ContentEncoding, want.DeliveryMode, want.Priority, want.CorrelationId, want.ReplyTo, want.Expiration, want.Timestamp.UTC(), want.Type, want.AppId, want.Headers}
 	if a, b := text(have), text(wanted); a != b {
