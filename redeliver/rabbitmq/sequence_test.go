@@ -58,16 +58,20 @@ func TestSequenceOverFailovers(t *testing.T) {
 	run := func(t *testing.T, w *world, keys, each int) {
 		w.sequence(w.spec.SequenceExchangeName(), keys, each)
 		o, choices := newKeyOrder(), testtier.Rand(t)
-		consume := func(by string) *live {
+		consume := func(w *world, by string) *live {
 			return w.consume(redeliver.Config{Sequence: &redeliver.Sequence{Key: redeliver.KeyFromHeader("key")}, Workers: 4, OnEvent: o.told(by)}, o.handler(by, choices))
 		}
-		first, second := consume("first"), consume("second")
+		standby := w.withNewUser()
+		first, second := consume(w, "first"), consume(standby, "second")
 		o.awaitEnded(t, keys*each/4)
+		// The standby is cut first. Otherwise it could become active before its cut, and two active sessions would be lost.
+		standby.closeConnections()
+		second.await(redeliver.EventDisconnected, len(w.doc.WorkQueues()))
 		w.closeConnections()
 		o.awaitEnded(t, keys*each/2)
 		first.mustStop()
 		o.awaitEnded(t, keys*each*3/4)
-		third := consume("third")
+		third := consume(w, "third")
 		second.mustStop()
 		o.awaitEnded(t, keys*each)
 		third.mustStop()

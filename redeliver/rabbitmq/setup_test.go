@@ -84,12 +84,19 @@ func newWorldOn(t *testing.T, b *brokertest.Broker, change ...func(*rmqtopology.
 		t.Fatal(err)
 	}
 	w.declare()
+	return w.withNewUser()
+}
+
+// withNewUser returns the same topic with another least privileged user, whose connections can be closed separately.
+func (w *world) withNewUser() *world {
+	w.t.Helper()
 	may, err := rmqtopology.Permissions(w.doc, topology.AccessConsumer)
 	if err != nil {
-		t.Fatal(err)
+		w.t.Fatal(err)
 	}
-	w.user, w.pass = brokertest.User(t, b, w.vhost, may.Configure, may.Write, may.Read)
-	return w
+	other := *w
+	other.user, other.pass = brokertest.User(w.t, w.broker, w.vhost, may.Configure, may.Write, may.Read)
+	return &other
 }
 
 // declare creates what the spec computes, as the provider does.
