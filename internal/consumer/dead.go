@@ -98,13 +98,12 @@ func DeadOptions(m topology.Manifest, cfg redeliver.Config, handle redeliver.Dea
 		return Options{}, errors.New("there is no handler")
 	}
 	cfg.Sequence, cfg.MaxMessageSize = nil, math.MaxInt
-	return Options{Manifest: m, Queue: m.DeadLetter.ManifestQueue, Dead: true, Handler: DeadHandler(m, handle, cfg.OtherTopics), Config: cfg}, nil
+	return Options{Manifest: m, Queue: m.DeadLetter.ManifestQueue, Dead: true, Handler: deadHandler(m, handle, cfg.OtherTopics), Config: cfg}, nil
 }
 
-// DeadHandler is a handler that hands messages of a dead-letter queue to handle,
-// with what is known about how they got there. Those of other topics stay, unless
+// deadHandler passes dead letters to handle, with their failure details. Those of other topics stay in the queue unless
 // others is set.
-func DeadHandler(m topology.Manifest, handle redeliver.DeadHandler, others bool) redeliver.Handler {
+func deadHandler(m topology.Manifest, handle redeliver.DeadHandler, others bool) redeliver.Handler {
 	return redeliver.HandlerFunc(func(ctx context.Context, msg *redeliver.Message) redeliver.Outcome {
 		dead := ParseDead(*msg, m.Headers)
 		if !others && !m.Owns(dead.OriginalQueue) {

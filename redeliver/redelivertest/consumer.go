@@ -2,7 +2,6 @@ package redelivertest
 
 import (
 	"context"
-	"math"
 	"sync"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
@@ -35,11 +34,11 @@ func (b *Broker) Consume(cfg redeliver.Config, handler redeliver.Handler) *Consu
 // HandleDead of package redeliver/rabbitmq does.
 func (b *Broker) HandleDead(handler redeliver.DeadHandler) *Consumer {
 	b.t.Helper()
-	if b.doc.DeadLetter == nil {
-		b.t.Fatalf("topic %q has no dead-letter queue", b.doc.Topic)
+	o, err := consumer.DeadOptions(b.doc, redeliver.Config{}, handler)
+	if err != nil {
+		b.t.Fatal(err)
 	}
-	o := consumer.Options{Dead: true, Handler: consumer.DeadHandler(b.doc, handler, false), Config: redeliver.Config{MaxMessageSize: math.MaxInt}}
-	return b.consume(o, b.doc.DeadLetter.ManifestQueue)
+	return b.consume(o, o.Queue)
 }
 
 func (b *Broker) consume(o consumer.Options, queues ...topology.ManifestQueue) *Consumer {
