@@ -85,7 +85,7 @@ func (t topic) provision(conn *amqp.Connection, file string) error {
 	}
 	for _, q := range objects.Queues {
 		if t.drifted && q.Name == m.HoldQueues[2].Name {
-			q.Arguments["x-message-ttl"] = 12_000
+			q.Arguments[rmqtopology.ArgMessageTTL] = 12_000
 		}
 		_, err := ch.QueueDeclare(q.Name, true, false, false, false, amqp.Table(q.Arguments))
 		errs = append(errs, err)
