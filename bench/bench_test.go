@@ -11,12 +11,14 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // TestSmoke measures everything once, with so few messages that the figures mean
 // nothing, so that the benchmark still works when somebody wants it.
 func TestSmoke(t *testing.T) {
 	t.Parallel()
+	testtier.Full(t)
 	b := brokertest.Shared(t)
 	o := options{
 		url: b.AMQPURL(brokertest.VHost(t, b)), messages: 200, held: 1000, runs: 1,

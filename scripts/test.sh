@@ -17,6 +17,9 @@ export TF_ACC=1 TF_ACC_TERRAFORM_PATH CHECKPOINT_DISABLE=1
 unset TF_CLI_CONFIG_FILE
 # Every terraform ends before collecting garbage pays: that is a fifth of its CPU time.
 export GOGC=${GOGC:-400}
+# Tests build the provider and the command several times. Without symbol tables, each link takes a third less time.
+GOFLAGS="-ldflags=-s $(go env GOFLAGS)"
+export GOFLAGS
 
 # One seed for the random choices of all packages: REDELIVER_TEST_SEED=N make test repeats them.
 export REDELIVER_TEST_SEED=${REDELIVER_TEST_SEED:-$SRANDOM}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // TestMain serves the idle provider where terraform started this program.
@@ -27,6 +28,7 @@ func TestMain(m *testing.M) {
 // it. What it counts means something: a plan without changes does not ask more for more.
 func TestSmoke(t *testing.T) {
 	t.Parallel()
+	testtier.Full(t)
 	brokertest.Shared(t)
 	if os.Getenv("TF_ACC") == "" {
 		t.Skip("no TF_ACC: run make test")

@@ -14,6 +14,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
@@ -76,7 +77,7 @@ func (b *bundle) terraform(block, config string, args ...string) string {
 }
 
 func TestImportConfig(t *testing.T) {
-	for name, test := range map[string]struct {
+	for name, test := range testtier.Cases(t, 4, map[string]struct {
 		change  func(*rmqtopology.Spec)
 		imports int
 		says    []string
@@ -108,7 +109,7 @@ func TestImportConfig(t *testing.T) {
 			s.Convention, s.DeadLetterQueue, s.ParkedQueue, s.HoldDelays = topology.Queuey, "orders.dead", "", nil
 			s.Retry = topology.RetryPolicy{MaxRetries: 1, Delays: []time.Duration{time.Second}}
 		}, 2, nil},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			b := setup(t)
 			b.provision(b.spec(test.change))

@@ -3,7 +3,6 @@ package provider
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -198,8 +197,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 			objects: []string{"queue orders", "queue orders.dead"},
 		},
 	}
-	for _, name := range testtier.Sample(t, 3, slices.Sorted(maps.Keys(conventions))) {
-		test := conventions[name]
+	for name, test := range testtier.Cases(t, 3, conventions) {
 		t.Run(name, func(t *testing.T) {
 			b := setup(t)
 			config := b.provider + losing(test.config)

@@ -43,11 +43,11 @@ func TestSQSImport(t *testing.T) {
 `))
 	c := b.commandLine(config)
 	c.apply()
-	for form, of := range map[string]func(string) string{
+	for form, of := range testtier.Cases(t, 1, map[string]func(string) string{
 		"name": func(queue string) string { return queue },
 		"url":  b.service.QueueURL,
 		"arn":  b.service.QueueARN,
-	} {
+	}) {
 		other := b.commandLine(config)
 		for address, suffix := range map[string]string{"redeliver_sqs_topic.orders": "", "redeliver_sqs_dead_letter_queue.orders": "-dlq", "redeliver_sqs_parked_queue.orders": "-parked"} {
 			other.must("import", "-no-color", "-input=false", address, of(b.name(suffix)))

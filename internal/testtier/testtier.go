@@ -9,6 +9,7 @@ package testtier
 
 import (
 	"hash/fnv"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -65,6 +66,16 @@ func Sample[T any](t testing.TB, n int, all []T) []T {
 		sample[i] = all[at]
 	}
 	return sample
+}
+
+// Cases is [Sample] for a table of named cases.
+func Cases[T any](t testing.TB, n int, all map[string]T) map[string]T {
+	t.Helper()
+	cases := make(map[string]T)
+	for _, name := range Sample(t, n, slices.Sorted(maps.Keys(all))) {
+		cases[name] = all[name]
+	}
+	return cases
 }
 
 // Rand makes a test's random choices, for any number of goroutines. They depend on the run's seed, which the log has, and

@@ -1,6 +1,7 @@
 package testtier
 
 import (
+	"maps"
 	"slices"
 	"testing"
 )
@@ -22,5 +23,23 @@ func TestSample(t *testing.T) {
 	}
 	if got := Sample(t, 20, all); !slices.Equal(got, all) {
 		t.Errorf("20 of 10 are %v", got)
+	}
+}
+
+func TestCases(t *testing.T) {
+	all := map[string]int{"a": 1, "b": 2, "c": 3}
+	t.Setenv(EnvFull, "1")
+	if got := Cases(t, 2, all); !maps.Equal(got, all) {
+		t.Errorf("a full run has the cases %v", got)
+	}
+	t.Setenv(EnvFull, "")
+	got := Cases(t, 2, all)
+	if len(got) != 2 {
+		t.Errorf("a sample of 2 is %v", got)
+	}
+	for name, value := range got {
+		if value != all[name] {
+			t.Errorf("case %q is %d, want %d", name, value, all[name])
+		}
 	}
 }

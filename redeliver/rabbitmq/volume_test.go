@@ -27,7 +27,7 @@ func TestNothingIsLostOrStuck(t *testing.T) {
 		"classic":        {onClassic},
 		"quorum parking": {parking},
 	}
-	for name, change := range tests {
+	for name, change := range testtier.Cases(t, 2, tests) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := testtier.Size(1_000, 10_000)

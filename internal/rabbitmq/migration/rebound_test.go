@@ -2,9 +2,7 @@ package migration
 
 import (
 	"errors"
-	"maps"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
@@ -48,8 +46,7 @@ func TestBindingsChanged(t *testing.T) {
 			step: StepEmpty, exchange: names.Switch, to: "audit", essentials: []string{`to queue "audit"`},
 		},
 	}
-	for _, name := range testtier.Sample(t, 2, slices.Sorted(maps.Keys(cases))) {
-		tc := cases[name]
+	for name, tc := range testtier.Cases(t, 2, cases) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			y := newYard(t, b, rmqtopology.Classic)

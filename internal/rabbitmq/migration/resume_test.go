@@ -11,6 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
@@ -61,7 +62,7 @@ func (l leftover) deleted() {
 func TestResumed(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Shared(t)
-	for name, tc := range map[string]struct {
+	for name, tc := range testtier.Cases(t, 4, map[string]struct {
 		// prepare makes what is left, and returns the messages that are to be in the queue at the end.
 		prepare func(y *yard, o *Options) []string
 		// undone is what the run says; "" where it succeeds.
@@ -129,7 +130,7 @@ func TestResumed(t *testing.T) {
 			o.Client = y.refusing()
 			return y.fill(10)
 		}, "invalid arg", (*yard).before},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			y := newYard(t, b, rmqtopology.Classic)
