@@ -56,9 +56,14 @@ type (
 // makes one in memory of the same version, on which everything happens too: what
 // is seen on both has to be the same. twin is nil where open's are in memory.
 // since43 says whether the brokers are of version 4.3 or later, which some
-// topics need.
+// topics need. On a real broker, the quick tier runs every strategy and samples the other libraries' conventions.
 func Run(t *testing.T, since43 bool, open, twin Open) {
-	for _, v := range variants() {
+	own := slices.DeleteFunc(variants(), func(v variant) bool { return v.convention != "" })
+	foreign := slices.DeleteFunc(variants(), func(v variant) bool { return v.convention == "" })
+	if twin != nil {
+		foreign = testtier.Sample(t, 2, foreign)
+	}
+	for _, v := range slices.Concat(own, foreign) {
 		if v.since43 && !since43 {
 			t.Run(v.name, func(t *testing.T) {
 				t.Skip("the provider refuses such a topic before RabbitMQ 4.3: there is nothing that would have to work")
