@@ -48,13 +48,21 @@ code=0
 compile -race <<<"$raced" || code=$?
 compile <<<"$others" || code=$?
 
-# The longest ones start first, so that no processor waits for them at the end.
-{
-	sed -n 's/./-race &/p' <<<"$raced"
-	echo "$others"
-} | awk 'NF { print (/\/internal\/provider$/ ? 0 : /\/(redeliver\/(rabbitmq|sqs)|migration|command|admin)$/ ? 1 : 2), $0 }' |
-	sort -s -k1,1 | cut -d ' ' -f 2- |
-	xargs -r -L 1 -P "$(getconf _NPROCESSORS_ONLN)" go test -vet=off "$@" || code=$?
+# The longest packages start first, so that no processor waits for them at the end.
+queue=$(
+	{
+		sed -n 's/./-race &/p' <<<"$raced"
+		echo "$others"
+	} | awk 'NF { print (/\/internal\/provider$/ ? 0 : /\/(redeliver\/(rabbitmq|sqs)|migration|command|admin)$/ ? 1 : 2), $0 }' |
+		sort -s -k1,1 | cut -d ' ' -f 2-
+)
+# Packages that bound their duplicates under load run one per processor, and so does a full run. The rest often wait for
+# a broker, so one more runs beside them.
+busy='/redeliver/(rabbitmq|sqs)$'
+[ -z "${REDELIVER_TEST_FULL-}" ] || busy=.
+processors=$(getconf _NPROCESSORS_ONLN)
+sed -En "\#$busy#p" <<<"$queue" | xargs -r -L 1 -P "$processors" go test -vet=off "$@" || code=$?
+sed -E "\#$busy#d" <<<"$queue" | xargs -r -L 1 -P $((processors + 1)) go test -vet=off "$@" || code=$?
 
 if [ -z "${PACKAGES-}" ]; then
 	for mod in examples/*/go.mod; do
