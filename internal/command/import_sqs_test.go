@@ -17,7 +17,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
@@ -47,7 +46,7 @@ func (b *onSQS) tag(url string, tags map[string]string) {
 }
 
 func TestImportConfigSQS(t *testing.T) {
-	for name, test := range testtier.Cases(t, 2, map[string]struct {
+	for name, test := range map[string]struct {
 		change func(*sqstopology.Spec)
 		says   []string
 	}{
@@ -61,7 +60,7 @@ func TestImportConfigSQS(t *testing.T) {
 			s.FIFO, s.ContentBasedDeduplication, s.DeduplicationScope, s.ThroughputLimit = true, true, sqstopology.ScopeMessageGroup, sqstopology.LimitPerGroupID
 			s.KMSKey, s.KMSDataKeyReuse, s.Retry.MaxRetries = "alias/orders", time.Hour, 20
 		}, []string{`content_based_deduplication = true`, `deduplication_scope = "messageGroup"`, `kms_key = "alias/orders"`, `kms_data_key_reuse = "1h"`, `max_retries = 20`}},
-	}) {
+	} {
 		t.Run(name, func(t *testing.T) {
 			b := setupSQS(t, sqstest.Local(t), func(s *sqstopology.Spec) {
 				if test.change != nil {

@@ -15,7 +15,6 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -51,7 +50,7 @@ func ackFrom(last, call int, before redeliver.Outcome) redeliver.Outcome {
 // TestEndToEnd applies a topic, consumes it through every outcome with the permissions that the provider computes,
 // counts on the broker where every message ended, and destroys everything.
 func TestEndToEnd(t *testing.T) {
-	for park, parkedIn := range testtier.Cases(t, 1, map[string]string{"reject": "orders-dlq", "publish": "orders-parked"}) {
+	for park, parkedIn := range map[string]string{"reject": "orders-dlq", "publish": "orders-parked"} {
 		t.Run("park = "+park, func(t *testing.T) {
 			b := setup(t)
 			config := b.provider + fmt.Sprintf(`

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 // refuses has a plan and an apply fail with these texts, and neither change anything on the broker.
@@ -37,7 +36,7 @@ resource "redeliver_rabbitmq_binding" "orders" {
   routing_key = "order.*"
 }
 `
-	for name, test := range testtier.Cases(t, 3, map[string]struct {
+	for name, test := range map[string]struct {
 		full    string // the queue with a message
 		changed string // the configuration; "" is the same
 		args    []string
@@ -66,7 +65,7 @@ resource "redeliver_rabbitmq_binding" "orders" {
 			full: "orders", args: []string{"-destroy"},
 			texts: []string{`Error: Queue "orders" holds messages`, "holds 1 message (1 ready", "destroys it"},
 		},
-	}) {
+	} {
 		t.Run(name, func(t *testing.T) {
 			b := setup(t)
 			c := b.commandLine(b.provider + fmt.Sprintf(topic, "", "orders"))
@@ -190,7 +189,7 @@ resource "redeliver_rabbitmq_binding" "shop" {
 		t.Fatal("the configuration has another dead-letter queue")
 	}
 	foreign := map[string]any{"durable": true, "arguments": map[string]any{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders-dlq"}}
-	for name, test := range testtier.Cases(t, 4, map[string]struct {
+	for name, test := range map[string]struct {
 		byHand  func(b *bundle)
 		changed string // "" is a destroy
 		texts   []string
@@ -231,7 +230,7 @@ resource "redeliver_rabbitmq_binding" "shop" {
 			changed: strings.Replace(base, "redeliver_rabbitmq_dead_letter_queue.orders.name", `"orders-dql"`, 1),
 			texts:   []string{"Error: The topic cannot be replaced", `Queue "orders-dql"`, "does not exist"},
 		},
-	}) {
+	} {
 		t.Run(name, func(t *testing.T) {
 			b := setup(t)
 			c := b.commandLine(b.provider + base)

@@ -34,7 +34,7 @@ func (b *sqsBundle) protocol() *protocol {
 	return p
 }
 
-// TestSQSImport imports every resource by its name, its URL and its ARN: nothing is left to change on the service.
+// TestSQSImport imports every resource by its name, its URL or its ARN: nothing is left to change on the service.
 func TestSQSImport(t *testing.T) {
 	b := setupSQS(t)
 	config := b.config(sqsOrders(`

@@ -25,7 +25,7 @@ import (
 // TestSQSQueues makes topics of every kind: every managed attribute is on the service as it is computed, the manifest is
 // what a consumer can bind to, and a second plan has nothing to do.
 func TestSQSQueues(t *testing.T) {
-	for name, test := range testtier.Cases(t, 2, map[string]struct {
+	for name, test := range map[string]struct {
 		config string
 		// queues are the attributes that are not the default's, by what is behind the topic's name. ARN stands for the
 		// start of every ARN.
@@ -100,8 +100,11 @@ resource "redeliver_sqs_topic" "orders" {
 			},
 			final: topology.FinalBroker,
 		},
-	}) {
+	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "standard" && name != "send" && name != "fifo" {
+				testtier.Full(t)
+			}
 			b := setupSQS(t)
 			config := b.config(test.config)
 			b.runSQS(resource.TestStep{Config: config, ConfigPlanChecks: resource.ConfigPlanChecks{PreApply: []plancheck.PlanCheck{

@@ -1,7 +1,7 @@
 // Package testtier says how much of the tests a run is for.
 //
 //   - go test -short: what needs no broker and no emulator, and takes less than a second.
-//   - make test: every kind of resource, strategy and failure, on a real broker. Of long series a sample.
+//   - make test: every resource and strategy, on a real broker. Conventions, kill points and loads are sampled.
 //   - make test-full, which sets [EnvFull]: everything.
 //
 // Like brokertest, it must not import any other package of this module.

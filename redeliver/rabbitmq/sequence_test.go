@@ -68,6 +68,7 @@ func TestSequenceOverFailovers(t *testing.T) {
 		standby.closeConnections()
 		second.await(redeliver.EventDisconnected, len(w.doc.WorkQueues()))
 		w.closeConnections()
+		first.await(redeliver.EventDisconnected, len(w.doc.WorkQueues()))
 		o.awaitEnded(t, keys*each/2)
 		first.mustStop()
 		o.awaitEnded(t, keys*each*3/4)

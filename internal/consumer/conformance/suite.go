@@ -56,14 +56,18 @@ type (
 // makes one in memory of the same version, on which everything happens too: what
 // is seen on both has to be the same. twin is nil where open's are in memory.
 // since43 says whether the brokers are of version 4.3 or later, which some
-// topics need. On a real broker, the quick tier runs every strategy and samples the other libraries' conventions.
+// topics need. On a real broker, the quick tier runs every strategy on a quorum queue, and one other library's
+// convention for each queue type.
 func Run(t *testing.T, since43 bool, open, twin Open) {
-	own := slices.DeleteFunc(variants(), func(v variant) bool { return v.convention != "" })
-	foreign := slices.DeleteFunc(variants(), func(v variant) bool { return v.convention == "" })
+	all := variants()
 	if twin != nil {
-		foreign = testtier.Sample(t, 2, foreign)
+		all = slices.DeleteFunc(all, func(v variant) bool { return v.convention != "" })
+		for _, kind := range []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum} {
+			foreign := slices.DeleteFunc(variants(), func(v variant) bool { return v.convention == "" || v.queueType != kind })
+			all = append(all, testtier.Sample(t, 1, foreign)...)
+		}
 	}
-	for _, v := range slices.Concat(own, foreign) {
+	for _, v := range all {
 		if v.since43 && !since43 {
 			t.Run(v.name, func(t *testing.T) {
 				t.Skip("the provider refuses such a topic before RabbitMQ 4.3: there is nothing that would have to work")

@@ -35,7 +35,7 @@ func (y *yard) refused(o Options, essentials ...string) {
 func TestRefused(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Shared(t)
-	for name, tc := range testtier.Cases(t, 5, map[string]struct {
+	for name, tc := range map[string]struct {
 		prepare    func(y *yard, o *Options)
 		essentials []string
 	}{
@@ -73,7 +73,7 @@ func TestRefused(t *testing.T) {
 		"the migrating queue is somebody's, and empty": {func(y *yard, _ *Options) {
 			y.request(http.MethodPut, "queues/%s/orders-migrating", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "classic"}})
 		}, []string{`queue "orders-migrating" already exists`, "the migration needs that name"}},
-	}) {
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			y := newYard(t, b, rmqtopology.Classic)
