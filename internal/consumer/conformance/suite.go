@@ -84,8 +84,12 @@ func Run(t *testing.T, since43 bool, open, twin Open) {
 }
 
 // RunSQS is Run for Amazon SQS. It has no connections: what can be missing or end there is redeliver/sqs's to test.
+// The quick tier runs other libraries' conventions only in memory.
 func RunSQS(t *testing.T, open, twin OpenSQS) {
 	for _, v := range sqsVariants() {
+		if v.convention != "" && twin != nil && !testtier.IsFull() {
+			continue
+		}
 		v.own, v.newIDs = attributes, true
 		v.run(t, slices.Concat(outcomes(), production(), causes(), ordered()), func(t *testing.T, common rmqtopology.Spec) stage {
 			t.Helper()
