@@ -273,6 +273,11 @@ func TestPermissionRevoked(t *testing.T) {
 	f := publish(t, Options{Dial: dialerTo(t, b.AMQPURLAs(vhost, user, pass))})
 	stopOrders, stopOther := f.keep("", "orders", "orders", 50000), f.keep("amq.direct", "other", "other", 50000)
 	f.await(500)
+	// Both channels must be open: the cut would fail the messages that wait for one.
+	brokertest.WaitFor(t, func() (bool, string) {
+		left := f.unknown(append(ids("orders", 1), ids("other", 1)...))
+		return len(left) == 0, fmt.Sprintf("%q are not confirmed", left)
+	})
 	permit("amq.direct")
 	closeConnections(t, b, user)
 	brokertest.WaitFor(t, func() (bool, string) {
