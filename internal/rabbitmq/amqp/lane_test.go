@@ -1,10 +1,12 @@
 package amqp
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -99,12 +101,7 @@ func TestChannelLimit(t *testing.T) {
 	b := brokertest.Shared(t)
 	vhost := brokertest.VHost(t, b)
 	declare(t, b, vhost, "orders", quorum)
-	user, pass := brokertest.User(t, b, vhost, "", ".*", "")
-	path := "/api/user-limits/" + url.PathEscape(user) + "/max-channels"
-	if status, answer := brokertest.Request(t, b, http.MethodPut, path, map[string]any{"value": 2}); status >= http.StatusMultipleChoices {
-		t.Fatalf("limiting the user's channels: %d %s", status, answer)
-	}
-	f := publish(t, Options{Dial: dialerTo(t, b.AMQPURLAs(vhost, user, pass)), PerKey: true, Window: 5, Channels: 20})
+	f := publish(t, Options{Dial: dialerTo(t, withChannelLimit(t, b, vhost, 2)), PerKey: true, Window: 5, Channels: 20})
 	stop := f.flood("orders", 200)
 	f.awaitLane("orders", "one channel of a new connection", func(l *lane) bool {
 		return l.p.channels == 1 && len(l.links) == 1 && !l.links[0].conn.IsClosed()
@@ -118,6 +115,30 @@ func TestChannelLimit(t *testing.T) {
 	f.await(len(sent) + len(after))
 	f.want(after, nil)
 	f.kept(drained(t, b, vhost, "orders"), append(sent, after...))
+}
+
+// TestNoChannel: a message fails with the broker's reason if no channel can be opened.
+func TestNoChannel(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Shared(t)
+	vhost := brokertest.VHost(t, b)
+	f := publish(t, Options{Dial: dialerTo(t, withChannelLimit(t, b, vhost, 0))})
+	f.send("", "orders", "a")
+	err := f.await(1)["a"]
+	if !errors.Is(err, ErrNotConnected) || !strings.HasPrefix(err.Error(), "not connected to the broker: opening a channel at ") {
+		t.Errorf("the message failed with %v", err)
+	}
+}
+
+// withChannelLimit returns the URL of a new user that may open n channels.
+func withChannelLimit(t *testing.T, b *brokertest.Broker, vhost string, n int) string {
+	t.Helper()
+	user, pass := brokertest.User(t, b, vhost, "", ".*", "")
+	path := "/api/user-limits/" + url.PathEscape(user) + "/max-channels"
+	if status, answer := brokertest.Request(t, b, http.MethodPut, path, map[string]int{"value": n}); status >= http.StatusMultipleChoices {
+		t.Fatalf("limiting the user's channels: %d %s", status, answer)
+	}
+	return b.AMQPURLAs(vhost, user, pass)
 }
 
 // TestMayWiden: a message waits in a lane of two channels, after the broker has decided on others.

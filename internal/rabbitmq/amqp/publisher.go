@@ -251,9 +251,11 @@ func (p *Publisher) connection(ctx context.Context) (*Conn, error) {
 			conn.Abandon()
 		}
 		return nil, ErrClosed
-	case ctx.Err() != nil && err != nil:
-		return nil, fmt.Errorf("%w: %w", ErrNotConnected, err)
 	case err != nil:
+		err = fmt.Errorf("%w: %w", ErrNotConnected, err)
+		if ctx.Err() != nil {
+			return nil, err
+		}
 		return nil, p.rest(err)
 	}
 	p.conn = conn
@@ -270,7 +272,7 @@ func (p *Publisher) rest(err error) error {
 		pause = min(restMax, restFirst<<p.failures)
 	}
 	p.failures++
-	p.failed = fmt.Errorf("%w: %w", ErrNotConnected, err)
+	p.failed = err
 	p.restEnds = time.Now().Add(pause/2 + mathrand.N(pause/2))
 	return p.failed
 }
