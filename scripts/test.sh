@@ -56,13 +56,13 @@ queue=$(
 	} | awk 'NF { print (/\/internal\/provider$/ ? 0 : /\/(redeliver\/(rabbitmq|sqs)|migration|command|admin)$/ ? 1 : 2), $0 }' |
 		sort -s -k1,1 | cut -d ' ' -f 2-
 )
-# Packages that bound their duplicates under load run one per processor, and so does a full run. The rest often wait for
-# a broker, so one more runs beside them.
-busy='/redeliver/(rabbitmq|sqs)$'
-[ -z "${REDELIVER_TEST_FULL-}" ] || busy=.
+# The consumers' tests bound duplicates under load, so they run one per processor. Short packages fill the time until
+# both have ended. The rest often wait for a broker, so one more runs at a time, except in a full run.
+first='/redeliver/(rabbitmq|sqs)$|/internal/(topology|ops|provider/)'
+[ -z "${REDELIVER_TEST_FULL-}" ] || first=.
 processors=$(getconf _NPROCESSORS_ONLN)
-sed -En "\#$busy#p" <<<"$queue" | xargs -r -L 1 -P "$processors" go test -vet=off "$@" || code=$?
-sed -E "\#$busy#d" <<<"$queue" | xargs -r -L 1 -P $((processors + 1)) go test -vet=off "$@" || code=$?
+sed -En "\#$first#p" <<<"$queue" | xargs -r -L 1 -P "$processors" go test -vet=off "$@" || code=$?
+sed -E "\#$first#d" <<<"$queue" | xargs -r -L 1 -P $((processors + 1)) go test -vet=off "$@" || code=$?
 
 if [ -z "${PACKAGES-}" ]; then
 	for mod in examples/*/go.mod; do
