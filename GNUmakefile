@@ -76,7 +76,7 @@ need-npm:
 	@scripts/npm-install.sh check
 
 .PHONY: test
-test: need-npm withbroker ## unit and acceptance tests, on the installed RabbitMQ and emulators of SQS
+test: need-npm withbroker ## unit and acceptance tests on private brokers, without the long ones; PACKAGES and TESTFLAGS select some
 	bin/withbroker -- scripts/test.sh -timeout 30m $(TESTFLAGS)
 
 # The first series runs everything. The others repeat what depends on RabbitMQ's version.

@@ -32,7 +32,7 @@ func IsFull() bool { return os.Getenv(EnvFull) == "1" }
 func Full(t testing.TB) {
 	t.Helper()
 	if !IsFull() {
-		t.Skip("runs in make test-full only")
+		t.Skip("long test: set " + EnvFull + "=1 to run it")
 	}
 }
 
