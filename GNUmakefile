@@ -128,6 +128,17 @@ test-amqp: need-npm withbroker ## the AMQP decoder and the consumer, with the ol
 	done; \
 	test -z "$$failed" || { echo "make: failed with amqp091-go$$failed" >&2; exit 1; }
 
+# The search for an edit that breaks a promise about applies: see internal/provider/applysearch.
+BROKER ?= rabbitmq
+RABBITMQ ?= $(lastword $(VERSIONS))
+.PHONY: explore
+explore: ## apply generated edits with new seeds: BROKER=nats, RABBITMQ=3.10, EDITS=100 or TIME=10m, SHRINK=2m, SEED, WORKERS
+	REDELIVER_SEARCH_EDITS=$(or $(EDITS),$(if $(TIME),,100)) REDELIVER_SEARCH_TIME=$(TIME) REDELIVER_SEARCH_SEED=$(SEED) \
+	REDELIVER_SEARCH_SHRINK=$(SHRINK) REDELIVER_SEARCH_WORKERS=$(WORKERS) \
+	REDELIVER_SEARCH_OUT=$${REDELIVER_SEARCH_OUT:-$(CURDIR)/bin/counterexamples} PACKAGES=./internal/provider/applysearch/$(BROKER) \
+	REDELIVER_TEST_BROKER_VERSION=$(RABBITMQ) \
+		scripts/test.sh -count 1 -timeout 0 -v -run '^TestApply$$/^search$$' $(TESTFLAGS)
+
 # Figures mean something on a machine that does nothing else. A short run prints its table and writes no file; LONG=1 is
 # the run whose results are committed. Flags come last: make bench BENCHFLAGS='-only republish'
 BENCHFLAGS ?=

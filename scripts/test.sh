@@ -48,6 +48,15 @@ code=0
 compile -race <<<"$raced" || code=$?
 compile <<<"$others" || code=$?
 
+# The searches of all brokers run the same two programs.
+if grep -q /applysearch/ <<<"$packages"; then
+	programs=$(mktemp -d)
+	trap 'rm -rf "$programs"' EXIT
+	go build -o "$programs/" . ./cmd/redeliver
+	export REDELIVER_SEARCH_PROVIDER=${REDELIVER_SEARCH_PROVIDER:-$programs/terraform-provider-redeliver}
+	export REDELIVER_SEARCH_COMMAND=${REDELIVER_SEARCH_COMMAND:-$programs/redeliver}
+fi
+
 # The longest packages start first, so that no processor waits for them at the end.
 queue=$(
 	{

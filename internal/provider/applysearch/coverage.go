@@ -1,0 +1,109 @@
+package applysearch
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider"
+)
+
+// checkCoverage compares the driver's generators and exemptions with the provider's schemas.
+func (d Driver) checkCoverage(t *testing.T) {
+	attributes := d.configurableAttributes(t)
+	exemptions := slices.Sorted(maps.Keys(d.Exempt))
+	for _, attribute := range attributes {
+		_, generated := d.Generators[attribute]
+		exempt := slices.ContainsFunc(exemptions, func(key string) bool { return covers(key, attribute) })
+		if !generated && !exempt {
+			t.Errorf("%s is never edited: add a generator, or an exemption with its reason", attribute)
+		}
+	}
+	for _, key := range exemptions {
+		if !slices.ContainsFunc(attributes, func(attribute string) bool { return covers(key, attribute) }) {
+			t.Errorf("the exemption %s matches no configurable attribute", key)
+		}
+		if d.Exempt[key] == "" {
+			t.Errorf("the exemption %s has no reason", key)
+		}
+	}
+	used := d.usedGenerators(t)
+	for _, key := range slices.Sorted(maps.Keys(d.Generators)) {
+		if !slices.Contains(attributes, key) && !strings.Contains(key, ".+") && !strings.Contains(key, ".lifecycle.") {
+			t.Errorf("the generator %s matches no configurable attribute", key)
+		}
+		if !used[key] {
+			t.Errorf("the generator %s changes nothing in any estate", key)
+		}
+	}
+}
+
+func covers(exemption, attribute string) bool {
+	if path, ok := strings.CutPrefix(exemption, "*"); ok {
+		exemption = TypeOf(attribute) + path
+	}
+	return attribute == exemption || strings.HasPrefix(attribute, exemption+".")
+}
+
+// usedGenerators draws scenarios without running them, until every generator has made a change.
+func (d Driver) usedGenerators(t *testing.T) map[string]bool {
+	used := map[string]bool{}
+	for seed := 0; seed < 2000 && len(used) < len(d.Generators); seed++ {
+		estate := d.drawEstate(seed)
+		for i := range exploredSteps {
+			step, keys := d.drawStep(estate, seed, i)
+			estate = estate.With(step.Changes...)
+			for _, key := range keys {
+				used[key] = true
+			}
+		}
+		if _, problems := hclsyntax.ParseConfig([]byte(estate.HCL()), "main.tf", hcl.InitialPos); problems.HasErrors() {
+			t.Fatalf("seed %d: %v\n%s", seed, problems, estate.HCL())
+		}
+	}
+	return used
+}
+
+// configurableAttributes returns "TYPE.PATH" for the broker's resources. A list or a set counts as one attribute.
+func (d Driver) configurableAttributes(t *testing.T) []string {
+	server, err := provider.NewServer("test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	schemas, err := server.GetProviderSchema(t.Context(), &tfprotov6.GetProviderSchemaRequest{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var paths []string
+	for name, schema := range schemas.ResourceSchemas {
+		if strings.HasPrefix(name, "redeliver_"+d.Name+"_") {
+			paths = append(paths, attributePaths(name, schema.Block.Attributes)...)
+			for _, block := range schema.Block.BlockTypes {
+				paths = append(paths, name+"."+block.TypeName)
+			}
+		}
+	}
+	if len(paths) == 0 {
+		t.Fatalf("the provider has no resources for %q", d.Name)
+	}
+	slices.Sort(paths)
+	return paths
+}
+
+func attributePaths(parent string, attributes []*tfprotov6.SchemaAttribute) (paths []string) {
+	for _, a := range attributes {
+		switch {
+		case !a.Required && !a.Optional:
+		case a.NestedType != nil && a.NestedType.Nesting == tfprotov6.SchemaObjectNestingModeSingle:
+			paths = append(paths, attributePaths(parent+"."+a.Name, a.NestedType.Attributes)...)
+		default:
+			paths = append(paths, parent+"."+a.Name)
+		}
+	}
+	return paths
+}

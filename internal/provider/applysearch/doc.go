@@ -1,0 +1,47 @@
+// Package applysearch searches for an edit of a Terraform configuration that breaks a promise about applies:
+//
+//   - A1. A plan that passes applies.
+//   - A2. A route that both the old and the new configuration have delivers throughout the apply.
+//   - A3. No stored message is deleted, and no route starts to deliver twice without a warning.
+//   - A4. After a success the plan is empty and verify passes. After an interruption, the old or the new
+//     configuration applies.
+//
+// It runs the real Terraform and a separately built provider on a real broker. It knows no broker, and never ships.
+//
+// # One step
+//
+// A [Scenario] is an [Estate] and a list of steps. A [Step] starts its [Load], saves a plan of its edit, and applies
+// that plan. If the step interrupts the apply, it then applies the old or the new configuration. Finally it sends one
+// message on every [Route], drains the broker, compares the message ids with its ledger, plans once more, and runs
+// verify. A refused plan is legal if the broker is unchanged: the edit is counted and dropped. Start reading at
+// step.go.
+//
+// # Adding a broker
+//
+// Add a subpackage named after the broker, with only a doc.go and test files. It fills in a [Driver], implements
+// [Broker] with a plain client, and has these two functions:
+//
+//	func TestMain(m *testing.M) { applysearch.Main(m) }
+//	func TestApply(t *testing.T) { applysearch.Test(t, driver()) }
+//
+// [Test] has three subtests. "coverage" needs no broker, and fails for a configurable attribute that has neither a
+// generator nor an exemption. "cases" runs [Driver.Cases] and the scenarios in testdata/*.json. "search" runs
+// generated scenarios. A failure is saved as JSON: move the file to testdata to keep it as a case.
+//
+// # Running
+//
+// "make test" runs fixed seeds. "make explore" runs new ones, continues after a failure, and sets these variables:
+//
+//	REDELIVER_SEARCH_EDITS     explore until this many edits were applied
+//	REDELIVER_SEARCH_TIME      explore for this long, such as 10m
+//	REDELIVER_SEARCH_SEED      the first seed; random by default
+//	REDELIVER_SEARCH_WORKERS   how many scenarios run at once; 4 by default
+//	REDELIVER_SEARCH_SHRINK    how long to shrink each failure, such as 2m; off by default
+//	REDELIVER_SEARCH_OUT       the directory for failures; a new temporary one by default
+//	REDELIVER_SEARCH_REPLAY    a pattern of saved scenarios, which "cases" runs instead of its own
+//	REDELIVER_SEARCH_PROVIDER  a provider binary to use instead of building one, such as an older release
+//	REDELIVER_SEARCH_COMMAND   the same for the command redeliver
+//
+// rapid draws the values. Its own runner is not used, because it runs one case at a time and needs hundreds of
+// repeatable runs to shrink. A run takes seconds here, so shrink.go removes whole steps and changes instead.
+package applysearch

@@ -1,0 +1,89 @@
+package applysearch
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+// Driver is what the search knows about one kind of broker.
+type Driver struct {
+	// Name selects the resource types: those that start with "redeliver_NAME_".
+	Name string
+	// Estate draws a valid configuration.
+	Estate func(*rapid.T) Estate
+	// Generators are keyed by "TYPE.PATH", such as "redeliver_nats_topic.retry.max_retries". An edit that is no
+	// attribute of the schema, such as adding a resource beside one of TYPE, has the key "TYPE.+WORD".
+	Generators map[string]Generator
+	// Exempt gives the reason why an attribute is never edited. A key is "TYPE.PATH", "*.PATH" or "TYPE", and also
+	// covers what is nested below it.
+	Exempt map[string]string
+	// Cases are reported faults and past counterexamples, by name.
+	Cases map[string]Scenario
+	// Open returns an empty broker, or a private part of one, for one scenario. It cleans up when the test ends.
+	Open func(t *testing.T, e Estate) Broker
+	// MaxProgress is the largest [Interruption.After] to draw. Defaults to 3, which suits a broker that is no
+	// [WriteWatcher].
+	MaxProgress int
+	// DuplicatesAfterKill is how many messages a killed apply may duplicate.
+	DuplicatesAfterKill int
+}
+
+// Broker is a plain client of the broker under one scenario. It must not use the provider's own guards or clients.
+// Only [Route.Send] and Consume run at the same time as other calls.
+type Broker interface {
+	// Config returns the provider block, and any locals that the estates use.
+	Config() string
+	// Env returns the variables, as NAME=VALUE, with which Terraform and "redeliver verify" reach the broker.
+	Env() []string
+	// Deployed is called after every successful apply. The first call can add another team's objects.
+	Deployed(ctx context.Context, d Deployment) error
+	// Routes returns the ways in which messages reach a queue. It must not change the broker, because the deployment
+	// may be only planned.
+	Routes(d Deployment) []Route
+	// Consume handles messages until the context ends, and reports each one that it removes from the broker. It fails
+	// some of them. It resubscribes if an apply cancels it, and has settled every delivery when it returns.
+	Consume(ctx context.Context, d Deployment, found Found) error
+	// Drain removes and reports all messages that are ready. It returns true if others are still on their way, such as
+	// retries that wait, and is then called again. The first deployment is the current one; the others belong to the
+	// same step, and name queues that may still exist after an interruption.
+	Drain(ctx context.Context, deployments []Deployment, found Found) (pending bool, err error)
+	// Snapshot describes the objects and their settings, without message counts. A refused plan must not change it.
+	Snapshot(ctx context.Context) (string, error)
+	// Leftovers describes the objects that must not exist after a successful apply, such as temporary queues.
+	Leftovers(ctx context.Context, d Deployment) ([]string, error)
+}
+
+// WriteWatcher is a [Broker] that sees the provider's requests, usually through a proxy. The search can then
+// interrupt an apply after an exact write, and under [Live] it tries every route after each write.
+type WriteWatcher interface {
+	// WatchWrites is called once. The broker calls written after each write, before the provider gets the response.
+	WatchWrites(written func())
+}
+
+// Found reports a message by its id, and the place where it was read: see [Route.To].
+type Found func(id, place string)
+
+// ErrUnconfirmed is wrapped by [Route.Send] if the message may or may not arrive, and neither breaks a promise.
+var ErrUnconfirmed = errors.New("the message is unconfirmed")
+
+// Route is one way in which a message reaches exactly one place.
+type Route struct {
+	// Name identifies the route. Two configurations have the same route if the names are equal, so the name includes
+	// whatever a sender would have to change, such as the subject.
+	Name string
+	// To is the place where the message must be found. Use the address of the resource that owns the queue, which a
+	// rename keeps.
+	To string
+	// Send sends a message with this id, and returns nil once the broker has confirmed that it is stored. Calls never
+	// overlap.
+	Send func(ctx context.Context, id string) error
+	// ExceptWhileChanging is the address of a resource. While an apply changes it, the route may refuse or lose new
+	// messages. Use it only for a documented exception.
+	ExceptWhileChanging string
+	// EndsWithConfiguration allows the loss of the route's messages if the new configuration lacks the route. It is for
+	// messages that the consumer will fail in a way that the edit removes.
+	EndsWithConfiguration bool
+}

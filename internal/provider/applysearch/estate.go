@@ -1,0 +1,145 @@
+package applysearch
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2/hclwrite"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Attributes are HCL expressions by attribute path, such as "retry.max_retries". A path that starts with
+// "lifecycle." goes into the lifecycle block.
+type Attributes map[string]string
+
+// Estate is a Terraform configuration and its surroundings.
+type Estate struct {
+	// Resources are keyed by address, such as "redeliver_nats_topic.orders".
+	Resources map[string]Attributes `json:"resources"`
+	// Setup has what only the driver understands, such as server limits or another team's objects.
+	Setup map[string]string `json:"setup,omitempty"`
+}
+
+// Change sets one attribute. An empty value removes the attribute, and a new address adds a resource.
+type Change struct {
+	Address   string `json:"address"`
+	Attribute string `json:"attribute"`
+	Value     string `json:"value"`
+}
+
+func (c Change) String() string {
+	if c.Value == "" {
+		return c.Address + "." + c.Attribute + " = null"
+	}
+	return c.Address + "." + c.Attribute + " = " + c.Value
+}
+
+// Quote returns a string as an HCL expression.
+func Quote(s string) string { return strconv.Quote(s) }
+
+// TypeOf returns the resource type of an address.
+func TypeOf(address string) string {
+	resourceType, _, _ := strings.Cut(address, ".")
+	return resourceType
+}
+
+// Addresses returns the sorted addresses of the resources of these types, or of all resources.
+func (e Estate) Addresses(types ...string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(e.Resources)), func(address string) bool {
+		return len(types) > 0 && !slices.Contains(types, TypeOf(address))
+	})
+}
+
+// With returns a copy of the estate with the changes made.
+func (e Estate) With(changes ...Change) Estate {
+	edited := Estate{Resources: map[string]Attributes{}, Setup: e.Setup}
+	for address, attributes := range e.Resources {
+		edited.Resources[address] = maps.Clone(attributes)
+	}
+	for _, c := range changes {
+		if c.Value == "" {
+			delete(edited.Resources[c.Address], c.Attribute)
+			continue
+		}
+		if edited.Resources[c.Address] == nil {
+			edited.Resources[c.Address] = Attributes{}
+		}
+		edited.Resources[c.Address][c.Attribute] = c.Value
+	}
+	return edited
+}
+
+// HCL renders the resources.
+func (e Estate) HCL() string {
+	var b strings.Builder
+	for _, address := range e.Addresses() {
+		resourceType, name, _ := strings.Cut(address, ".")
+		fmt.Fprintf(&b, "resource %q %q {\n", resourceType, name)
+		e.Resources[address].render(&b)
+		b.WriteString("}\n")
+	}
+	return string(hclwrite.Format([]byte(b.String())))
+}
+
+func (a Attributes) render(b *strings.Builder) {
+	nested := map[string]Attributes{}
+	for _, path := range slices.Sorted(maps.Keys(a)) {
+		parent, child, isNested := strings.Cut(path, ".")
+		switch {
+		case a[path] == "":
+		case !isNested:
+			fmt.Fprintf(b, "%s = %s\n", path, a[path])
+		case nested[parent] == nil:
+			nested[parent] = Attributes{child: a[path]}
+		default:
+			nested[parent][child] = a[path]
+		}
+	}
+	for _, parent := range slices.Sorted(maps.Keys(nested)) {
+		if parent == "lifecycle" {
+			b.WriteString("lifecycle {\n")
+		} else {
+			b.WriteString(parent + " = {\n")
+		}
+		nested[parent].render(b)
+		b.WriteString("}\n")
+	}
+}
+
+// Deployment is an estate with the values that Terraform computed for it, from a state or a saved plan.
+type Deployment struct {
+	Estate
+	values map[string]map[string]json.RawMessage
+}
+
+// Value decodes a top-level attribute. It returns the zero value if the attribute is null, unknown or of another type.
+func Value[T any](d Deployment, address, attribute string) T {
+	var value T
+	if json.Unmarshal(d.values[address][attribute], &value) != nil {
+		var zero T
+		return zero
+	}
+	return value
+}
+
+// Text returns a top-level string attribute, or "".
+func (d Deployment) Text(address, attribute string) string {
+	return Value[string](d, address, attribute)
+}
+
+// Manifests returns the topics' manifests by address.
+func (d Deployment) Manifests() map[string]topology.Manifest {
+	manifests := map[string]topology.Manifest{}
+	for address := range d.values {
+		var m topology.Manifest
+		if json.Unmarshal([]byte(d.Text(address, "manifest")), &m) == nil {
+			manifests[address] = m
+		}
+	}
+	return manifests
+}

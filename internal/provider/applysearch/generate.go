@@ -1,0 +1,144 @@
+package applysearch
+
+import (
+	"cmp"
+	"maps"
+	"math/bits"
+	"slices"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+// Generator draws an edit of one attribute.
+type Generator struct {
+	// Weight is how often it is chosen, compared with the others. Defaults to 1.
+	Weight int
+	// Draw returns the change, and the changes of other attributes that keep the configuration valid. It returns nil
+	// if the attribute does not apply to the resource.
+	Draw func(t *rapid.T, at Target) []Change
+}
+
+// Target is the attribute that a generator edits.
+type Target struct {
+	Estate             Estate
+	Address, Attribute string
+}
+
+// Get returns the expression of an attribute of the same resource, or "".
+func (at Target) Get(attribute string) string { return at.Estate.Resources[at.Address][attribute] }
+
+// Set returns the change that gives the attribute a value.
+func (at Target) Set(value string) []Change { return []Change{{at.Address, at.Attribute, value}} }
+
+// Other draws one of the values that the attribute does not have now, and returns the change.
+func (at Target) Other(t *rapid.T, values ...string) []Change {
+	others := slices.DeleteFunc(slices.Clone(values), func(v string) bool { return v == at.Get(at.Attribute) })
+	if len(others) == 0 {
+		return nil
+	}
+	return at.Set(Pick(t, others...))
+}
+
+// OneOf sets an attribute to one of these HCL expressions. "" removes the attribute.
+func OneOf(values ...string) Generator {
+	return Generator{Draw: func(t *rapid.T, at Target) []Change { return at.Other(t, values...) }}
+}
+
+// Times returns the generator with a weight.
+func (g Generator) Times(weight int) Generator {
+	g.Weight = weight
+	return g
+}
+
+// If returns a generator that applies only if the condition holds.
+func (g Generator) If(condition func(Target) bool) Generator {
+	return Generator{Weight: g.Weight, Draw: func(t *rapid.T, at Target) []Change {
+		if !condition(at) {
+			return nil
+		}
+		return g.Draw(t, at)
+	}}
+}
+
+// Pick draws one of the values with equal probability. rapid.SampledFrom prefers the first ones, which a search of a
+// few hundred edits cannot afford.
+func Pick[T any](t *rapid.T, values ...T) T { return values[below(t, len(values))] }
+
+// Chance is true in this percentage of draws.
+func Chance(t *rapid.T, percent int) bool { return below(t, 100) < percent }
+
+func below(t *rapid.T, limit int) int {
+	n := 0
+	for range bits.Len(uint(limit)) + 6 {
+		n *= 2
+		if rapid.Bool().Draw(t, "bit") {
+			n++
+		}
+	}
+	return n % limit
+}
+
+func (d Driver) drawEstate(seed int) Estate {
+	return rapid.Custom(func(t *rapid.T) Estate {
+		rapid.Bool().Draw(t, "unused") // rapid rejects a generator that draws nothing, as that of a fixed estate would.
+		return d.Estate(t)
+	}).Example(seed)
+}
+
+// drawStep draws a step for the estate as it is now, which depends on the earlier steps that were refused or reverted.
+// It also returns the keys of the generators that it used.
+func (d Driver) drawStep(e Estate, seed, index int) (step Step, keys []string) {
+	step = rapid.Custom(func(t *rapid.T) Step {
+		var step Step
+		step.Changes, keys = d.drawEdit(t, e)
+		step.Load = Pick(t, Empty, Full, Live, Live)
+		if Chance(t, 40) {
+			step.Interruption = d.drawInterruption(t, len(e.With(step.Changes...).Resources) > len(e.Resources))
+		}
+		return step
+	}).Example(seed*1000 + index + 1)
+	return step, keys
+}
+
+func (d Driver) drawEdit(t *rapid.T, e Estate) (changes []Change, keys []string) {
+	var targets []Target
+	for _, key := range slices.Sorted(maps.Keys(d.Generators)) {
+		for _, address := range e.Addresses(TypeOf(key)) {
+			at := Target{Address: address, Attribute: key[len(TypeOf(key))+1:]}
+			targets = append(targets, slices.Repeat([]Target{at}, max(d.Generators[key].Weight, 1))...)
+		}
+	}
+	want := Pick(t, 1, 1, 2, 2, 3)
+	for try := 0; len(keys) < want && try < 200; try++ {
+		at := Pick(t, targets...)
+		at.Estate = e.With(changes...)
+		key := TypeOf(at.Address) + "." + at.Attribute
+		if slices.ContainsFunc(changes, func(c Change) bool { return c.Address == at.Address && c.Attribute == at.Attribute }) {
+			continue
+		}
+		drawn := slices.DeleteFunc(d.Generators[key].Draw(t, at), func(c Change) bool {
+			return at.Estate.Resources[c.Address][c.Attribute] == c.Value
+		})
+		if len(drawn) > 0 {
+			changes, keys = append(changes, drawn...), append(keys, key)
+		}
+	}
+	return changes, keys
+}
+
+func (d Driver) drawInterruption(t *rapid.T, addsResource bool) Interruption {
+	// Most applies are short, so early events are drawn more often.
+	limit := cmp.Or(d.MaxProgress, 3)
+	i := Interruption{
+		Signal: Pick(t, Interrupt, Kill),
+		After:  1 + below(t, max(limit>>below(t, 4), 1)),
+		Delay:  Pick(t, 0, 0, 0, 2*time.Millisecond, 10*time.Millisecond, 50*time.Millisecond),
+		Revert: Chance(t, 50),
+	}
+	if addsResource {
+		// Terraform does not record a resource whose create is killed, and a revert would ask for a deletion.
+		i.Signal, i.Revert = Interrupt, false
+	}
+	return i
+}

@@ -1,0 +1,102 @@
+package applysearch
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Scenario is an estate and the edits that follow its first apply.
+type Scenario struct {
+	Estate Estate `json:"estate"`
+	Steps  []Step `json:"steps"`
+	// MayRefuseEstate accepts a refusal of the first plan.
+	MayRefuseEstate bool `json:"may_refuse_estate,omitempty"`
+}
+
+// Step is one edit and the conditions under which it is applied.
+type Step struct {
+	Changes      []Change     `json:"changes"`
+	Load         Load         `json:"load"`
+	Interruption Interruption `json:"interruption,omitzero"`
+	// MustApply makes a refused plan a failure.
+	MustApply bool `json:"must_apply,omitempty"`
+}
+
+// Load is the traffic during a step. The zero value means [Empty].
+type Load string
+
+// The loads.
+const (
+	// Empty leaves all queues empty.
+	Empty Load = "empty"
+	// Full stores messages on every route before the plan.
+	Full Load = "full"
+	// Live runs a confirming publisher on every route and a consumer, from before the plan until after the apply.
+	Live Load = "live"
+)
+
+// Signal is how an apply is interrupted.
+type Signal string
+
+// The signals. Both go to Terraform and the provider.
+const (
+	Interrupt Signal = "SIGINT"
+	Kill      Signal = "SIGKILL"
+)
+
+// Interruption stops an apply. The zero value lets it finish, and so does an apply that ends before the signal.
+type Interruption struct {
+	Signal Signal `json:"signal"`
+	// After counts the apply's progress from 1: the writes that a [WriteWatcher] reports, or else the starts and ends of
+	// resource changes.
+	After int `json:"after"`
+	// Delay is the time between that event and the signal.
+	Delay time.Duration `json:"delay,omitempty"`
+	// Revert applies the old configuration afterwards, instead of the new one.
+	Revert bool `json:"revert,omitempty"`
+}
+
+func (s Step) String() string {
+	var b strings.Builder
+	for _, c := range s.Changes {
+		fmt.Fprintf(&b, "%s; ", c)
+	}
+	fmt.Fprintf(&b, "load %s", s.Load)
+	if i := s.Interruption; i.Signal != "" {
+		fmt.Fprintf(&b, "; %s %s after event %d, revert = %t", i.Signal, i.Delay, i.After, i.Revert)
+	}
+	return b.String()
+}
+
+// violation is a broken promise, or with the promise "test" a fault of the search itself.
+type violation struct {
+	promise string
+	// summary names the kind of fault, without ids or counts, so that equal faults compare as equal.
+	summary string
+	detail  string
+}
+
+func (v violation) kind() string { return v.promise + ": " + v.summary }
+
+// failure is a scenario whose last step broke promises.
+type failure struct {
+	scenario   Scenario
+	violations []violation
+	// before is the estate that the last step edited.
+	before Estate
+	// transcript has the configurations and Terraform's output.
+	transcript string
+}
+
+func (f *failure) String() string {
+	var b strings.Builder
+	for _, v := range f.violations {
+		fmt.Fprintf(&b, "%s\n    %s\n", v.kind(), strings.ReplaceAll(v.detail, "\n", "\n    "))
+	}
+	fmt.Fprintf(&b, "--- setup: %v\n", f.scenario.Estate.Setup)
+	for i, step := range f.scenario.Steps {
+		fmt.Fprintf(&b, "--- step %d: %s\n", i+1, step)
+	}
+	return b.String() + f.transcript
+}

@@ -1,0 +1,193 @@
+package applysearch
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+const (
+	// fixedSeeds scenarios of fixedSteps steps run in "make test".
+	fixedSeeds, fixedSteps = 2, 4
+	// exploredSteps is the length of a scenario in "make explore".
+	exploredSteps = 10
+)
+
+// Test runs the subtests "coverage", "cases" and "search" for a broker.
+func Test(t *testing.T, d Driver) {
+	t.Parallel()
+	t.Run("coverage", func(t *testing.T) {
+		t.Parallel()
+		d.checkCoverage(t)
+	})
+	t.Run("cases", func(t *testing.T) {
+		t.Parallel()
+		needPrograms(t)
+		d.runCases(t)
+	})
+	t.Run("search", func(t *testing.T) {
+		t.Parallel()
+		needPrograms(t)
+		d.search(t, readOptions(t))
+	})
+}
+
+func (d Driver) runCases(t *testing.T) {
+	cases, pattern := map[string]Scenario{}, os.Getenv("REDELIVER_SEARCH_REPLAY")
+	if pattern == "" {
+		maps.Copy(cases, d.Cases)
+		pattern = "testdata/*.json"
+	}
+	files, err := filepath.Glob(pattern)
+	if err != nil || len(files)+len(cases) == 0 && os.Getenv("REDELIVER_SEARCH_REPLAY") != "" {
+		t.Fatalf("no file matches %s: %v", pattern, err)
+	}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var scenario Scenario
+		if err := json.Unmarshal(text, &scenario); err != nil {
+			t.Fatalf("%s: %v", file, err)
+		}
+		cases[strings.TrimSuffix(filepath.Base(file), ".json")] = scenario
+	}
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			counts := newTally()
+			if f := d.replay(t, cases[name], counts); f != nil {
+				t.Error(f)
+			}
+			t.Log(counts.reasons)
+		})
+	}
+}
+
+// options are the settings of a search. See the package's documentation.
+type options struct {
+	edits, seed, workers int
+	duration, shrink     time.Duration
+	out                  string
+}
+
+func (o options) exploring() bool { return o.edits > 0 || o.duration > 0 }
+
+func readOptions(t *testing.T) options {
+	o := options{
+		edits:    variable(t, "EDITS", strconv.Atoi, 0),
+		workers:  variable(t, "WORKERS", strconv.Atoi, 4),
+		duration: variable(t, "TIME", time.ParseDuration, 0),
+		shrink:   variable(t, "SHRINK", time.ParseDuration, 0),
+		out:      os.Getenv("REDELIVER_SEARCH_OUT"),
+		seed:     1,
+	}
+	if o.exploring() {
+		o.seed = variable(t, "SEED", strconv.Atoi, rand.IntN(1_000_000_000))
+	}
+	return o
+}
+
+func variable[T any](t *testing.T, name string, parse func(string) (T, error), fallback T) T {
+	text := os.Getenv("REDELIVER_SEARCH_" + name)
+	if text == "" {
+		return fallback
+	}
+	value, err := parse(text)
+	if err != nil {
+		t.Fatalf("REDELIVER_SEARCH_%s: %v", name, err)
+	}
+	return value
+}
+
+// search runs generated scenarios, several at once, and continues after a failure.
+func (d Driver) search(t *testing.T, o options) {
+	counts, start := newTally(), time.Now()
+	// The limit on attempts ends a search in which nothing applies.
+	var started, attempts atomic.Int64
+	var broken atomic.Bool
+	enough := func() bool {
+		return o.duration > 0 && time.Since(start) > o.duration ||
+			o.edits > 0 && (counts.total(applied, interrupted, failed) >= o.edits || int(attempts.Load()) > 10*o.edits+50)
+	}
+	steps := fixedSteps
+	if o.exploring() {
+		steps = exploredSteps
+	}
+	var workers sync.WaitGroup
+	for range o.workers {
+		workers.Go(func() {
+			for !enough() && !broken.Load() {
+				n := int(started.Add(1)) - 1
+				if !o.exploring() && n >= fixedSeeds {
+					return
+				}
+				seed, finished := o.seed+n, false
+				attempts.Add(1)
+				t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+					scenario := Scenario{Estate: d.drawEstate(seed), MayRefuseEstate: o.exploring()}
+					f := d.play(t, scenario, counts, func(index int, e Estate) (Step, bool) {
+						attempts.Add(1)
+						step, _ := d.drawStep(e, seed, index)
+						return step, index < steps && !enough()
+					})
+					if f != nil {
+						d.reportFailure(t, d.shrink(t, f, o.shrink), seed, o, counts)
+					}
+					finished = true
+				})
+				if !finished {
+					broken.Store(true) // The driver skipped the test, or could not open a broker.
+				}
+			}
+		})
+	}
+	workers.Wait()
+	t.Logf("%s, from seed %d, in %s:\n%s", d.Name, o.seed, time.Since(start).Round(time.Second), counts.report())
+	if counts.total(refused, estateRefused) > 3*counts.total(applied, interrupted, failed)+fixedSteps {
+		t.Error("more than three in four plans were refused, so the search shows little")
+	}
+}
+
+// reportFailure fails the test, and saves the scenario and its report.
+func (d Driver) reportFailure(t *testing.T, f *failure, seed int, o options, counts *tally) {
+	for _, v := range f.violations {
+		counts.count(violated, fmt.Sprintf("%s (seed %d)", v.kind(), seed))
+	}
+	t.Error(f)
+	dir, err := o.out, error(nil)
+	if dir == "" {
+		dir, err = os.MkdirTemp("", "counterexample-") //nolint:usetesting // The files must outlive the test.
+	} else {
+		err = os.MkdirAll(dir, 0o750)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	var scenario bytes.Buffer
+	encoder := json.NewEncoder(&scenario)
+	encoder.SetEscapeHTML(false)
+	encoder.SetIndent("", "  ")
+	if err := encoder.Encode(f.scenario); err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(dir, fmt.Sprintf("%s-%d", d.Name, seed))
+	for extension, content := range map[string][]byte{".json": scenario.Bytes(), ".txt": []byte(f.String())} {
+		if err := os.WriteFile(path+extension, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Logf("saved as %s.json", path)
+}

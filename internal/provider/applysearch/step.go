@@ -1,0 +1,238 @@
+package applysearch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+)
+
+// The saved plans: the edit's, and that of the check that follows it.
+const (
+	editPlan  = "edit.tfplan"
+	checkPlan = "check.tfplan"
+)
+
+// warnsOfDuplicates matches the summary of a warning that announces duplicates.
+var warnsOfDuplicates = regexp.MustCompile(`(?i)twice|duplicat|more than once`)
+
+// errStateLost ends a scenario without a verdict: Terraform was killed while it wrote its state file.
+var errStateLost = errors.New("the state file is incomplete")
+
+// stepRun is one step in progress.
+type stepRun struct {
+	*sequence
+	Step
+	old    Deployment
+	edited Estate
+	// routes are those of the old configuration, which the load uses.
+	routes []Route
+
+	ledger   *ledger
+	live     atomic.Bool
+	stopLoad func() error
+
+	// plans has every plan that passed, for its warnings and changes.
+	plans      []result
+	killed     bool
+	violations []violation
+}
+
+func byKind(a, b violation) int { return cmp.Compare(a.kind(), b.kind()) }
+
+func (s *stepRun) violate(promise, summary, detail string) {
+	s.violations = append(s.violations, violation{promise, summary, detail})
+}
+
+// run plans and applies the edit, and checks the promises. An error is a fault of the search or the broker.
+func (s *stepRun) run(ctx context.Context) error {
+	s.routes = s.broker.Routes(s.old)
+	before, err := s.broker.Snapshot(ctx)
+	if err != nil {
+		return err
+	}
+	if err := s.workspace.configure(s.edited); err != nil {
+		return err
+	}
+	s.stopLoad = s.startLoad(ctx)
+	defer func() { _ = s.stopLoad() }() // Every path that gives a verdict has checked this error.
+
+	plan, err := s.workspace.run(ctx, nil, "plan", "-out="+editPlan)
+	if err != nil {
+		return err
+	}
+	if !plan.ok {
+		return s.checkRefusal(ctx, plan.firstError(), before)
+	}
+	s.plans = append(s.plans, plan)
+	if len(plan.changed) == 0 {
+		s.tally.count(unchanged, "")
+		s.current.Estate = s.edited
+		return s.checkMessages(ctx, s.old, s.old)
+	}
+
+	in := &interrupter{Interruption: s.Interruption, countsWrites: s.watchesWrites}
+	apply, err := s.apply(ctx, in, editPlan)
+	switch {
+	case err != nil:
+		return err
+	case apply.ok:
+		s.tally.count(applied, "")
+		return s.checkSuccess(ctx, s.edited, nil)
+	case in.wasSent():
+		s.tally.count(interrupted, string(in.Signal))
+		s.killed = in.Signal == Kill
+	default:
+		s.tally.count(failed, "")
+		s.violate("A1", "the apply failed: "+apply.firstError().Summary, apply.firstError().String())
+	}
+	return s.recover(ctx)
+}
+
+// apply runs an apply. After each write, it tries the routes of a live load and tells the interrupter.
+func (s *stepRun) apply(ctx context.Context, in *interrupter, arg string) (result, error) {
+	s.ledger.enter(duringApply)
+	s.setWriteHook(func() {
+		if s.live.Load() {
+			s.ledger.send(ctx, s.routes...)
+		}
+		in.progress()
+	})
+	defer s.setWriteHook(nil)
+	return s.workspace.run(ctx, in, "apply", arg)
+}
+
+func (s *stepRun) checkRefusal(ctx context.Context, refusal diagnostic, before string) error {
+	s.tally.count(refused, refusal.Summary)
+	if s.MustApply {
+		s.violate("A1", "the plan refused an edit that must apply: "+refusal.Summary, refusal.String())
+	}
+	after, err := s.broker.Snapshot(ctx)
+	if err != nil {
+		return err
+	}
+	if after != before {
+		s.violate("A3", "a refused plan changed the broker", "before:\n"+before+"\nafter:\n"+after)
+	}
+	return s.checkMessages(ctx, s.old, s.old)
+}
+
+// recover applies the old or the new configuration after an interruption or a failure.
+func (s *stepRun) recover(ctx context.Context) error {
+	if _, err := s.workspace.deployed(s.edited); err != nil && s.killed {
+		return errStateLost
+	}
+	planned, err := s.workspace.planned(ctx, s.edited, editPlan)
+	if err != nil {
+		return err
+	}
+	s.ledger.send(ctx, s.routes...)
+	target, which := s.edited, "new"
+	if s.Interruption.Revert {
+		target, which = s.old.Estate, "old"
+	}
+	if err := s.workspace.configure(target); err != nil {
+		return err
+	}
+	apply, err := s.apply(ctx, nil, "-auto-approve")
+	if err == nil && !apply.ok && !apply.started {
+		// A backlog that arose meanwhile is a legal reason to refuse, so the queues are drained for a second attempt.
+		s.tally.count(recoveryRefused, apply.firstError().Summary)
+		if err := errors.Join(s.stopLoad(), s.drain(ctx, func() bool { return true }, s.old, planned)); err != nil {
+			return err
+		}
+		apply, err = s.apply(ctx, nil, "-auto-approve")
+	}
+	if err != nil {
+		return err
+	}
+	s.plans = append(s.plans, apply)
+	if !apply.ok {
+		problem := apply.firstError()
+		s.violate("A4", "the "+which+" configuration does not apply afterwards: "+problem.Summary, problem.String())
+		return s.checkMessages(ctx, s.old, planned)
+	}
+	return s.checkSuccess(ctx, target, &planned)
+}
+
+// checkSuccess checks the broker after an apply of the target. planned is the edit's result if the target may be
+// the old configuration, and otherwise nil.
+func (s *stepRun) checkSuccess(ctx context.Context, target Estate, planned *Deployment) (err error) {
+	if s.current, err = s.workspace.deployed(target); err != nil {
+		return err
+	}
+	next := s.current
+	if planned != nil && s.Interruption.Revert {
+		next = *planned
+	}
+	if err := errors.Join(s.stopLoad(), s.broker.Deployed(ctx, s.current)); err != nil {
+		return err
+	}
+	s.ledger.enter(afterApply)
+	s.ledger.send(ctx, s.broker.Routes(s.current)...)
+	// Retries wait in their queues while Terraform plans.
+	if err := s.checkConverged(ctx); err != nil {
+		return err
+	}
+	return s.checkMessages(ctx, s.current, next)
+}
+
+func (s *stepRun) checkConverged(ctx context.Context) error {
+	plan, err := s.workspace.run(ctx, nil, "plan", "-out="+checkPlan)
+	switch {
+	case err != nil:
+		return err
+	case !plan.ok:
+		s.violate("A4", "the next plan fails: "+plan.firstError().Summary, plan.firstError().String())
+	case len(plan.changed) > 0:
+		s.violate("A4", "the next plan is not empty", s.workspace.show(ctx, checkPlan))
+	}
+	leftovers, err := s.broker.Leftovers(ctx, s.current)
+	if len(leftovers) > 0 {
+		s.violate("A4", "the apply left objects behind", strings.Join(leftovers, "\n"))
+	}
+	if err != nil {
+		return err
+	}
+	ok, output, err := s.workspace.verify(ctx, s.current)
+	if err == nil && !ok {
+		s.violate("A4", "verify fails", output)
+	}
+	return err
+}
+
+// checkMessages drains the broker and judges the ledger. next is the result of the edit, even if it was reverted.
+func (s *stepRun) checkMessages(ctx context.Context, current, next Deployment) error {
+	if err := s.stopLoad(); err != nil {
+		return err
+	}
+	x := expectation{next: map[string]Route{}, doubled: s.doubled}
+	for _, route := range s.broker.Routes(next) {
+		x.next[route.Name] = route
+	}
+	if s.killed {
+		x.duplicates = s.driver.DuplicatesAfterKill
+	}
+	warned := false
+	for _, plan := range s.plans {
+		x.changed = append(x.changed, plan.changed...)
+		warned = warned || slices.ContainsFunc(plan.warnings, func(w diagnostic) bool {
+			return warnsOfDuplicates.MatchString(w.Summary)
+		})
+	}
+	if err := s.drain(ctx, func() bool { return s.ledger.complete(x) }, current, next, s.old); err != nil {
+		return err
+	}
+	if warned {
+		x.duplicates = len(s.ledger.entries)
+		for _, name := range s.ledger.doubledRoutes() {
+			s.doubled[name] = true
+		}
+	}
+	s.tally.countMessages(len(s.ledger.entries))
+	s.violations = append(s.violations, s.ledger.judge(x)...)
+	return nil
+}

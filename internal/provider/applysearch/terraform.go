@@ -1,0 +1,234 @@
+package applysearch
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider"
+)
+
+// runTimeout ends a Terraform run that hangs.
+const runTimeout = 4 * time.Minute
+
+// workspace is the directory in which one scenario runs Terraform.
+type workspace struct {
+	dir, config string
+	env         []string
+	// transcript has the output of the current step.
+	transcript strings.Builder
+}
+
+func newWorkspace(dir string, b Broker) *workspace {
+	env := []string{
+		"HOME=" + dir, "PATH=" + os.Getenv("PATH"), "TF_CLI_CONFIG_FILE=" + cliConfigPath(), "CHECKPOINT_DISABLE=1",
+		"TF_IN_AUTOMATION=1", "TF_INPUT=0", "AWS_EC2_METADATA_DISABLED=true",
+		// These save processor time: the processes are short, and the plugin's socket is private.
+		"GOGC=400", "TF_DISABLE_PLUGIN_TLS=1", "TF_LOG_SDK=OFF", "TF_LOG_PROVIDER_REDELIVER=OFF",
+		// A killed provider leaves its socket behind.
+		"TMPDIR=" + programs.dir,
+	}
+	const header = "terraform {\n  required_providers {\n    redeliver = { source = %q }\n  }\n}\n%s\n"
+	return &workspace{dir: dir, env: append(env, b.Env()...), config: fmt.Sprintf(header, provider.Address, b.Config())}
+}
+
+func (w *workspace) configure(e Estate) error {
+	return os.WriteFile(filepath.Join(w.dir, "main.tf"), []byte(w.config+e.HCL()), 0o600)
+}
+
+func (w *workspace) command(ctx context.Context, program string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Dir, cmd.Env = w.dir, w.env
+	// A process group lets a signal reach the provider too, as Ctrl-C in a terminal does.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	return cmd
+}
+
+func (w *workspace) terraform(ctx context.Context, args ...string) *exec.Cmd {
+	return w.command(ctx, os.Getenv("TF_ACC_TERRAFORM_PATH"), args...)
+}
+
+type diagnostic struct {
+	Severity, Summary, Detail, Address string
+}
+
+func (d diagnostic) String() string {
+	return fmt.Sprintf("%s: %s (%s)\n%s", d.Severity, d.Summary, d.Address, d.Detail)
+}
+
+// event is one line of Terraform's machine-readable output.
+type event struct {
+	Type       string
+	Message    string `json:"@message"`
+	Diagnostic diagnostic
+	Change     struct{ Resource struct{ Addr string } }
+}
+
+// result is the outcome of a plan or an apply.
+type result struct {
+	ok               bool
+	errors, warnings []diagnostic
+	// changed has the addresses of the resources that the plan changes.
+	changed []string
+	// started is true once the apply began to change a resource.
+	started bool
+}
+
+// firstError returns the first error, or a substitute if Terraform failed without one.
+func (r result) firstError() diagnostic {
+	if len(r.errors) == 0 {
+		return diagnostic{Severity: "error", Summary: "Terraform ended without a diagnostic"}
+	}
+	return r.errors[0]
+}
+
+// run runs plan or apply. The interrupter may be nil.
+func (w *workspace) run(ctx context.Context, in *interrupter, command string, args ...string) (result, error) {
+	ctx, cancel := context.WithTimeout(ctx, runTimeout)
+	defer cancel()
+	fmt.Fprintf(&w.transcript, "--- terraform %s %s\n", command, strings.Join(args, " "))
+	cmd := w.terraform(ctx, append([]string{command, "-json"}, args...)...)
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	stdout, err := cmd.StdoutPipe()
+	if err != nil {
+		return result{}, err
+	}
+	if err := cmd.Start(); err != nil {
+		return result{}, err
+	}
+	in.attach(cmd.Process.Pid)
+	var r result
+	lines := bufio.NewScanner(stdout)
+	lines.Buffer(nil, 16<<20)
+	for lines.Scan() {
+		var e event
+		if json.Unmarshal(lines.Bytes(), &e) != nil {
+			e.Message = lines.Text()
+		}
+		w.record(&r, e)
+		if e.Type == "apply_start" || e.Type == "apply_complete" {
+			in.resourceEvent()
+		}
+	}
+	in.attach(0)
+	r.ok = cmd.Wait() == nil
+	w.transcript.Write(stderr.Bytes())
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		r.errors = append(r.errors, diagnostic{Severity: "error", Summary: "Terraform ran for " + runTimeout.String()})
+	}
+	return r, lines.Err()
+}
+
+func (w *workspace) record(r *result, e event) {
+	switch e.Type {
+	case "version", "refresh_start", "refresh_complete", "outputs":
+		return
+	case "planned_change":
+		r.changed = append(r.changed, e.Change.Resource.Addr)
+	case "apply_start":
+		r.started = true
+	case "diagnostic":
+		switch {
+		case strings.Contains(e.Diagnostic.Summary, "development overrides"):
+			return
+		case e.Diagnostic.Severity == "error":
+			r.errors = append(r.errors, e.Diagnostic)
+		default:
+			r.warnings = append(r.warnings, e.Diagnostic)
+		}
+		e.Message = e.Diagnostic.String()
+	}
+	w.transcript.WriteString(e.Message + "\n")
+}
+
+// show returns a saved plan as Terraform prints it for people.
+func (w *workspace) show(ctx context.Context, plan string) string {
+	out, _ := w.terraform(ctx, "show", "-no-color", plan).CombinedOutput() // A failure explains itself.
+	return string(out)
+}
+
+// deployed reads the state file.
+func (w *workspace) deployed(e Estate) (Deployment, error) {
+	text, err := os.ReadFile(filepath.Join(w.dir, "terraform.tfstate"))
+	if err != nil {
+		return Deployment{}, err
+	}
+	var state struct {
+		Resources []struct {
+			Type, Name string
+			Instances  []struct {
+				Deposed    string
+				Attributes map[string]json.RawMessage
+			}
+		}
+	}
+	if err := json.Unmarshal(text, &state); err != nil {
+		return Deployment{}, fmt.Errorf("reading the state: %w", err)
+	}
+	d := Deployment{Estate: e, values: map[string]map[string]json.RawMessage{}}
+	for _, r := range state.Resources {
+		for _, instance := range r.Instances {
+			if instance.Deposed == "" {
+				d.values[r.Type+"."+r.Name] = instance.Attributes
+			}
+		}
+	}
+	return d, nil
+}
+
+// planned reads a saved plan.
+func (w *workspace) planned(ctx context.Context, e Estate, plan string) (Deployment, error) {
+	text, err := w.terraform(ctx, "show", "-json", plan).Output()
+	if err != nil {
+		return Deployment{}, fmt.Errorf("showing the plan: %w", err)
+	}
+	var shown struct {
+		Planned struct {
+			Root struct {
+				Resources []struct {
+					Address string
+					Values  map[string]json.RawMessage
+				}
+			} `json:"root_module"`
+		} `json:"planned_values"`
+	}
+	if err := json.Unmarshal(text, &shown); err != nil {
+		return Deployment{}, fmt.Errorf("reading the plan: %w", err)
+	}
+	d := Deployment{Estate: e, values: map[string]map[string]json.RawMessage{}}
+	for _, r := range shown.Planned.Root.Resources {
+		d.values[r.Address] = r.Values
+	}
+	return d, nil
+}
+
+// verify runs "redeliver verify" on all manifests.
+func (w *workspace) verify(ctx context.Context, d Deployment) (ok bool, output string, err error) {
+	args := []string{"verify"}
+	for _, address := range d.Addresses() {
+		if manifest := d.Text(address, "manifest"); manifest != "" {
+			args = append(args, address+".json")
+			if err := os.WriteFile(filepath.Join(w.dir, address+".json"), []byte(manifest), 0o600); err != nil {
+				return false, "", err
+			}
+		}
+	}
+	if len(args) == 1 {
+		return true, "", nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, runTimeout)
+	defer cancel()
+	out, exit := w.command(ctx, commandPath(), args...).CombinedOutput()
+	return exit == nil, string(out), nil
+}
