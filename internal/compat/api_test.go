@@ -12,9 +12,11 @@ import (
 
 	// go test repeats a cached result unless what the test links has changed: these are the packages that are compared.
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverotel"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
 
@@ -28,17 +30,25 @@ func TestGoAPI(t *testing.T) {
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-C", "../../tools", "-o", program, "./apidiff").CombinedOutput(); err != nil {
 		t.Fatalf("building tools/apidiff: %v\n%s", err, out)
 	}
+	eachRelease(t, func(t *testing.T, r release) { r.checkAPI(t, program) })
+}
+
+func (r release) checkAPI(t *testing.T, program string) {
+	t.Helper()
 	var args []string
-	if *update {
-		if err := os.MkdirAll(fixture("api"), 0o755); err != nil {
+	if r.updating() {
+		if err := os.MkdirAll(r.fixture("api"), 0o755); err != nil {
 			t.Fatal(err)
 		}
 		args = append(args, "-write")
 	}
-	args = append(args, fixture("api"), library, library+"/rabbitmq", library+"/sqs", library+"/redelivertest", library+"/redeliverotel")
+	args = append(args, r.fixture("api"), library, library+"/rabbitmq", library+"/sqs", library+"/redelivertest", library+"/redeliverotel")
+	if r != ca66f50 {
+		args = append(args, library+"/nats", library+"/redis")
+	}
 	out, err := exec.CommandContext(t.Context(), program, args...).Output()
 	for change := range strings.Lines(string(out)) {
-		broken(t, "the Go API of %s", strings.TrimSpace(change))
+		r.broken(t, "the Go API of %s", strings.TrimSpace(change))
 	}
 	var exit *exec.ExitError
 	if errors.As(err, &exit) && len(out) == 0 || err != nil && exit == nil {

@@ -7,20 +7,44 @@ import (
 	"testing"
 )
 
-// release is the commit whose users depend on what is compared.
-const release = "ca66f50"
+// release is a released commit, and the directory of its files in testdata.
+type release string
 
-var update = flag.Bool("update", false, "write the files of the release anew, with this code")
+const (
+	ca66f50 release = "ca66f50"
+	b90bff2 release = "b90bff2"
+	latest          = b90bff2
+)
+
+var update = flag.Bool("update", false, "rewrite the files of the latest release with this code")
+
+// eachRelease runs a parallel subtest for every release.
+func eachRelease(t *testing.T, test func(*testing.T, release)) {
+	t.Helper()
+	for _, r := range []release{ca66f50, b90bff2} {
+		t.Run(string(r), func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
+	}
+}
+
+// updating reports whether this run rewrites the release's files.
+func (r release) updating() bool { return *update && r == latest }
 
 // broken reports something that the users of the release lose.
-func broken(t *testing.T, format string, args ...any) {
+func (r release) broken(t *testing.T, format string, args ...any) {
 	t.Helper()
-	t.Errorf("this breaks users of the release "+release+": "+format, args...)
+	t.Errorf("this breaks users of the release "+string(r)+": "+format, args...)
 }
 
 // fixture is the path of a file of the release.
-func fixture(name ...string) string {
-	return filepath.Join(append([]string{"testdata", release}, name...)...)
+func (r release) fixture(name ...string) string {
+	return filepath.Join(append([]string{"testdata", string(r)}, name...)...)
+}
+
+func (r release) manifest(dir, topic string) string {
+	return r.fixture(dir, "manifests", topic+".json")
 }
 
 func read(t *testing.T, path string) []byte {

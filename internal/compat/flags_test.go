@@ -16,20 +16,25 @@ import (
 func TestCommandsAndFlags(t *testing.T) {
 	t.Parallel()
 	now := commandLines(command.Root())
-	if *update {
-		write(t, fixture("flags.txt"), []byte(strings.Join(now, "\n")+"\n"))
+	eachRelease(t, func(t *testing.T, r release) { r.checkFlags(t, now) })
+}
+
+func (r release) checkFlags(t *testing.T, now []string) {
+	t.Helper()
+	if r.updating() {
+		write(t, r.fixture("flags.txt"), []byte(strings.Join(now, "\n")+"\n"))
 	}
-	old := strings.Split(strings.TrimSpace(string(read(t, fixture("flags.txt")))), "\n")
+	old := strings.Split(strings.TrimSpace(string(read(t, r.fixture("flags.txt")))), "\n")
 	for _, line := range old {
 		// A flag that was required may become optional.
 		if !slices.Contains(now, line) && !slices.Contains(now, strings.TrimSuffix(line, required)) {
-			broken(t, "the command line has no %q any more", line)
+			r.broken(t, "the command line has no %q any more", line)
 		}
 	}
 	for _, line := range now {
 		name, _, _ := strings.Cut(line, " --")
 		if strings.HasSuffix(line, required) && slices.Contains(old, name) && !slices.Contains(old, line) {
-			broken(t, "%q is new", line)
+			r.broken(t, "%q is new", line)
 		}
 	}
 }

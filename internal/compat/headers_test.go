@@ -9,7 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
 )
 
-// TestHeaders has a consumer read what a consumer of the release wrote on a message's third retry, which waits an hour and
+// TestHeaders has a consumer read what a consumer of the first release wrote on a message's third retry, which waits an hour and
 // so longer than in any hold queue.
 func TestHeaders(t *testing.T) {
 	t.Parallel()
@@ -55,13 +55,13 @@ func TestHeaders(t *testing.T) {
 				t.Fatalf("the message was handled %d times", len(handled))
 			}
 			if got := handled[0].RetryCount; got != 3 {
-				broken(t, "their retry count of 3 is read as %d", got)
+				ca66f50.broken(t, "their retry count of 3 is read as %d", got)
 			}
 			if got := handled[0].FirstSeen; !got.Equal(old.firstSeen) {
-				broken(t, "when they first saw a message, %v, is read as %v", old.firstSeen, got)
+				ca66f50.broken(t, "when they first saw a message, %v, is read as %v", old.firstSeen, got)
 			}
 			if at.Before(due) {
-				broken(t, "a message that they hold until %v is handled at %v", due, at)
+				ca66f50.broken(t, "a message that they hold until %v is handled at %v", due, at)
 			}
 		})
 	}

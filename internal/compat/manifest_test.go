@@ -8,19 +8,21 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// TestManifests has the library load every manifest that the release's provider wrote.
+// TestManifests has the library load every manifest that a release's provider wrote.
 func TestManifests(t *testing.T) {
 	t.Parallel()
-	files, err := filepath.Glob(fixture("*", "manifests", "*.json"))
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no manifests: %v", err)
-	}
-	for _, file := range files {
-		manifest, err := redeliver.LoadManifest(file)
-		if err != nil {
-			broken(t, "their manifest is refused: %v", err)
-		} else if !bytes.Equal(manifest.Bytes(), read(t, file)) {
-			broken(t, "the manifest in %s is not what was read", file)
+	eachRelease(t, func(t *testing.T, r release) {
+		files, err := filepath.Glob(r.fixture("*", "manifests", "*.json"))
+		if err != nil || len(files) == 0 {
+			t.Fatalf("no manifests: %v", err)
 		}
-	}
+		for _, file := range files {
+			manifest, err := redeliver.LoadManifest(file)
+			if err != nil {
+				r.broken(t, "their manifest is refused: %v", err)
+			} else if !bytes.Equal(manifest.Bytes(), read(t, file)) {
+				r.broken(t, "the manifest in %s is not what was read", file)
+			}
+		}
+	})
 }

@@ -23,8 +23,9 @@ import (
 func TestOfflineOutput(t *testing.T) {
 	testtier.Slow(t)
 	t.Parallel()
-	orders, returns, queue := manifestOf("rabbitmq", "orders"), manifestOf("rabbitmq", "returns"), manifestOf("sqs", "orders")
-	checkOutput(t, "offline.txt", nil, [][]string{
+	r := ca66f50
+	orders, returns, queue := r.manifest("rabbitmq", "orders"), r.manifest("rabbitmq", "returns"), r.manifest("sqs", "orders")
+	r.checkOutput(t, "offline.txt", nil, [][]string{
 		{"version"},
 		{"manifest", "show", orders},
 		{"manifest", "show", queue},
@@ -38,12 +39,26 @@ func TestOfflineOutput(t *testing.T) {
 		{"verify", "--no-such-flag"},
 		{"verify", "no-such-file.json"},
 	})
+	r = b90bff2
+	commands := [][]string{{"version"}, {"audit", "--definitions", r.fixture("definitions.json")}}
+	for _, broker := range []string{"rabbitmq", "sqs", "nats", "redis"} {
+		topic := r.manifest(broker, "payments")
+		commands = append(commands, [][]string{
+			{"manifest", "show", topic},
+			{"manifest", "validate", topic, "api_test.go"},
+			{"manifest", "diff", topic, r.manifest(broker, "billing")},
+			{"permissions", "--role", "consumer", topic},
+			{"plan-schedule", topic},
+			{"graph", topic},
+		}...)
+	}
+	r.checkOutput(t, "offline.txt", nil, commands)
 }
 
-// checkRabbitMQOutput is about the other commands, on the topics of the state.
+// checkRabbitMQOutput is about the other commands of the first release, on the topics of its state.
 func checkRabbitMQOutput(t *testing.T, broker *brokertest.Broker, vhost string, env []string) {
 	t.Helper()
-	env = append(env, "REDELIVER_RABBITMQ_AMQP_ENDPOINTS=amqp://"+broker.Address())
+	r := ca66f50
 	dead := amqp091.Publishing{
 		DeliveryMode: amqp091.Persistent, Body: []byte(`{"order":1}`), MessageId: "m-1", Type: "order", ContentType: "application/json",
 		CorrelationId: "c-1", AppId: "shop", Timestamp: time.Unix(1767323045, 0),
@@ -51,12 +66,12 @@ func checkRabbitMQOutput(t *testing.T, broker *brokertest.Broker, vhost string, 
 	}
 	text := dead
 	text.Body, text.ContentType = []byte("order"), "text/plain"
-	orders := manifestOf("rabbitmq", "orders")
+	orders := r.manifest("rabbitmq", "orders")
 	brokertest.Publish(t, broker, vhost, "", "orders-dlq", dead, text, dead, dead)
 	brokertest.Publish(t, broker, vhost, "", "orders-parked", dead, text, dead)
 	commands := [][]string{
-		{"verify", manifestOf("rabbitmq", "invoices")},
-		{"status", manifestOf("rabbitmq", "invoices")},
+		{"verify", r.manifest("rabbitmq", "invoices")},
+		{"status", r.manifest("rabbitmq", "invoices")},
 		{"import-config", "--vhost", vhost},
 	}
 	for _, kind := range []string{"dlq", "parked"} {
@@ -69,34 +84,44 @@ func checkRabbitMQOutput(t *testing.T, broker *brokertest.Broker, vhost string, 
 			{kind, "purge", orders, "--yes"},
 		}...)
 	}
-	brokertest.WaitFor(t, func() (bool, string) { // a new queue has no counts for some seconds
-		cmd := exec.CommandContext(t.Context(), filepath.Join(programs, "redeliver"), "status", manifestOf("rabbitmq", "invoices"))
-		cmd.Env = append(environment(), env...)
-		out, err := cmd.CombinedOutput()
-		return err == nil, string(out)
-	})
-	checkOutput(t, "rabbitmq.txt", env, commands)
+	waitForStatus(t, env, r.manifest("rabbitmq", "invoices"))
+	r.checkOutput(t, "rabbitmq.txt", env, commands)
 }
 
-func manifestOf(dir, topic string) string { return fixture(dir, "manifests", topic+".json") }
+// cli is the command redeliver, which must have been built.
+func cli(t *testing.T, env []string, args ...string) *exec.Cmd {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), filepath.Join(programs, "redeliver"), args...)
+	cmd.Env = append(environment(), env...)
+	return cmd
+}
+
+// waitForStatus waits until a topic is healthy: a new RabbitMQ queue has no counts for some seconds.
+func waitForStatus(t *testing.T, env []string, manifest string) {
+	t.Helper()
+	brokertest.WaitFor(t, func() (bool, string) {
+		out, err := cli(t, env, "status", manifest).CombinedOutput()
+		return err == nil, string(out)
+	})
+}
 
 // checkOutput compares the exit code and the JSON keys of commands with a list. A key that is new is an addition.
-func checkOutput(t *testing.T, list string, env []string, commands [][]string) {
+func (r release) checkOutput(t *testing.T, list string, env []string, commands [][]string) {
 	t.Helper()
 	if _, err := buildPrograms(); err != nil {
 		t.Fatal(err)
 	}
 	var now []string
 	for _, args := range commands {
-		cmd := exec.CommandContext(t.Context(), filepath.Join(programs, "redeliver"), append(args, "--output", "json")...)
-		cmd.Env = append(environment(), env...)
+		cmd := cli(t, env, append(args, "--output", "json")...)
 		var stdout, stderr bytes.Buffer
 		cmd.Stdout, cmd.Stderr = &stdout, &stderr
 		var exit *exec.ExitError
 		if err := cmd.Run(); err != nil && !errors.As(err, &exit) {
 			t.Fatal(err)
 		}
-		name := strings.ReplaceAll(strings.Join(args, " "), fixture()+"/", "")
+		name := strings.ReplaceAll(strings.Join(args, " "), r.fixture()+"/", "")
+		name = strings.ReplaceAll(name, programs+"/", "")
 		now = append(now, fmt.Sprintf("%s: exit code %d", name, cmd.ProcessState.ExitCode()))
 		printed := stdout.Bytes()
 		if len(printed) == 0 { // the error is the last line
@@ -113,11 +138,11 @@ func checkOutput(t *testing.T, list string, env []string, commands [][]string) {
 			now = append(now, name+": "+key)
 		}
 	}
-	if *update {
-		write(t, fixture("output", list), []byte(strings.Join(now, "\n")+"\n"))
+	if r.updating() {
+		write(t, r.fixture("output", list), []byte(strings.Join(now, "\n")+"\n"))
 	}
 	failed := "\n"
-	for line := range strings.Lines(string(read(t, fixture("output", list)))) {
+	for line := range strings.Lines(string(read(t, r.fixture("output", list)))) {
 		line = strings.TrimSpace(line)
 		if strings.HasPrefix(line, failed) {
 			continue // another exit code says enough
@@ -127,7 +152,7 @@ func checkOutput(t *testing.T, list string, env []string, commands [][]string) {
 		if !slices.ContainsFunc(now, func(has string) bool {
 			return has == line || has == key+isNull || isNothing && strings.HasPrefix(has, key)
 		}) {
-			broken(t, "redeliver --output json has no %q any more", line)
+			r.broken(t, "redeliver --output json has no %q any more", line)
 			if command, _, isCode := strings.Cut(line, ": exit code "); isCode {
 				failed = command + ": "
 			}

@@ -24,11 +24,16 @@ func TestProviderSchema(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if *update {
-		write(t, fixture("schema.json"), withoutTexts(t, text))
+	eachRelease(t, func(t *testing.T, r release) { r.checkSchema(t, text) })
+}
+
+func (r release) checkSchema(t *testing.T, text []byte) {
+	t.Helper()
+	if r.updating() {
+		write(t, r.fixture("schema.json"), withoutTexts(t, text))
 	}
-	old, now := parseSchema(t, read(t, fixture("schema.json"))), parseSchema(t, text)
-	c := schemas{t}
+	old, now := parseSchema(t, read(t, r.fixture("schema.json"))), parseSchema(t, text)
+	c := schemas{t, r}
 	c.schema("the provider's configuration", old.ConfigSchema, now.ConfigSchema)
 	c.all("the resource", old.ResourceSchemas, now.ResourceSchemas)
 	c.all("the data source", old.DataSourceSchemas, now.DataSourceSchemas)
@@ -36,7 +41,7 @@ func TestProviderSchema(t *testing.T) {
 	c.all("the list resource", old.ListResourceSchemas, now.ListResourceSchemas)
 	for name, action := range old.ActionSchemas {
 		if now.ActionSchemas[name] == nil {
-			broken(t, "the action %s is gone", name)
+			r.broken(t, "the action %s is gone", name)
 			continue
 		}
 		c.block("the action "+name, action.Block, now.ActionSchemas[name].Block)
@@ -90,7 +95,10 @@ func withoutTexts(t *testing.T, text []byte) []byte {
 }
 
 // schemas compares what a release had with what there is.
-type schemas struct{ t *testing.T }
+type schemas struct {
+	t *testing.T
+	release
+}
 
 func (c schemas) all(kind string, old, now map[string]*tfjson.Schema) {
 	for name, schema := range old {
@@ -100,11 +108,11 @@ func (c schemas) all(kind string, old, now map[string]*tfjson.Schema) {
 
 func (c schemas) schema(what string, old, now *tfjson.Schema) {
 	if now == nil {
-		broken(c.t, "%s is gone", what)
+		c.broken(c.t, "%s is gone", what)
 		return
 	}
 	if now.Version < old.Version {
-		broken(c.t, "%s has schema version %d, and states of version %d exist", what, now.Version, old.Version)
+		c.broken(c.t, "%s has schema version %d, and states of version %d exist", what, now.Version, old.Version)
 	}
 	c.block(what, old.Block, now.Block)
 }
@@ -115,16 +123,16 @@ func (c schemas) block(what string, old, now *tfjson.SchemaBlock) {
 		nested := now.NestedBlocks[name]
 		switch {
 		case nested == nil:
-			broken(c.t, "%s has no block %s any more", what, name)
+			c.broken(c.t, "%s has no block %s any more", what, name)
 		case nested.NestingMode != block.NestingMode || nested.MinItems > block.MinItems || nested.MaxItems != block.MaxItems:
-			broken(c.t, "%s takes other numbers of blocks %s", what, name)
+			c.broken(c.t, "%s takes other numbers of blocks %s", what, name)
 		default:
 			c.block(what+", block "+name, block.Block, nested.Block)
 		}
 	}
 	for name, block := range now.NestedBlocks {
 		if old.NestedBlocks[name] == nil && block.MinItems > 0 {
-			broken(c.t, "%s needs a block %s, which is new", what, name)
+			c.broken(c.t, "%s needs a block %s, which is new", what, name)
 		}
 	}
 }
@@ -134,20 +142,20 @@ func (c schemas) attributes(what string, old, now map[string]*tfjson.SchemaAttri
 		before, after := old[name], now[name]
 		path := what + ", attribute " + name
 		if after == nil {
-			broken(c.t, "%s is gone", path)
+			c.broken(c.t, "%s is gone", path)
 			continue
 		}
 		switch {
 		case after.Required && !before.Required:
-			broken(c.t, "%s is required now", path)
+			c.broken(c.t, "%s is required now", path)
 		case (before.Required || before.Optional) && !after.Required && !after.Optional:
-			broken(c.t, "%s cannot be set any more", path)
+			c.broken(c.t, "%s cannot be set any more", path)
 		case before.Computed && !after.Computed:
-			broken(c.t, "%s is not computed any more", path)
+			c.broken(c.t, "%s is not computed any more", path)
 		case after.Sensitive && !before.Sensitive:
-			broken(c.t, "%s is sensitive now, which outputs have to say", path)
+			c.broken(c.t, "%s is sensitive now, which outputs have to say", path)
 		case after.WriteOnly != before.WriteOnly:
-			broken(c.t, "%s changed whether it is write-only", path)
+			c.broken(c.t, "%s changed whether it is write-only", path)
 		}
 		nested := after.AttributeNestedType
 		switch {
@@ -157,46 +165,46 @@ func (c schemas) attributes(what string, old, now map[string]*tfjson.SchemaAttri
 				same = extends(before.AttributeType, after.AttributeType)
 			}
 			if !same {
-				broken(c.t, "%s was %s and is %s", path, before.AttributeType.FriendlyName(), after.AttributeType.FriendlyName())
+				c.broken(c.t, "%s was %s and is %s", path, before.AttributeType.FriendlyName(), after.AttributeType.FriendlyName())
 			}
 		case before.AttributeNestedType == nil || nested == nil || nested.NestingMode != before.AttributeNestedType.NestingMode:
-			broken(c.t, "%s is of another type", path)
+			c.broken(c.t, "%s is of another type", path)
 		default:
 			c.attributes(path, before.AttributeNestedType.Attributes, nested.Attributes)
 		}
 	}
 	for name, attribute := range now {
 		if old[name] == nil && attribute.Required {
-			broken(c.t, "%s needs the attribute %s, which is new", what, name)
+			c.broken(c.t, "%s needs the attribute %s, which is new", what, name)
 		}
 	}
 }
 
 func (c schemas) identity(what string, old, now *tfjson.IdentitySchema) {
 	if now == nil {
-		broken(c.t, "%s is gone", what)
+		c.broken(c.t, "%s is gone", what)
 		return
 	}
 	for name, before := range old.Attributes {
 		after := now.Attributes[name]
 		if after == nil || !after.IdentityType.Equals(before.IdentityType) || after.RequiredForImport && !before.RequiredForImport {
-			broken(c.t, "%s has another attribute %s", what, name)
+			c.broken(c.t, "%s has another attribute %s", what, name)
 		}
 	}
 	for name, attribute := range now.Attributes {
 		if old.Attributes[name] == nil && attribute.RequiredForImport {
-			broken(c.t, "%s needs %s, which is new", what, name)
+			c.broken(c.t, "%s needs %s, which is new", what, name)
 		}
 	}
 }
 
 func (c schemas) function(what string, old, now *tfjson.FunctionSignature) {
 	if now == nil {
-		broken(c.t, "%s is gone", what)
+		c.broken(c.t, "%s is gone", what)
 		return
 	}
 	if len(now.Parameters) != len(old.Parameters) {
-		broken(c.t, "%s had %d parameters and has %d", what, len(old.Parameters), len(now.Parameters))
+		c.broken(c.t, "%s had %d parameters and has %d", what, len(old.Parameters), len(now.Parameters))
 		return
 	}
 	for i, before := range old.Parameters {
@@ -206,13 +214,13 @@ func (c schemas) function(what string, old, now *tfjson.FunctionSignature) {
 		c.parameter(what, old.VariadicParameter, now.VariadicParameter)
 	}
 	if !extends(old.ReturnType, now.ReturnType) {
-		broken(c.t, "%s returned %s and returns %s", what, old.ReturnType.GoString(), now.ReturnType.GoString())
+		c.broken(c.t, "%s returned %s and returns %s", what, old.ReturnType.GoString(), now.ReturnType.GoString())
 	}
 }
 
 func (c schemas) parameter(what string, old, now *tfjson.FunctionParameter) {
 	if now == nil || !now.Type.Equals(old.Type) || old.IsNullable && !now.IsNullable {
-		broken(c.t, "%s takes another %s", what, old.Name)
+		c.broken(c.t, "%s takes another %s", what, old.Name)
 	}
 }
 

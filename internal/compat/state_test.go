@@ -16,7 +16,11 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
@@ -28,14 +32,54 @@ func TestStateOnRabbitMQ(t *testing.T) {
 	t.Parallel()
 	broker := brokertest.Shared(t)
 	env := reach(t, broker, "compat")
-	checkState(t, "rabbitmq", env)
+	ca66f50.checkState(t, "rabbitmq", env)
 	checkRabbitMQOutput(t, broker, "compat", env)
+}
+
+func TestStateOfAccessAndCustomTopology(t *testing.T) {
+	t.Parallel()
+	const vhost = "compat-b90bff2" // the configuration creates it, and a user of the same name
+	broker := brokertest.Shared(t)
+	t.Cleanup(func() {
+		brokertest.Request(t, broker, http.MethodDelete, "/api/vhosts/"+vhost, nil)
+		brokertest.Request(t, broker, http.MethodDelete, "/api/users/"+vhost, nil)
+	})
+	env := rabbitMQEnv(broker)
+	b90bff2.checkState(t, "rabbitmq", env)
+	b90bff2.checkCommands(t, "rabbitmq", env, []string{"--vhost", vhost}, openRabbitMQ(broker.AMQPURL(vhost)))
+}
+
+func TestStateOnNATS(t *testing.T) {
+	t.Parallel()
+	server := natstest.New(t, natstest.Options{})
+	_, js := server.Connect(t)
+	events := jetstream.StreamConfig{Name: "EVENTS", Subjects: []string{"events.>"}}
+	if _, err := js.CreateStream(t.Context(), events); err != nil {
+		t.Fatal(err)
+	}
+	env := []string{"REDELIVER_NATS_URL=" + server.URL()}
+	b90bff2.checkState(t, "nats", env)
+	b90bff2.checkCommands(t, "nats", env, []string{"--nats"}, openNATS(server.URL()))
+}
+
+func TestStateOnRedis(t *testing.T) {
+	t.Parallel()
+	server := redistest.New(t, redistest.Options{})
+	client := server.Client()
+	defer client.Close()
+	if err := client.Do(t.Context(), "XADD", "events", "*", "data", "event").Err(); err != nil {
+		t.Fatal(err)
+	}
+	env := []string{"REDELIVER_REDIS_URL=" + server.URL()}
+	b90bff2.checkState(t, "redis", env)
+	b90bff2.checkCommands(t, "redis", env, []string{"--redis"}, openRedis(server.URL()))
+	checkWaitingRetry(t, server)
 }
 
 func TestStateOfShards(t *testing.T) {
 	t.Parallel()
 	broker := brokertest.Shared(t)
-	checkState(t, "rabbitmq-shards", reach(t, broker, "compat-shards"))
+	ca66f50.checkState(t, "rabbitmq-shards", reach(t, broker, "compat-shards"))
 }
 
 func TestStateOfBrokerDelayed(t *testing.T) {
@@ -43,13 +87,22 @@ func TestStateOfBrokerDelayed(t *testing.T) {
 	if b := brokertest.Shared(t); !brokertest.HasVersion(b, "4.3") {
 		testtier.Full(t) // make test-newest runs it
 	}
-	checkState(t, "rabbitmq-delayed", reach(t, brokertest.AtLeast(t, "4.3"), "compat-delayed"))
+	ca66f50.checkState(t, "rabbitmq-delayed", reach(t, brokertest.AtLeast(t, "4.3"), "compat-delayed"))
 }
 
 func TestStateOnSQS(t *testing.T) {
 	t.Parallel()
 	serveAt(t, sqsAddress, sqstest.Local(t).Endpoint())
-	checkState(t, "sqs", nil)
+	env := []string{
+		"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test", "AWS_REGION=us-east-1",
+		"AWS_ENDPOINT_URL=http://" + sqsAddress, "AWS_EC2_METADATA_DISABLED=true",
+	}
+	eachRelease(t, func(t *testing.T, r release) {
+		r.checkState(t, "sqs", env)
+		if r == b90bff2 {
+			r.checkCommands(t, "sqs", env, []string{"--sqs", "--name-prefix", "payments"}, openSQS())
+		}
+	})
 }
 
 // reach makes the vhost that the state names, and returns the environment that leads the provider to the broker.
@@ -65,8 +118,13 @@ func reach(t *testing.T, broker *brokertest.Broker, vhost string) []string {
 	if status, answer := brokertest.Request(t, broker, http.MethodPut, "/api/permissions/"+vhost+"/"+broker.Username(), all); status >= http.StatusMultipleChoices {
 		t.Fatalf("permissions in %s: %d %s", vhost, status, answer)
 	}
+	return rabbitMQEnv(broker)
+}
+
+func rabbitMQEnv(broker *brokertest.Broker) []string {
 	return []string{
 		"REDELIVER_RABBITMQ_ENDPOINTS=" + broker.ManagementURL(),
+		"REDELIVER_RABBITMQ_AMQP_ENDPOINTS=amqp://" + broker.Address(),
 		"REDELIVER_RABBITMQ_USERNAME=" + broker.Username(), "REDELIVER_RABBITMQ_PASSWORD=" + broker.Password(),
 	}
 }
@@ -90,29 +148,29 @@ func serveAt(t *testing.T, address, target string) {
 
 // checkState makes the objects of a release's configuration with this provider, which has to give the same manifests, and
 // has it plan on the release's state, which has to find nothing to do.
-func checkState(t *testing.T, name string, env []string) {
+func (r release) checkState(t *testing.T, name string, env []string) {
 	t.Helper()
-	now := newWorkspace(t, name, env)
+	now := r.newWorkspace(t, name, env)
 	now.must("apply", "-auto-approve")
 	manifests := now.manifests()
 	if len(manifests) == 0 {
 		t.Fatal("the configuration has no output manifests")
 	}
-	if *update {
-		write(t, fixture(name, "state.json"), read(t, filepath.Join(now.dir, "terraform.tfstate")))
+	if r.updating() {
+		write(t, r.fixture(name, "state.json"), read(t, filepath.Join(now.dir, "terraform.tfstate")))
 		for topic, text := range manifests {
-			write(t, fixture(name, "manifests", topic+".json"), []byte(text))
+			write(t, r.fixture(name, "manifests", topic+".json"), []byte(text))
 		}
 	}
 	for topic, text := range manifests {
-		if old := string(read(t, fixture(name, "manifests", topic+".json"))); text != old {
-			broken(t, "the manifest of %s in %s changed, from\n%s\nto\n%s", topic, name, old, text)
+		if old := string(read(t, r.fixture(name, "manifests", topic+".json"))); text != old {
+			r.broken(t, "the manifest of %s in %s changed, from\n%s\nto\n%s", topic, name, old, text)
 		}
 	}
-	then := newWorkspace(t, name, env)
-	write(t, filepath.Join(then.dir, "terraform.tfstate"), read(t, fixture(name, "state.json")))
+	then := r.newWorkspace(t, name, env)
+	write(t, filepath.Join(then.dir, "terraform.tfstate"), read(t, r.fixture(name, "state.json")))
 	if out, err := then.run("plan", "-detailed-exitcode"); err != nil {
-		broken(t, "their state of %s is not up to date with the same configuration: %v\n%s", name, err, out)
+		r.broken(t, "their state of %s is not up to date with the same configuration: %v\n%s", name, err, out)
 	}
 }
 
@@ -124,7 +182,7 @@ type workspace struct {
 	env       []string
 }
 
-func newWorkspace(t *testing.T, name string, env []string) *workspace {
+func (r release) newWorkspace(t *testing.T, name string, env []string) *workspace {
 	t.Helper()
 	terraform := os.Getenv("TF_ACC_TERRAFORM_PATH")
 	if os.Getenv("TF_ACC") == "" || terraform == "" {
@@ -135,7 +193,7 @@ func newWorkspace(t *testing.T, name string, env []string) *workspace {
 		t.Fatal(err)
 	}
 	w := &workspace{t: t, terraform: terraform, dir: t.TempDir()}
-	write(t, filepath.Join(w.dir, "main.tf"), read(t, fixture(name, "main.tf")))
+	write(t, filepath.Join(w.dir, "main.tf"), read(t, r.fixture(name, "main.tf")))
 	rc := filepath.Join(w.dir, "cli.tfrc")
 	write(t, rc, fmt.Appendf(nil, "provider_installation {\n  dev_overrides { \"redeliver/redeliver\" = %q }\n  direct {}\n}\n", program))
 	w.env = append(environment(), "TF_CLI_CONFIG_FILE="+rc, "CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1", "AWS_EC2_METADATA_DISABLED=true")
