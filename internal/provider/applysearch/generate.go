@@ -114,7 +114,8 @@ func (d Driver) drawEdit(t *rapid.T, e Estate) (changes []Change, keys []string)
 		at := Pick(t, targets...)
 		at.Estate = e.With(changes...)
 		key := TypeOf(at.Address) + "." + at.Attribute
-		if slices.ContainsFunc(changes, func(c Change) bool { return c.Address == at.Address && c.Attribute == at.Attribute }) {
+		same := func(c Change) bool { return c.Address == at.Address && c.Attribute == at.Attribute }
+		if slices.ContainsFunc(changes, same) {
 			continue
 		}
 		drawn := slices.DeleteFunc(d.Generators[key].Draw(t, at), func(c Change) bool {

@@ -48,8 +48,8 @@ const (
 // Interruption stops an apply. The zero value lets it finish, and so does an apply that ends before the signal.
 type Interruption struct {
 	Signal Signal `json:"signal"`
-	// After counts the apply's progress from 1: the writes that a [WriteWatcher] reports, or else the starts and ends of
-	// resource changes.
+	// After counts the apply's progress from 1: the writes that a [WriteWatcher] reports, or else the starts and ends
+	// of resource changes.
 	After int `json:"after"`
 	// Delay is the time between that event and the signal.
 	Delay time.Duration `json:"delay,omitempty"`

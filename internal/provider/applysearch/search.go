@@ -119,8 +119,8 @@ func (d Driver) search(t *testing.T, o options) {
 	var started, attempts atomic.Int64
 	var broken atomic.Bool
 	enough := func() bool {
-		return o.duration > 0 && time.Since(start) > o.duration ||
-			o.edits > 0 && (counts.total(applied, interrupted, failed) >= o.edits || int(attempts.Load()) > 10*o.edits+50)
+		done := counts.total(applied, interrupted, failed) >= o.edits || int(attempts.Load()) > 10*o.edits+50
+		return o.edits > 0 && done || o.duration > 0 && time.Since(start) > o.duration
 	}
 	steps := fixedSteps
 	if o.exploring() {
@@ -167,7 +167,8 @@ func (d Driver) reportFailure(t *testing.T, f *failure, seed int, o options, cou
 		counts.count(violated, fmt.Sprintf("%s (seed %d)", v.kind(), seed))
 	}
 	t.Error(f)
-	dir, err := o.out, error(nil)
+	var err error
+	dir := o.out
 	if dir == "" {
 		dir, err = os.MkdirTemp("", "counterexample-") //nolint:usetesting // The files must outlive the test.
 	} else {

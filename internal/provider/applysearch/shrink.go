@@ -28,7 +28,8 @@ func (f *failure) simpler() (variants []Scenario) {
 	}
 	earlier, last := s.Steps[:len(s.Steps)-1], s.Steps[len(s.Steps)-1]
 	add := func(e Estate, earlier []Step, last Step) {
-		variants = append(variants, Scenario{Estate: e, Steps: append(slices.Clone(earlier), last), MayRefuseEstate: true})
+		steps := append(slices.Clone(earlier), last)
+		variants = append(variants, Scenario{Estate: e, Steps: steps, MayRefuseEstate: true})
 	}
 	if len(earlier) > 0 {
 		add(f.before, nil, last)

@@ -3,6 +3,7 @@ package applysearch
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +24,9 @@ const (
 	violated        outcome = "violations"
 )
 
+// quotedName matches the names in a diagnostic's summary, which would split one reason into many.
+var quotedName = regexp.MustCompile(`"[^"]*"`)
+
 // tally counts the outcomes of a search, by reason.
 type tally struct {
 	mu       sync.Mutex
@@ -38,7 +42,7 @@ func (t *tally) count(o outcome, reason string) {
 	if t.reasons[o] == nil {
 		t.reasons[o] = map[string]int{}
 	}
-	t.reasons[o][reason]++
+	t.reasons[o][quotedName.ReplaceAllString(reason, "NAME")]++
 }
 
 func (t *tally) countMessages(n int) {

@@ -1,0 +1,93 @@
+package rabbitmq_test
+
+import (
+	"maps"
+
+	search "github.com/redeliver/terraform-provider-redeliver/internal/provider/applysearch"
+)
+
+const (
+	ordersDLQ    = dlqType + ".orders"
+	ordersLadder = ladderType + ".orders"
+)
+
+func scenario(e estate, steps ...search.Step) search.Scenario {
+	return search.Scenario{Estate: e.Estate, Steps: steps}
+}
+
+// mayRefuse is a step that either keeps the promises or is refused by the plan.
+func mayRefuse(load search.Load, changes ...search.Change) search.Step {
+	return search.Step{Changes: changes, Load: load}
+}
+
+func mustApply(load search.Load, changes ...search.Change) search.Step {
+	return search.Step{Changes: changes, Load: load, MustApply: true}
+}
+
+func interrupted(step search.Step, signal search.Signal, afterWrite int, revert bool) search.Step {
+	step.Interruption = search.Interruption{Signal: signal, After: afterWrite, Revert: revert}
+	return step
+}
+
+// plainTopic is the README's topic.
+func plainTopic() estate { return newEstate().named("orders", "redeliver") }
+
+func cases() map[string]search.Scenario {
+	all := queueCases()
+	maps.Copy(all, routeCases())
+	return all
+}
+
+func queueCases() map[string]search.Scenario {
+	moreRetries := change(orders, "retry.max_retries", "50")
+	withPartner := plainTopic().with(partnerPublishes, "true")
+	shared := newEstate().custom("orders").custom("mail")
+	withTTL := withArgument(shared.Resources[orders]["extra_arguments"], `"x-message-ttl" = 86400000`)
+	sharedByName := plainTopic().named("mail", "redeliver")
+	shareDLQ := change(topicType+".mail", "dead_letter_queue", ordersDLQ+".name")
+
+	return map[string]search.Scenario{
+		"rename only the topic": scenario(plainTopic(), mayRefuse(search.Empty, change(orders, "name", `"sales"`))),
+		"rename a topic with its queues": scenario(plainTopic().ladder("orders").with(partnerPublishes, "true"),
+			mustApply(search.Empty, change(orders, "name", `"sales"`), change(ordersDLQ, "topic", `"sales"`),
+				change(ordersLadder, "topic", `"sales"`))),
+		"change a shared dead-letter queue and one of its topics": scenario(shared,
+			mustApply(search.Empty, change(sharedDLQ, "extra_arguments", `{ "x-max-length" = 100000 }`),
+				change(orders, "extra_arguments", withTTL))),
+		"raise max_retries while consumers keep up": scenario(plainTopic(), mustApply(search.Live, moreRetries)),
+		"Ctrl-C keeps another team's binding": scenario(withPartner,
+			interrupted(mustApply(search.Empty, moreRetries), search.Interrupt, 2, false)),
+		"Ctrl-C and a revert keep another team's binding": scenario(withPartner,
+			interrupted(mustApply(search.Empty, moreRetries), search.Interrupt, 2, true)),
+		"share a dead-letter queue under a named convention": scenario(sharedByName, mayRefuse(search.Empty, shareDLQ)),
+		"create a shared dead-letter queue under a named convention": {
+			Estate: sharedByName.With(shareDLQ), MayRefuseEstate: true,
+		},
+		"create_before_destroy": scenario(plainTopic().set(orders, "lifecycle.create_before_destroy", "true"),
+			mustApply(search.Empty, moreRetries)),
+	}
+}
+
+func routeCases() map[string]search.Scenario {
+	loop := newEstate().loop("orders")
+	longerDelay := change(ordersLadder, "delays", `["500ms"]`)
+	secondQueue := secondHoldQueue(nil, search.Target{Estate: loop.Estate, Address: ordersLadder})
+	renameEvents := func(name string) search.Step { return mustApply(search.Empty, change(events, "name", name)) }
+
+	return map[string]search.Scenario{
+		"change a binding resource through which another team's hold queue returns": scenario(
+			plainTopic().binding().with(partnerRetries, "extra"),
+			mayRefuse(search.Empty, change(extraBinding, "routing_key", `"extra2"`))),
+		"change a topic's binding through which another team's hold queue returns": scenario(
+			plainTopic().with(partnerRetries, "to.orders"),
+			mayRefuse(search.Empty, change(orders, "bindings", bindings(events+".name", "to.sales")))),
+		"rename an exchange and revert": scenario(plainTopic(),
+			renameEvents(`"shop"`), renameEvents(`"events"`)),
+		"change the delay of a loop":            scenario(loop, mustApply(search.Empty, longerDelay)),
+		"change the delay of a loop under load": scenario(loop, mustApply(search.Live, longerDelay)),
+		"add a second hold queue on the same key": scenario(loop,
+			mayRefuse(search.Empty, secondQueue...)),
+		"change the type of a dead-letter exchange": scenario(newEstate().custom("orders"),
+			mayRefuse(search.Live, change(sharedDLX, "type", `"topic"`))),
+	}
+}

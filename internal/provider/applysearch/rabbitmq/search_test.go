@@ -1,0 +1,59 @@
+package rabbitmq_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"sync"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	search "github.com/redeliver/terraform-provider-redeliver/internal/provider/applysearch"
+)
+
+func TestMain(m *testing.M) {
+	brokertest.AtOnce(4)
+	search.Main(m)
+}
+
+func TestApply(t *testing.T) {
+	node := lazyNode(t)
+	search.Test(t, search.Driver{
+		Name:       "rabbitmq",
+		Estate:     drawEstate,
+		Generators: generators(),
+		Exempt:     exemptions(),
+		Cases:      cases(),
+		Open: func(t *testing.T, e search.Estate) search.Broker {
+			started, err := node()
+			if err != nil {
+				t.Fatal(err)
+			}
+			return open(t, started, e)
+		},
+		MaxProgress:         24,
+		DuplicatesAfterKill: 256,
+	})
+}
+
+// lazyNode starts a node on first use, because the test of coverage needs none.
+func lazyNode(t *testing.T) func() (*brokertest.Broker, error) {
+	return sync.OnceValues(func() (*brokertest.Broker, error) {
+		node, err := brokertest.Start(context.WithoutCancel(t.Context()), brokertest.Options{
+			Version:  os.Getenv(brokertest.EnvVersion),
+			Plugins:  []string{"rabbitmq_consistent_hash_exchange"},
+			Settings: []string{"dead_letter_worker_publisher_confirm_timeout 1000"},
+			Progress: os.Stderr,
+		})
+		if err != nil {
+			return nil, fmt.Errorf("starting RabbitMQ: %w", err)
+		}
+		t.Log("RabbitMQ", node.Version())
+		t.Cleanup(func() {
+			if err := node.Stop(); err != nil {
+				t.Error(err)
+			}
+		})
+		return node, nil
+	})
+}
