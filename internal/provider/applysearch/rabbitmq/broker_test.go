@@ -63,7 +63,8 @@ func open(t *testing.T, node *brokertest.Broker, e search.Estate) *broker {
 		}
 	}
 	if e.Setup[partnerPolicy] != "" {
-		policy := json.RawMessage(`{"pattern": "^orders$", "apply-to": "queues", "definition": {"max-length": 100000}}`)
+		// Verify would report a key that affects messages.
+		policy := json.RawMessage(`{"pattern": "^orders$", "definition": {"queue-leader-locator": "balanced"}}`)
 		status, answer := brokertest.Request(t, node, http.MethodPut, "/api/policies/"+b.vhosts[0]+"/partner", policy)
 		if status > 299 {
 			t.Fatalf("creating a policy: %d %s", status, answer)

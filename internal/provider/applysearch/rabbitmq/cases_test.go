@@ -35,6 +35,7 @@ func plainTopic() estate { return newEstate().named("orders", "redeliver") }
 func cases() map[string]search.Scenario {
 	all := queueCases()
 	maps.Copy(all, routeCases())
+	maps.Copy(all, counterexamples())
 	return all
 }
 
@@ -89,5 +90,32 @@ func routeCases() map[string]search.Scenario {
 			mayRefuse(search.Empty, secondQueue...)),
 		"change the type of a dead-letter exchange": scenario(newEstate().custom("orders"),
 			mayRefuse(search.Live, change(sharedDLX, "type", `"topic"`))),
+	}
+}
+
+// counterexamples are faults that the search found.
+func counterexamples() map[string]search.Scenario {
+	withPartner := plainTopic().with(partnerConsumes, "true").with(partnerRetries, "to.orders")
+	bindingArguments := mustApply(search.Empty, change(extraBinding, "arguments", `{ team = "billing" }`))
+	queueType := func(load search.Load, name string) search.Step {
+		return mustApply(load, change(orders, "queue_type", search.Quote(name)))
+	}
+	renameTopic := mustApply(search.Live, change(orders, "name", `"sales"`), change(ordersDLQ, "topic", `"sales"`))
+
+	return map[string]search.Scenario{
+		"rename an exchange that another team uses": scenario(withPartner,
+			mayRefuse(search.Live, change(events, "name", `"shop"`))),
+		"rename a topic under load": scenario(plainTopic().with(partnerPublishes, "true"), renameTopic),
+		"rename a shared dead-letter queue": scenario(newEstate().custom("orders").custom("mail"),
+			mustApply(search.Empty, change(sharedDLQ, "name", `"errors"`))),
+		"rename a hold queue that consumers publish to": scenario(newEstate().custom("orders").ladder("orders"),
+			mayRefuse(search.Live, change(ordersLadder, "name", `"orders.later"`))),
+		"kill a change of a binding's arguments": scenario(plainTopic().binding(),
+			interrupted(bindingArguments, search.Kill, 1, false)),
+		"kill a change of the queue type and revert": scenario(newEstate().custom("orders"),
+			interrupted(queueType(search.Empty, "quorum"), search.Kill, 6, true)),
+		"migrate to a quorum queue and back under load": scenario(
+			newEstate().custom("orders").set(orders, "on_argument_change", `"migrate"`),
+			queueType(search.Live, "quorum"), queueType(search.Live, "classic")),
 	}
 }

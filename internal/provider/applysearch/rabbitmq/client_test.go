@@ -174,6 +174,10 @@ func (b *broker) drainQueue(queue located, place string, holds bool, found searc
 	if err != nil || holds || state.Messages == 0 {
 		return state.Messages > 0, err
 	}
+	// RabbitMQ 4.3 crashes a channel that has consumed a quorum queue and then consumes a classic one of the same name.
+	if channel, err = b.channel(queue.vhost); err != nil {
+		return false, err
+	}
 	// A quorum queue with a single active consumer refuses basic.get.
 	deliveries, err := channel.Consume(queue.name, "drain", false, false, false, false, nil)
 	if err != nil {
