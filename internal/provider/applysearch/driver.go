@@ -24,6 +24,8 @@ type Driver struct {
 	Cases map[string]Scenario
 	// Open returns an empty broker, or a private part of one, for one scenario. It cleans up when the test ends.
 	Open func(t *testing.T, e Estate) Broker
+	// Loads are the loads to draw from, with equal probability. Defaults to [Empty], [Full] and twice [Live].
+	Loads []Load
 	// MaxProgress is the largest [Interruption.After] to draw. Defaults to 3, which suits a broker that is no
 	// [WriteWatcher].
 	MaxProgress int

@@ -89,10 +89,14 @@ func (d Driver) drawEstate(seed int) Estate {
 // drawStep draws a step for the estate as it is now, which depends on the earlier steps that were refused or reverted.
 // It also returns the keys of the generators that it used.
 func (d Driver) drawStep(e Estate, seed, index int) (step Step, keys []string) {
+	loads := d.Loads
+	if len(loads) == 0 {
+		loads = []Load{Empty, Full, Live, Live}
+	}
 	step = rapid.Custom(func(t *rapid.T) Step {
 		var step Step
 		step.Changes, keys = d.drawEdit(t, e)
-		step.Load = Pick(t, Empty, Full, Live, Live)
+		step.Load = Pick(t, loads...)
 		if Chance(t, 40) {
 			step.Interruption = d.drawInterruption(t, len(e.With(step.Changes...).Resources) > len(e.Resources))
 		}

@@ -20,13 +20,13 @@ const (
 )
 
 // startLoad returns a function that ends the load, and returns the consumer's error. It may be called again.
-func (s *stepRun) startLoad(ctx context.Context) (stop func() error) {
-	if s.Load == Full {
+func (s *stepRun) startLoad(ctx context.Context, load Load) (stop func() error) {
+	if load == Full {
 		for range storedPerRoute {
 			s.ledger.send(ctx, s.routes...)
 		}
 	}
-	if s.Load != Live || len(s.routes) == 0 {
+	if load != Live || len(s.routes) == 0 {
 		return func() error { return nil }
 	}
 	running, cancel := context.WithCancel(ctx)

@@ -34,6 +34,8 @@ const (
 	Full Load = "full"
 	// Live runs a confirming publisher on every route and a consumer, from before the plan until after the apply.
 	Live Load = "live"
+	// LiveAfterPlan is [Live] that starts once the plan is saved, so that the plan sees no message in flight.
+	LiveAfterPlan Load = "live after the plan"
 )
 
 // Signal is how an apply is interrupted.

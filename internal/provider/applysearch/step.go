@@ -57,7 +57,7 @@ func (s *stepRun) run(ctx context.Context) error {
 	if err := s.workspace.configure(s.edited); err != nil {
 		return err
 	}
-	s.stopLoad = s.startLoad(ctx)
+	s.stopLoad = s.startLoad(ctx, s.Load)
 	defer func() { _ = s.stopLoad() }() // Every path that gives a verdict has checked this error.
 
 	plan, err := s.workspace.run(ctx, nil, "plan", "-out="+editPlan)
@@ -74,6 +74,9 @@ func (s *stepRun) run(ctx context.Context) error {
 		return s.checkMessages(ctx, s.old, s.old)
 	}
 
+	if s.Load == LiveAfterPlan {
+		s.stopLoad = s.startLoad(ctx, Live)
+	}
 	in := &interrupter{Interruption: s.Interruption, countsWrites: s.watchesWrites}
 	apply, err := s.apply(ctx, in, editPlan)
 	switch {

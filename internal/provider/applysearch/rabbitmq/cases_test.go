@@ -55,7 +55,8 @@ func queueCases() map[string]search.Scenario {
 		"change a shared dead-letter queue and one of its topics": scenario(shared,
 			mustApply(search.Empty, change(sharedDLQ, "extra_arguments", `{ "x-max-length" = 100000 }`),
 				change(orders, "extra_arguments", withTTL))),
-		"raise max_retries while consumers keep up": scenario(plainTopic(), mustApply(search.Live, moreRetries)),
+		"raise max_retries while consumers keep up": scenario(plainTopic(),
+			mustApply(search.LiveAfterPlan, moreRetries), mayRefuse(search.Live, change(orders, "retry.max_retries", ""))),
 		"Ctrl-C keeps another team's binding": scenario(withPartner,
 			interrupted(mustApply(search.Empty, moreRetries), search.Interrupt, 2, false)),
 		"Ctrl-C and a revert keep another team's binding": scenario(withPartner,
@@ -100,7 +101,8 @@ func counterexamples() map[string]search.Scenario {
 	queueType := func(load search.Load, name string) search.Step {
 		return mustApply(load, change(orders, "queue_type", search.Quote(name)))
 	}
-	renameTopic := mustApply(search.Live, change(orders, "name", `"sales"`), change(ordersDLQ, "topic", `"sales"`))
+	renameTopic := mustApply(search.LiveAfterPlan,
+		change(orders, "name", `"sales"`), change(ordersDLQ, "topic", `"sales"`))
 
 	return map[string]search.Scenario{
 		"rename an exchange that another team uses": scenario(withPartner,
@@ -112,7 +114,8 @@ func counterexamples() map[string]search.Scenario {
 			mayRefuse(search.Live, change(ordersLadder, "name", `"orders.later"`))),
 		"kill a change of a binding's arguments": scenario(plainTopic().binding(),
 			interrupted(bindingArguments, search.Kill, 1, false)),
-		"kill a change of the queue type and revert": scenario(newEstate().custom("orders"),
+		"kill a change of the queue type and revert": scenario(
+			newEstate().custom("orders").with(partnerPublishes, "true"),
 			interrupted(queueType(search.Empty, "quorum"), search.Kill, 6, true)),
 		"migrate to a quorum queue and back under load": scenario(
 			newEstate().custom("orders").set(orders, "on_argument_change", `"migrate"`),

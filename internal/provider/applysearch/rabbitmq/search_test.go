@@ -31,6 +31,7 @@ func TestApply(t *testing.T) {
 			}
 			return open(t, started, e)
 		},
+		Loads:               []search.Load{search.Empty, search.Full, search.Live, search.LiveAfterPlan},
 		MaxProgress:         24,
 		DuplicatesAfterKill: 256,
 	})
