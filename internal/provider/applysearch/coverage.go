@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+	"pgregory.net/rapid"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider"
 )
@@ -56,17 +57,24 @@ func (d Driver) usedGenerators(t *testing.T) map[string]bool {
 	for seed := 0; seed < 2000 && len(used) < len(d.Generators); seed++ {
 		estate := d.drawEstate(seed)
 		for i := range exploredSteps {
-			step, keys := d.drawStep(estate, seed, i)
-			estate = estate.With(step.Changes...)
-			for _, key := range keys {
-				used[key] = true
+			for key, generator := range d.Generators {
+				used[key] = used[key] || changesAny(generator, key, estate, seed)
 			}
+			estate = estate.With(d.drawStep(estate, seed, i).Changes...)
 		}
-		if _, problems := hclsyntax.ParseConfig([]byte(estate.HCL()), "main.tf", hcl.InitialPos); problems.HasErrors() {
+		maps.DeleteFunc(used, func(_ string, isUsed bool) bool { return !isUsed })
+		_, problems := hclsyntax.ParseConfig([]byte(estate.HCL()), "main.tf", hcl.InitialPos)
+		if problems.HasErrors() {
 			t.Fatalf("seed %d: %v\n%s", seed, problems, estate.HCL())
 		}
 	}
 	return used
+}
+
+func changesAny(g Generator, key string, e Estate, seed int) bool {
+	return example(seed, func(t *rapid.T) bool {
+		return slices.ContainsFunc(targetsOf(key, e), func(at Target) bool { return len(g.changes(t, at)) > 0 })
+	})
 }
 
 // configurableAttributes returns "TYPE.PATH" for the broker's resources. A list or a set counts as one attribute.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/bits"
 	"slices"
+	"strings"
 	"time"
 
 	"pgregory.net/rapid"
@@ -79,57 +80,68 @@ func below(t *rapid.T, limit int) int {
 	return n % limit
 }
 
-func (d Driver) drawEstate(seed int) Estate {
-	return rapid.Custom(func(t *rapid.T) Estate {
-		rapid.Bool().Draw(t, "unused") // rapid rejects a generator that draws nothing, as that of a fixed estate would.
-		return d.Estate(t)
+// example returns the value that a function draws from a seed.
+func example[T any](seed int, draw func(*rapid.T) T) T {
+	return rapid.Custom(func(t *rapid.T) T {
+		rapid.Bool().Draw(t, "unused") // rapid rejects a function that draws nothing.
+		return draw(t)
 	}).Example(seed)
 }
 
+func (d Driver) drawEstate(seed int) Estate { return example(seed, d.Estate) }
+
 // drawStep draws a step for the estate as it is now, which depends on the earlier steps that were refused or reverted.
-// It also returns the keys of the generators that it used.
-func (d Driver) drawStep(e Estate, seed, index int) (step Step, keys []string) {
+func (d Driver) drawStep(e Estate, seed, index int) Step {
 	loads := d.Loads
 	if len(loads) == 0 {
 		loads = []Load{Empty, Full, Live, Live}
 	}
-	step = rapid.Custom(func(t *rapid.T) Step {
-		var step Step
-		step.Changes, keys = d.drawEdit(t, e)
-		step.Load = Pick(t, loads...)
+	return rapid.Custom(func(t *rapid.T) Step {
+		step := Step{Changes: d.drawEdit(t, e), Load: Pick(t, loads...)}
 		if Chance(t, 40) {
 			step.Interruption = d.drawInterruption(t, len(e.With(step.Changes...).Resources) > len(e.Resources))
 		}
 		return step
 	}).Example(seed*1000 + index + 1)
-	return step, keys
 }
 
-func (d Driver) drawEdit(t *rapid.T, e Estate) (changes []Change, keys []string) {
+// targetsOf returns the attributes of an estate that have a generator's key.
+func targetsOf(key string, e Estate) (targets []Target) {
+	resourceType, attribute, _ := strings.Cut(key, ".")
+	for _, address := range e.Addresses(resourceType) {
+		targets = append(targets, Target{e, address, attribute})
+	}
+	return targets
+}
+
+// changes draws an edit, without the changes that set what is already there.
+func (g Generator) changes(t *rapid.T, at Target) []Change {
+	return slices.DeleteFunc(g.Draw(t, at), func(c Change) bool {
+		return at.Estate.Resources[c.Address][c.Attribute] == c.Value
+	})
+}
+
+func (d Driver) drawEdit(t *rapid.T, e Estate) (changes []Change) {
 	var targets []Target
 	for _, key := range slices.Sorted(maps.Keys(d.Generators)) {
-		for _, address := range e.Addresses(TypeOf(key)) {
-			at := Target{Address: address, Attribute: key[len(TypeOf(key))+1:]}
+		for _, at := range targetsOf(key, e) {
 			targets = append(targets, slices.Repeat([]Target{at}, max(d.Generators[key].Weight, 1))...)
 		}
 	}
-	want := Pick(t, 1, 1, 2, 2, 3)
-	for try := 0; len(keys) < want && try < 200; try++ {
+	missing := Pick(t, 1, 1, 2, 2, 3)
+	for try := 0; missing > 0 && try < 200; try++ {
 		at := Pick(t, targets...)
 		at.Estate = e.With(changes...)
-		key := TypeOf(at.Address) + "." + at.Attribute
 		same := func(c Change) bool { return c.Address == at.Address && c.Attribute == at.Attribute }
 		if slices.ContainsFunc(changes, same) {
 			continue
 		}
-		drawn := slices.DeleteFunc(d.Generators[key].Draw(t, at), func(c Change) bool {
-			return at.Estate.Resources[c.Address][c.Attribute] == c.Value
-		})
-		if len(drawn) > 0 {
-			changes, keys = append(changes, drawn...), append(keys, key)
+		if drawn := d.Generators[TypeOf(at.Address)+"."+at.Attribute].changes(t, at); len(drawn) > 0 {
+			changes = append(changes, drawn...)
+			missing--
 		}
 	}
-	return changes, keys
+	return changes
 }
 
 func (d Driver) drawInterruption(t *rapid.T, addsResource bool) Interruption {

@@ -140,8 +140,7 @@ func (d Driver) search(t *testing.T, o options) {
 					scenario := Scenario{Estate: d.drawEstate(seed), MayRefuseEstate: o.exploring()}
 					f := d.play(t, scenario, counts, func(index int, e Estate) (Step, bool) {
 						attempts.Add(1)
-						step, _ := d.drawStep(e, seed, index)
-						return step, index < steps && !enough()
+						return d.drawStep(e, seed, index), index < steps && !enough()
 					})
 					if f != nil {
 						d.reportFailure(t, d.shrink(t, f, o.shrink), seed, o, counts)

@@ -34,8 +34,8 @@ func plainTopic() estate { return newEstate().named("orders", "redeliver") }
 
 func cases() map[string]search.Scenario {
 	all := queueCases()
-	maps.Copy(all, routeCases())
 	maps.Copy(all, counterexamples())
+	maps.Copy(all, routeCases())
 	return all
 }
 
@@ -56,7 +56,8 @@ func queueCases() map[string]search.Scenario {
 			mustApply(search.Empty, change(sharedDLQ, "extra_arguments", `{ "x-max-length" = 100000 }`),
 				change(orders, "extra_arguments", withTTL))),
 		"raise max_retries while consumers keep up": scenario(plainTopic(),
-			mustApply(search.LiveAfterPlan, moreRetries), mayRefuse(search.Live, change(orders, "retry.max_retries", ""))),
+			mustApply(search.LiveAfterPlan, moreRetries),
+			mayRefuse(search.Live, change(orders, "retry.max_retries", ""))),
 		"Ctrl-C keeps another team's binding": scenario(withPartner,
 			interrupted(mustApply(search.Empty, moreRetries), search.Interrupt, 2, false)),
 		"Ctrl-C and a revert keep another team's binding": scenario(withPartner,
@@ -116,7 +117,7 @@ func counterexamples() map[string]search.Scenario {
 			interrupted(bindingArguments, search.Kill, 1, false)),
 		"kill a change of the queue type and revert": scenario(
 			newEstate().custom("orders").with(partnerPublishes, "true"),
-			interrupted(queueType(search.Empty, "quorum"), search.Kill, 6, true)),
+			interrupted(queueType(search.Empty, "quorum"), search.Kill, 4, true)),
 		"migrate to a quorum queue and back under load": scenario(
 			newEstate().custom("orders").set(orders, "on_argument_change", `"migrate"`),
 			queueType(search.Live, "quorum"), queueType(search.Live, "classic")),
