@@ -77,6 +77,9 @@ func (p Policy) String() string {
 var notApplied = map[topology.QueueType][]string{
 	Classic: {ArgDeliveryLimit, ArgDeadLetterStrategy, "x-max-age", "x-initial-cluster-size", "x-stream-max-segment-size-bytes", "x-target-group-size"},
 	Quorum:  {"x-queue-mode", "x-queue-master-locator", "x-ha-mode", "x-max-age", "x-initial-cluster-size", "x-stream-max-segment-size-bytes"},
+	"stream": {
+		ArgExpires, ArgMessageTTL, ArgDeadLetterExchange, ArgDeadLetterKey, ArgMaxLength, ArgOverflow, ArgDeliveryLimit,
+	},
 }
 
 // matches reports whether the policy can apply to the queue, and whether that is known: it is not where its pattern
