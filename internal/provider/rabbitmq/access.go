@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
@@ -21,7 +22,7 @@ import (
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 )
 
-// accessResource is what the vhost, user and permissions resources share.
+// accessResource is what the vhost, user, permissions and policy resources share.
 type accessResource struct {
 	configured
 	typeName string
@@ -115,6 +116,42 @@ func (r *accessResource) checkCreate(key, what string, id types.String, exists b
 	}
 }
 
+// claimRemoval and claimUse refuse a plan that removes a vhost or user which another resource still names. RabbitMQ
+// would delete that resource's object too. what describes the vhost or user.
+func (r *accessResource) claimRemoval(key, what string, diags *diag.Diagnostics) {
+	if r.rt.claims.Add(key, destroys)&tfutil.Uses != 0 {
+		refuseRemoval(what, diags)
+	}
+}
+
+func (r *accessResource) claimUse(key, what string, diags *diag.Diagnostics) {
+	if r.rt.claims.Add(key, tfutil.Uses)&destroys != 0 {
+		refuseRemoval(what, diags)
+	}
+}
+
+func refuseRemoval(what string, diags *diag.Diagnostics) {
+	diags.AddError("A resource needs what this plan removes", fmt.Sprintf("This plan destroys or renames %s, but a "+
+		"permissions or policy resource still names it. Remove that resource too, or take the name from the %s "+
+		"resource.", what, strings.Fields(what)[0]))
+}
+
+// refuseDisconnect refuses a change that cuts off a user's open connections to a vhost, or to any if vhost is "".
+func (r *accessResource) refuseDisconnect(ctx context.Context, user, vhost, change string, diags *diag.Diagnostics) {
+	client, err := r.rt.asker()
+	if err != nil {
+		return // planner has reported it
+	}
+	counts, err := client.UserConnections(ctx, user)
+	if err != nil {
+		r.rt.sayUnchecked(diags, err)
+	} else if counts[vhost] > 0 || vhost == "" && len(counts) > 0 {
+		diags.AddError(fmt.Sprintf("User %q has open connections", user), fmt.Sprintf("This plan %s, which cuts off "+
+			"the applications that are connected as %q. Add a second user with its own permissions, move the "+
+			"applications to it, and then remove the first.", change, user))
+	}
+}
+
 func (r *accessResource) errExists(what string, id types.String) error {
 	return fmt.Errorf("RabbitMQ already has %s. To manage it, import it:\n%s\n"+
 		"If only the resource's address changed, add a moved block. If it is tainted or named in -replace, update it in place instead",
@@ -132,8 +169,8 @@ func tagsAttribute(description string) schema.Attribute {
 	}
 }
 
-// userName accepts the names that the management API can address.
-func userName() []validator.String {
+// addressableName accepts the names that the management API can address.
+func addressableName() []validator.String {
 	return []validator.String{stringvalidator.LengthAtLeast(1), stringvalidator.NoneOf(".", "..")}
 }
 

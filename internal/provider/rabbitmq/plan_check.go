@@ -263,8 +263,8 @@ func (p planned) checkExchanges(ctx context.Context, rt *Runtime, view *rabbitmq
 }
 
 // checkPolicies says which policies make the queues other than their arguments say.
-func (p planned) checkPolicies(ctx context.Context, _ *Runtime, view *rabbitmqadmin.View, diags *diag.Diagnostics) error {
-	policies, err := view.Policies(ctx, p.vhost)
+func (p planned) checkPolicies(ctx context.Context, rt *Runtime, view *rabbitmqadmin.View, diags *diag.Diagnostics) error {
+	policies, err := rt.plannedPolicies(ctx, view, p.vhost)
 	if err != nil || len(policies) == 0 {
 		return err
 	}
@@ -301,13 +301,13 @@ func (p planned) checkPolicies(ctx context.Context, _ *Runtime, view *rabbitmqad
 }
 
 // checkDeliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit.
-func (p planned) checkDeliveryLimit(ctx context.Context, _ *Runtime, view *rabbitmqadmin.View, diags *diag.Diagnostics) error {
+func (p planned) checkDeliveryLimit(ctx context.Context, rt *Runtime, view *rabbitmqadmin.View, diags *diag.Diagnostics) error {
 	q := p.objects.Queues[0]
 	if q.Role == topology.RoleWork || q.Role == topology.RoleHold || slices.Contains(p.acknowledged, warningDeliveryLimit) {
 		return nil
 	}
 	version, versionErr := view.Version(ctx)
-	policies, policiesErr := view.Policies(ctx, p.vhost)
+	policies, policiesErr := rt.plannedPolicies(ctx, view, p.vhost)
 	live, found, err := view.FindQueue(ctx, p.vhost, q.Name)
 	if err := cmp.Or(versionErr, policiesErr, err); err != nil {
 		return err
@@ -355,7 +355,7 @@ func (p planned) checkCycle(ctx context.Context, rt *Runtime, view *rabbitmqadmi
 	if slices.Contains(p.acknowledged, warningCycle) {
 		return nil
 	}
-	policies, err := view.Policies(ctx, p.vhost)
+	policies, err := rt.plannedPolicies(ctx, view, p.vhost)
 	if err != nil {
 		return err
 	}

@@ -76,7 +76,7 @@ func (*permissionsResource) Schema(_ context.Context, _ resource.SchemaRequest, 
 				MarkdownDescription: "The virtual host of the topics. Defaults to the provider's `rabbitmq.vhost`. Changing it replaces the permissions.",
 			},
 			"user": schema.StringAttribute{
-				Required: true, Validators: userName(),
+				Required: true, Validators: addressableName(),
 				MarkdownDescription: "The user's name. It cannot be the provider's own user. Changing it replaces the permissions.",
 			},
 			"grants": schema.ListNestedAttribute{
@@ -124,10 +124,35 @@ func (r *permissionsResource) ModifyPlan(ctx context.Context, req resource.Modif
 	}
 	if err := cmp.Or(state, plan).refuseOwn(self); err != nil {
 		AddBrokerError(diags, "The provider would lock itself out", err)
-	} else if state == nil && !plan.ID.IsUnknown() {
+		return
+	}
+	if plan == nil || plan.ID.IsUnknown() {
+		return
+	}
+	at := plan.at()
+	r.claimUse(userKey(at.User), fmt.Sprintf("user %q", at.User), diags)
+	r.claimUse(vhostKey(at.VHost), fmt.Sprintf("vhost %q", at.VHost), diags)
+	switch {
+	case state == nil:
 		all, err := view.Permissions(ctx)
-		_, exists := all[plan.at()]
+		_, exists := all[at]
 		r.checkCreate(plan.key(), plan.String(), plan.ID, exists, err, diags)
+		r.checkUser(ctx, view, at.User, diags.AddWarning) // another provider may create the user
+	case !state.User.Equal(plan.User):
+		r.checkUser(ctx, view, at.User, diags.AddError) // the old permissions would be gone by then
+		r.refuseDisconnect(ctx, state.User.ValueString(), state.VHost.ValueString(),
+			"removes the "+state.String(), diags)
+	}
+}
+
+// checkUser reports a user that neither exists nor is planned.
+func (r *permissionsResource) checkUser(
+	ctx context.Context, view *rabbitmqadmin.View, name string, report func(summary, detail string),
+) {
+	users, err := view.Users(ctx)
+	if _, exists := users[name]; err == nil && !exists && !r.rt.claims.Has(userKey(name), creates) {
+		report(fmt.Sprintf("User %q does not exist", name),
+			"Permissions need their user. Check the name, take it from the user's resource, or create the user first.")
 	}
 }
 

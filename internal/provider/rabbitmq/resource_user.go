@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
@@ -41,7 +42,9 @@ type userModel struct {
 
 func (m *userModel) String() string { return fmt.Sprintf("user %q", m.Name.ValueString()) }
 
-func (m *userModel) key() string { return tfutil.ObjectKey("user", "", m.Name.ValueString()) }
+func (m *userModel) key() string { return userKey(m.Name.ValueString()) }
+
+func userKey(name string) string { return tfutil.ObjectKey("user", "", name) }
 
 // setsPassword reports whether the change from state to m writes the configured password.
 func (m *userModel) setsPassword(state *userModel, password types.String) bool {
@@ -55,7 +58,7 @@ func (*userResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *r
 		Attributes: map[string]schema.Attribute{
 			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The import id: the name, percent-encoded."},
 			"name": schema.StringAttribute{
-				Required: true, Validators: userName(),
+				Required: true, Validators: addressableName(),
 				MarkdownDescription: "The user's name. Changing it replaces the user.",
 			},
 			"tags": tagsAttribute("The user's tags, such as `management` or `monitoring`. Consumers and publishers need none, which is the default."),
@@ -101,12 +104,25 @@ func (r *userResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 	case view == nil:
 	case plan == nil || len(resp.RequiresReplace) > 0:
 		AddBrokerError(diags, lockout, state.refuseOwnDelete(self))
+		r.claimRemoval(state.key(), state.String(), diags)
+		if plan != nil && !diags.HasError() {
+			r.checkRename(ctx, config, state, diags)
+		}
 	case state != nil:
 		AddBrokerError(diags, lockout, plan.refuseOwnUpdate(ctx, self, plan.setsPassword(state, config.Password)))
 	case !plan.Name.IsUnknown():
 		all, err := view.Users(ctx)
 		_, exists := all[plan.Name.ValueString()]
 		r.checkCreate(plan.key(), plan.String(), plan.ID, exists, err, diags)
+	}
+}
+
+// checkRename refuses a rename that locks applications out. RabbitMQ cannot rename a user, so it is replaced.
+func (r *userResource) checkRename(ctx context.Context, config, state *userModel, diags *diag.Diagnostics) {
+	r.refuseDisconnect(ctx, state.Name.ValueString(), "", "replaces "+state.String(), diags)
+	if state.HasPassword.ValueBool() && config.Password.IsNull() {
+		diags.AddAttributeError(path.Root("password_wo"), "The renamed user would have no password",
+			fmt.Sprintf("This plan replaces %s, and the new user does not get its password. Set password_wo.", state))
 	}
 }
 

@@ -1,12 +1,10 @@
 package rabbitmq
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/stringdefault"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // vhostResource is a virtual host.
@@ -33,6 +32,20 @@ type vhostModel struct {
 	Name        types.String `tfsdk:"name"`
 	Description types.String `tfsdk:"description"`
 	Tags        types.Set    `tfsdk:"tags"`
+	// These two are left alone if the configuration does not set them.
+	DefaultQueueType   types.String `tfsdk:"default_queue_type"`
+	DeletionProtection types.Bool   `tfsdk:"deletion_protection"`
+}
+
+// The first RabbitMQ series that have these settings.
+const (
+	defaultQueueTypeSince   = "3.11"
+	deletionProtectionSince = "4.1"
+)
+
+// defaultType is the type of a queue that is declared without one.
+func defaultType(v rabbitmqadmin.LiveVHost) types.String {
+	return types.StringValue(cmp.Or(v.DefaultQueueType, string(rmqtopology.Classic)))
 }
 
 func (m *vhostModel) String() string { return fmt.Sprintf("vhost %q", m.Name.ValueString()) }
@@ -41,7 +54,8 @@ func vhostKey(name string) string { return tfutil.ObjectKey("vhost", name, "") }
 
 func (*vhostResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A virtual host. It is deleted only if it has no queues." + needsAdministrator,
+		MarkdownDescription: "A virtual host. It is deleted only if it has no queues and no deletion protection." +
+			needsAdministrator,
 		Attributes: map[string]schema.Attribute{
 			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The import id: the name, percent-encoded."},
 			"name": schema.StringAttribute{
@@ -54,85 +68,30 @@ func (*vhostResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *
 				MarkdownDescription: "A description for the management UI. Defaults to none.",
 			},
 			"tags": tagsAttribute("The vhost's tags. Defaults to none."),
+			"default_queue_type": schema.StringAttribute{
+				Optional: true, Computed: true, Validators: tfutil.OneOf([]string{"classic", "quorum", "stream"}),
+				MarkdownDescription: "The type of a queue that is declared without one: `classic`, or since RabbitMQ " +
+					defaultQueueTypeSince + " `quorum` or `stream`. This provider always states the type of its own " +
+					"queues. Defaults to the broker's current value.",
+			},
+			"deletion_protection": schema.BoolAttribute{
+				Optional: true, Computed: true,
+				MarkdownDescription: "Whether RabbitMQ refuses to delete the vhost; `true` needs RabbitMQ " +
+					deletionProtectionSince + ". Before a destroy or a rename, set it to `false` in an apply of its " +
+					"own. Defaults to the broker's current value.",
+			},
 		},
 	}
 }
 
-func (r *vhostResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	diags := &resp.Diagnostics
-	_, plan, state := tfutil.PlanModels[vhostModel](ctx, req, diags)
-	if diags.HasError() {
-		return
-	}
-	if plan != nil {
-		r.rt.keepsAny.Store(true)
-		plan.ID = accessID(plan.Name)
-		diags.Append(resp.Plan.Set(ctx, plan)...)
-	}
-	if plan != nil && state != nil {
-		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"name": {state.Name, plan.Name}})
-	}
-	view, _ := r.planner(ctx, diags)
-	switch {
-	case view == nil:
-	case plan == nil || len(resp.RequiresReplace) > 0:
-		r.checkDelete(ctx, view, state.Name.ValueString(), plan != nil, diags)
-	case state == nil && !plan.Name.IsUnknown():
-		all, err := view.LiveVHosts(ctx)
-		_, exists := all[plan.Name.ValueString()]
-		r.checkCreate(vhostKey(plan.Name.ValueString()), plan.String(), plan.ID, exists, err, diags)
-	}
-}
-
-// checkDelete reports the queues that would block the delete. A rename is refused if there are any: Terraform would destroy the
-// topics before it learns whether other queues remain.
-func (r *vhostResource) checkDelete(ctx context.Context, view *rabbitmqadmin.View, name string, renames bool, diags *diag.Diagnostics) {
-	queues, err := view.Queues(ctx, name)
-	if err != nil {
-		r.rt.sayUnchecked(diags, err)
-		return
-	}
-	remain := func() bool {
-		queues = slices.DeleteFunc(queues, func(q rabbitmqadmin.LiveQueue) bool { return r.rt.claims.destroysQueue(name, q.Name) })
-		return len(queues) > 0
-	}
-	summary := fmt.Sprintf("Vhost %q has queues", name)
-	switch {
-	case len(queues) == 0:
-	case renames:
-		diags.AddError(summary, fmt.Sprintf("This plan replaces vhost %q, which has %s. Add a second vhost resource, move the topics there, and then remove this one.", name, someQueues(queues)))
-	case r.rt.blocksDestroy(ctx, remain):
-		diags.AddError(summary, fmt.Sprintf("This plan destroys vhost %q, which still has %s. %s.", name, someQueues(queues), emptyOrKeepVHost)+destroyThemFirst)
-	case remain():
-		diags.AddWarning(summary, fmt.Sprintf("This plan destroys vhost %q, which has %s. Apply refuses unless this plan destroys these queues too.", name, someQueues(queues)))
-	}
-}
-
-const emptyOrKeepVHost = "Delete the queues first, or keep the vhost with terraform state rm ADDRESS"
-
-// someQueues names the first few queues and counts the rest.
-func someQueues(queues []rabbitmqadmin.LiveQueue) string {
-	const listed = 10
-	var names []string
-	for _, q := range queues[:min(len(queues), listed)] {
-		names = append(names, q.Name)
-	}
-	switch {
-	case len(queues) == 1:
-		return "the queue " + quoted(names)
-	case len(queues) > listed:
-		return fmt.Sprintf("%d queues, among them %s", len(queues), quoted(names))
-	}
-	return "the queues " + quoted(names)
-}
-
 func (r *vhostResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	var plan vhostModel
+	var config, plan vhostModel
+	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
 		return
 	}
-	if err := r.write(ctx, &plan, true); err != nil {
+	if err := r.write(ctx, &config, &plan, true); err != nil {
 		r.rt.addFailure(&resp.Diagnostics, "Could not create the vhost", err)
 		return
 	}
@@ -141,20 +100,26 @@ func (r *vhostResource) Create(ctx context.Context, req resource.CreateRequest, 
 
 func (r *vhostResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	var plan vhostModel
+	var config, plan vhostModel
+	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
 		return
 	}
-	if err := r.write(ctx, &plan, false); err != nil {
+	if err := r.write(ctx, &config, &plan, false); err != nil {
 		r.rt.addFailure(&resp.Diagnostics, "Could not update the vhost", err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 }
 
-func (r *vhostResource) write(ctx context.Context, plan *vhostModel, creating bool) error {
+// write creates or updates the vhost, and fills in what the plan leaves unknown.
+func (r *vhostResource) write(ctx context.Context, config, plan *vhostModel, creating bool) error {
 	admin, err := r.rt.Admin()
 	if err != nil {
+		return err
+	}
+	version, err := admin.View().Version(ctx)
+	if err := cmp.Or(err, config.refuseUnsupported(version)); err != nil {
 		return err
 	}
 	name := plan.Name.ValueString()
@@ -162,15 +127,27 @@ func (r *vhostResource) write(ctx context.Context, plan *vhostModel, creating bo
 	all, err := admin.LiveVHosts(ctx)
 	vhost, exists := all[name]
 	vhost.Name, vhost.Description, vhost.Tags = name, plan.Description.ValueString(), tfutil.StringsOf(ctx, plan.Tags)
+	vhost.DefaultQueueType = cmp.Or(config.DefaultQueueType.ValueString(), vhost.DefaultQueueType)
 	switch {
 	case err != nil:
-		return err
 	case !exists:
-		return admin.CreateVHost(ctx, vhost)
+		err = admin.CreateVHost(ctx, vhost)
 	case creating:
-		return r.errExists(plan.String(), plan.ID)
+		err = r.errExists(plan.String(), plan.ID)
+	default:
+		err = admin.PutVHost(ctx, vhost)
 	}
-	return admin.PutVHost(ctx, vhost)
+	if protect := config.DeletionProtection; err == nil && !protect.IsNull() && protect.ValueBool() != vhost.Protected {
+		err = admin.ProtectVHost(ctx, name, protect.ValueBool())
+	}
+	if err == nil && plan.DefaultQueueType.IsUnknown() { // the broker's configuration decides
+		all, err = admin.LiveVHosts(ctx)
+		plan.DefaultQueueType = defaultType(all[name])
+	}
+	if plan.DeletionProtection.IsUnknown() {
+		plan.DeletionProtection = types.BoolValue(vhost.Protected)
+	}
+	return err
 }
 
 func (r *vhostResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
@@ -193,6 +170,7 @@ func (r *vhostResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		return
 	}
 	state.Description, state.Tags = types.StringValue(live.Description), tagSet(live.Tags)
+	state.DefaultQueueType, state.DeletionProtection = defaultType(live), types.BoolValue(live.Protected)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 

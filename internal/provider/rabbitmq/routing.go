@@ -8,6 +8,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/impact"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/routes"
 )
 
@@ -20,6 +21,8 @@ type routing struct {
 	planned []routes.VHost
 	queues  map[string]rmqtopology.Queue
 	removed []rmqtopology.Binding
+	// policies are the planned changes of policy resources.
+	policies []impact.Change
 }
 
 // builtInExchanges are in every vhost, also in one that this run creates.
@@ -85,6 +88,7 @@ func (rt *Runtime) followRoutes(ctx context.Context, vhost string, diags *diag.D
 		var live routes.VHost
 		if live, err = view.Routes(ctx, vhost); err == nil {
 			live.Bindings = without(live.Bindings, r.removed)
+			live.Policies = r.withPlanned(live.Policies)
 			r.index, r.indexed = routes.New(live), 0
 		}
 	}

@@ -22,7 +22,7 @@ func Service() tfutil.Service {
 		},
 		Resources: []func() resource.Resource{
 			newTopicResource, newHoldLadderResource, newDeadLetterQueueResource, newParkedQueueResource, newExchangeResource, newBindingResource,
-			newVHostResource, newUserResource, newPermissionsResource,
+			newVHostResource, newUserResource, newPermissionsResource, newPolicyResource,
 		},
 		DataSources:   []func() datasource.DataSource{newQueueDataSource, newTopologyDataSource},
 		ListResources: listResources(),

@@ -106,7 +106,7 @@ func (rt *Runtime) withPolicies(ctx context.Context, m *partModel, acknowledged 
 	if err != nil {
 		return objects, err
 	}
-	policies, err := view.Policies(ctx, vhost)
+	policies, err := rt.plannedPolicies(ctx, view, vhost)
 	if err != nil {
 		return objects, err
 	}
@@ -353,11 +353,11 @@ func besideError(q rmqtopology.Queue, other rmqtopology.Policy, vhost string) er
 }
 
 // checkOthers refuses queues' own policies beside others, or says where they displace them already.
-func (p planned) checkOthers(ctx context.Context, _ *Runtime, view *rabbitmqadmin.View, diags *diag.Diagnostics) error {
+func (p planned) checkOthers(ctx context.Context, rt *Runtime, view *rabbitmqadmin.View, diags *diag.Diagnostics) error {
 	if !slices.ContainsFunc(p.objects.Queues, func(q rmqtopology.Queue) bool { return q.Policy != nil }) || p.merge {
 		return nil
 	}
-	policies, err := view.Policies(ctx, p.vhost)
+	policies, err := rt.plannedPolicies(ctx, view, p.vhost)
 	if err != nil {
 		return err
 	}

@@ -50,6 +50,20 @@ func (c *Client) PutUser(ctx context.Context, u User, password string) error {
 	return put(ctx, c, userObject(u.Name), body, "users", u.Name)
 }
 
+// UserConnections counts a user's open connections, by vhost.
+func (c *Client) UserConnections(ctx context.Context, name string) (map[string]int, error) {
+	type connection struct {
+		VHost string `json:"vhost"`
+	}
+	x := c.newCall(ctx, opList, "the connections of "+userObject(name), "")
+	all, err := getExisting[connection](x, nil, "connections", "username", name)
+	counts := map[string]int{}
+	for _, one := range all {
+		counts[one.VHost]++
+	}
+	return counts, err
+}
+
 // DeleteUser deletes a user and its permissions, and closes its connections. The user may be gone already.
 func (c *Client) DeleteUser(ctx context.Context, name string) error {
 	return c.remove(ctx, userObject(name), "users", name)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http"
 	"strings"
 )
 
@@ -13,6 +14,8 @@ type LiveVHost struct {
 	Description      string   `json:"description"`
 	Tags             []string `json:"tags"`
 	DefaultQueueType string   `json:"default_queue_type"`
+	// Protected vhosts cannot be deleted.
+	Protected bool `json:"protected_from_deletion"`
 	// ClusterState is "running" or another state, by node.
 	ClusterState map[string]string `json:"cluster_state"`
 }
@@ -21,7 +24,13 @@ func describeVHost(name string) string { return fmt.Sprintf("vhost %q", name) }
 
 // LiveVHosts lists all vhosts, by name.
 func (c *Client) LiveVHosts(ctx context.Context) (map[string]LiveVHost, error) {
-	all, err := listAll[LiveVHost](ctx, c, "vhosts", "name,description,tags,default_queue_type,cluster_state")
+	const columns = "name,description,tags,default_queue_type,protected_from_deletion,cluster_state"
+	all, err := listAll[LiveVHost](ctx, c, "vhosts", columns)
+	for i := range all {
+		if all[i].DefaultQueueType == "undefined" { // before RabbitMQ 4.0
+			all[i].DefaultQueueType = ""
+		}
+	}
 	return indexed(all, func(v LiveVHost) string { return v.Name }), err
 }
 
@@ -34,10 +43,22 @@ func (v *View) LiveVHosts(ctx context.Context) (map[string]LiveVHost, error) {
 // PutVHost writes a vhost's description, tags and default queue type. RabbitMQ 4 resets a default queue type that is left out.
 func (c *Client) PutVHost(ctx context.Context, v LiveVHost) error {
 	body := map[string]string{"description": v.Description, "tags": strings.Join(v.Tags, ",")}
-	if v.DefaultQueueType != "" && v.DefaultQueueType != "undefined" {
+	if v.DefaultQueueType != "" {
 		body["default_queue_type"] = v.DefaultQueueType
 	}
+	defer c.view.about.wrote(everything)
 	return put(ctx, c, describeVHost(v.Name), body, "vhosts", v.Name)
+}
+
+// ProtectVHost turns a vhost's deletion protection on or off.
+func (c *Client) ProtectVHost(ctx context.Context, name string, protected bool) error {
+	method := http.MethodDelete
+	if protected {
+		method = http.MethodPost
+	}
+	x := c.newCall(ctx, opWrite, "the deletion protection of "+describeVHost(name), "")
+	x.accept = "*/*" // RabbitMQ 4.3 answers 406 to a client that accepts only JSON
+	return x.send(method, nil, []byte("{}"), "vhosts", name, "deletion", "protection")
 }
 
 // CreateVHost creates a vhost in which the client's user has all permissions.

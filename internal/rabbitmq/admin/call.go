@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -32,6 +33,8 @@ type call struct {
 	op, object, vhost string
 	// endpoint is the only one to use; anyEndpoint for all in turn.
 	endpoint int
+	// accept is the media type to accept, if it is not JSON.
+	accept string
 
 	// answer is what came of it; nil before.
 	answer *answer
@@ -114,6 +117,7 @@ func (x *call) send(method string, params url.Values, body []byte, path ...strin
 	}
 	req.SetBasicAuth(x.client.cfg.Username, x.client.cfg.Password)
 	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Accept", x.accept)
 	return x.exchange(req)
 }
 
@@ -206,7 +210,7 @@ func (c *Client) request(ctx context.Context, req *http.Request, at int) (*http.
 			return nil, err
 		}
 	}
-	out.Header.Set("Accept", "application/json")
+	out.Header.Set("Accept", cmp.Or(req.Header.Get("Accept"), "application/json"))
 	out.Header.Set("User-Agent", c.cfg.UserAgent)
 	for name, values := range c.cfg.Headers {
 		out.Header[http.CanonicalHeaderKey(name)] = values

@@ -2,8 +2,12 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"html"
+	"net/http"
 	"slices"
+	"strings"
 
 	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
 
@@ -81,4 +85,26 @@ func (c *Client) Policies(ctx context.Context, vhost string) ([]rmqtopology.Poli
 		}
 	}
 	return out, nil
+}
+
+// ValidatePolicy returns the reasons why RabbitMQ would refuse a policy, or "". It writes nothing: the request has an
+// invalid priority, and RabbitMQ lists every mistake in its answer (measured on 3.10 and 4.3).
+func (c *Client) ValidatePolicy(ctx context.Context, vhost string, p rmqtopology.Policy) (refusal string, err error) {
+	body := struct {
+		wirePolicy
+		Priority string `json:"priority"`
+	}{wirePolicy{Name: p.Name, Pattern: p.Pattern, ApplyTo: p.ApplyTo, Definition: p.Definition}, "invalid"}
+	err = put(ctx, c, policyObject(p.Name), body, "policies", vhost, p.Name)
+	var answer *Error
+	if !errors.As(err, &answer) || answer.Status != http.StatusBadRequest {
+		return "", err
+	}
+	var reasons []string
+	for line := range strings.Lines(strings.ReplaceAll(html.UnescapeString(answer.Reason), "\n ", " ")) {
+		line = strings.Join(strings.Fields(line), " ")
+		if line != "" && line != "Validation failed" && !strings.HasPrefix(line, "priority ") {
+			reasons = append(reasons, line)
+		}
+	}
+	return strings.NewReplacer(`<<"`, `"`, `">>`, `"`).Replace(strings.Join(reasons, "; ")), nil
 }

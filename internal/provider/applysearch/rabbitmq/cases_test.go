@@ -36,6 +36,7 @@ func cases() map[string]search.Scenario {
 	all := queueCases()
 	maps.Copy(all, counterexamples())
 	maps.Copy(all, routeCases())
+	maps.Copy(all, policyCases())
 	return all
 }
 

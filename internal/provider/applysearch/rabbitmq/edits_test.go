@@ -36,7 +36,12 @@ func generators() map[string]search.Generator {
 		ladderType:   {anyObject(), anyQueue(), supportingQueue(), ladderEdits()},
 		exchangeType: {anyObject(), exchangeEdits()},
 		bindingType:  {anyObject(), bindingEdits()},
-		vhostType:    {{"description": search.OneOf("", `"Orders"`), "tags": search.OneOf("", `["production"]`)}},
+		policyType:   {policyEdits()},
+		vhostType: {{
+			"description": search.OneOf("", `"Orders"`), "tags": search.OneOf("", `["production"]`),
+			"default_queue_type":  search.OneOf(`"classic"`, `"quorum"`),
+			"deletion_protection": search.OneOf("false", "true"),
+		}},
 		userType: {{
 			"name": search.OneOf(`"${local.vhost}-app"`, `"${local.vhost}-service"`).Times(4),
 			"tags": search.OneOf("", `["management"]`),

@@ -19,6 +19,7 @@ const (
 	ladderType      = "redeliver_rabbitmq_hold_ladder"
 	exchangeType    = "redeliver_rabbitmq_exchange"
 	bindingType     = "redeliver_rabbitmq_binding"
+	policyType      = "redeliver_rabbitmq_policy"
 	vhostType       = "redeliver_rabbitmq_vhost"
 	userType        = "redeliver_rabbitmq_user"
 	permissionsType = "redeliver_rabbitmq_permissions"
@@ -190,6 +191,11 @@ func drawEstate(t *rapid.T) search.Estate {
 		if convention != "custom" && search.Chance(t, 20) {
 			e.Resources[topicType+".mail"]["dead_letter_queue"] = dlqType + ".orders.name"
 		}
+	}
+	topic := e.Resources[orders]
+	if convention == "custom" && topic["retry.strategy"] != `"dead_letter_loop"` && topic["settings_via"] == "" &&
+		search.Chance(t, 60) {
+		e.policies()
 	}
 	for _, address := range e.Addresses() {
 		if search.Chance(t, 4) {

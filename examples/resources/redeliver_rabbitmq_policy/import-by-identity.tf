@@ -1,0 +1,7 @@
+import {
+  to = redeliver_rabbitmq_policy.jobs
+  identity = {
+    vhost = "/"
+    name  = "jobs"
+  }
+}

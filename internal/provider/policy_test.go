@@ -1,0 +1,278 @@
+package provider
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+)
+
+// policyEstate has a topic whose dead-letter route is in a policy. The policy does not depend on the queue that
+// completes its route.
+const policyEstate = `
+resource "redeliver_rabbitmq_exchange" "dlx" {
+  name = "dlx"
+  type = "fanout"
+}
+resource "redeliver_rabbitmq_dead_letter_queue" "failed" {
+  convention = "custom"
+  name       = "failed"
+  bindings   = [{ exchange = redeliver_rabbitmq_exchange.dlx.name, routing_key = "" }]
+}
+resource "redeliver_rabbitmq_policy" "work" {
+  name       = "work"
+  pattern    = "^jobs$"
+  priority   = 5
+  definition = { "dead-letter-exchange" = redeliver_rabbitmq_exchange.dlx.name, "max-length" = 100 }
+}
+resource "redeliver_rabbitmq_topic" "jobs" {
+  convention        = "custom"
+  name              = "jobs"
+  dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.failed.name
+  retry             = { max_retries = 0 }
+  depends_on        = [redeliver_rabbitmq_policy.work]
+}
+`
+
+func policyConfig(name, pattern string, priority int, definition string) string {
+	return fmt.Sprintf(`
+resource "redeliver_rabbitmq_policy" %[1]q {
+  name       = %[1]q
+  pattern    = %q
+  priority   = %d
+  definition = { %s }
+}
+`, name, pattern, priority, definition)
+}
+
+type wirePolicy struct {
+	Name       string         `json:"name,omitempty"`
+	Pattern    string         `json:"pattern"`
+	Priority   int            `json:"priority"`
+	Definition map[string]any `json:"definition"`
+}
+
+// policyNames lists the policies of the vhost.
+func (b *bundle) policyNames() string {
+	b.t.Helper()
+	var policies []wirePolicy
+	if err := json.Unmarshal(b.request("GET", "policies/%s?sort=name", nil), &policies); err != nil {
+		b.t.Fatal(err)
+	}
+	var names []string
+	for _, p := range policies {
+		names = append(names, p.Name)
+	}
+	return strings.Join(names, " ")
+}
+
+// declareJobs declares the queues "jobs" and "failed", and the exchange "dlx" that routes to the second.
+func (b *bundle) declareJobs() {
+	b.t.Helper()
+	b.declare(declared{
+		queues: map[string]amqp091.Table{"jobs": nil, "failed": nil}, exchanges: map[string]string{"dlx": "fanout"},
+		bindings: [][3]string{{"dlx", "", "failed"}},
+	})
+}
+
+func TestPolicyLifecycle(t *testing.T) {
+	b := setup(t)
+	c := b.commandLine(b.provider + policyEstate)
+	expectNot(t, c.apply(), "Warning")
+
+	b.request("PUT", "policies/%s/work", wirePolicy{
+		Pattern: "^jobs$", Priority: 5,
+		Definition: map[string]any{"dead-letter-exchange": "dlx", "max-length": 7, "message-ttl": 60000},
+	})
+	c.edit(`name       = "work"`, `name = "renamed"`)
+	expect(t, c.apply(), `max-length = 7 -> 100`, `- message-ttl = 60000`, "0 added, 1 changed, 0 destroyed")
+	mustEqual(t, "the policies", b.policyNames(), "renamed")
+	c.plan("-detailed-exitcode")
+
+	c.must("state", "rm", "redeliver_rabbitmq_policy.work")
+	expect(t, c.plan(), "The policy exists and is adopted")
+	c.edit("priority   = 5", "priority = 6")
+	expect(t, c.planFails(), `RabbitMQ already has policy "renamed"`, "import {")
+	c.edit("priority = 6", "priority = 5")
+	c.write("import.tf", importing("redeliver_rabbitmq_policy.work", b.idIn("renamed")))
+	expect(t, c.apply(), "1 imported, 0 added, 0 changed")
+	expect(t, c.planFails("-replace=redeliver_rabbitmq_policy.work"), "update it in place")
+	c.apply("-destroy")
+	mustEqual(t, "the policies", b.policyNames(), "")
+}
+
+func TestPolicyRefusesLoss(t *testing.T) {
+	b := setup(t)
+	b.declareJobs()
+	const route = `"dead-letter-exchange" = "dlx"`
+	work := func(definition string) string { return b.provider + policyConfig("work", "^jobs$", 5, definition) }
+	c := b.commandLine(work(route))
+	c.apply()
+
+	c.configure(work(route + `, "max-length" = 2`))
+	c.plan("-out=stale.tfplan")
+	b.publish("jobs", 3)
+	expect(t, c.applyFails("stale.tfplan"), "Nothing was changed", `queue "jobs" holds 3 messages`)
+	expect(t, c.planFails(), "max-length = 2 drops the oldest messages", "delete_non_empty = true")
+
+	c.configure(work(route) + policyConfig("lazy", "jobs", 9, `"max-length" = 50, overflow = "reject-publish"`) +
+		policyConfig("typo", "^x$", 0, `"max-count" = 1`))
+	expect(t, c.planFails(), `queue "jobs" loses its dead-letter route`, `policy "lazy" displaces policy "work"`,
+		"RabbitMQ refuses the policy", `"max-count"`)
+	c.configure(b.provider)
+	expect(t, c.planFails(), `the deletion of policy "work"`, "apply allow_message_loss = true before")
+	mustEqual(t, "the policies", b.policyNames(), "work")
+	brokertest.WaitDepth(t, b.broker, b.vhost, "jobs", 3)
+
+	c.configure(work(`"max-length" = 2`))
+	c.edit("priority ", "allow_message_loss = true\n delete_non_empty = true\n priority ")
+	expect(t, c.apply(), "Warning: The change of a policy removes stored messages")
+	brokertest.WaitDepth(t, b.broker, b.vhost, "jobs", 2)
+}
+
+// TestPolicyChangesAreSafeInAnyOrder removes a route from two policies, each of which could do without it alone.
+func TestPolicyChangesAreSafeInAnyOrder(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	b.declareJobs()
+	const route = `"dead-letter-exchange" = "dlx"`
+	c := b.commandLine(b.provider + policyConfig("high", "^jobs$", 2, route) + policyConfig("low", "^jobs$", 1, route))
+	c.apply()
+	c.configure(
+		b.provider + policyConfig(
+			"high",
+			"^other$",
+			2,
+			route,
+		) + policyConfig(
+			"low",
+			"^jobs$",
+			1,
+			`"queue-mode" = "lazy"`,
+		),
+	)
+	expect(t, c.planFails(), "loses its dead-letter route", "separate applies")
+
+	// While two priorities move up, they are equal for a moment.
+	c.configure(
+		b.provider + policyConfig(
+			"high",
+			"^jobs$",
+			3,
+			route+`, "max-length" = 9`,
+		) + policyConfig(
+			"low",
+			"^jobs$",
+			2,
+			route,
+		),
+	)
+	c.apply()
+	c.edit("priority   = 2", "priority = 3")
+	expect(t, c.planFails(), "Two policies have the same priority")
+}
+
+func TestPolicyBesideAQueuesOwn(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	const queue = `
+resource "redeliver_rabbitmq_dead_letter_queue" "jobs" {
+  topic        = "jobs"
+  settings_via = "policy"
+  merge_policy = true
+  depends_on   = [redeliver_rabbitmq_policy.all]
+}
+`
+	c := b.commandLine(b.provider + queue + policyConfig("all", ".*", 1, `"queue-leader-locator" = "balanced"`))
+	c.edit("merge_policy = true", "merge_policy = false")
+	expect(t, c.planFails(), "Another policy matches the queue")
+	c.edit("merge_policy = false", "merge_policy = true")
+	c.apply()
+	c.edit("balanced", "client-local")
+	expect(t, c.apply(), "2 changed")
+	c.plan("-detailed-exitcode")
+	c.edit("priority   = 1", "priority = 1000")
+	expect(t, c.planFails(), `would lose the settings in its own policy "redeliver:jobs-dlq"`, "priority below 1000")
+}
+
+// TestPolicyGoesWithItsQueue removes a policy that depends on its queue, so that Terraform deletes it first.
+func TestPolicyGoesWithItsQueue(t *testing.T) {
+	testtier.Full(t)
+	for name, remove := range map[string]func(*commandLine){
+		"destroy": func(c *commandLine) { c.apply("-destroy") },
+		"removal": func(c *commandLine) { c.configure(c.b.provider); c.apply() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := setup(t)
+			c := b.commandLine(b.provider + losing(policyEstate))
+			c.edit("depends_on        = [redeliver_rabbitmq_policy.work]", "allow_message_loss = true")
+			c.edit(`"^jobs$"`, `"^${redeliver_rabbitmq_topic.jobs.name}$"`)
+			c.apply()
+			remove(c)
+			mustEqual(t, "the policies", b.policyNames(), "")
+		})
+	}
+}
+
+func TestPolicyRenameResumes(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	b.declareJobs()
+	target, err := url.Parse(b.broker.ManagementURL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var refuses atomic.Bool
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodDelete && refuses.Load() {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	c := b.commandLine(b.blockAt(server.URL, b.broker.Username(), b.broker.Password(), "") +
+		policyConfig("old", "^jobs$", 0, `"dead-letter-exchange" = "dlx"`))
+	c.apply()
+	c.edit(`name       = "old"`, `name = "new"`)
+	refuses.Store(true)
+	expect(t, c.applyFails(), "Apply again to finish the rename")
+	mustEqual(t, "the policies", b.policyNames(), "new old")
+	refuses.Store(false)
+	c.apply()
+	mustEqual(t, "the policies", b.policyNames(), "new")
+}
+
+// TestPolicyOnEveryKindOfQueue sets a limit on queues whose depth AMQP cannot tell, and in a vhost of the same run.
+func TestPolicyOnEveryKindOfQueue(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	b.declare(declared{queues: map[string]amqp091.Table{
+		"stream": {"x-queue-type": "stream"}, "quorum": {"x-queue-type": "quorum"},
+	}})
+	if _, err := brokertest.Channel(t, b.broker, b.vhost).QueueDeclare("", false, true, true, false, nil); err != nil {
+		t.Fatal(err)
+	}
+	c := b.accessLine(policyConfig("all", "^(?!amq\\.direct)", 0, `"max-length-bytes" = 1000000`) + vhostConfig + `
+resource "redeliver_rabbitmq_policy" "new" {
+  vhost      = redeliver_rabbitmq_vhost.payments.name
+  name       = "new"
+  pattern    = "^jobs$"
+  definition = { "max-length" = 5 }
+}`)
+	c.edit("priority ", "allow_message_loss = true\n priority ")
+	expectNot(t, c.apply(), "not checked")
+	c.plan("-detailed-exitcode")
+	c.apply("-destroy")
+}
