@@ -34,7 +34,8 @@ configuration imports everything and changes nothing either.
 
 Queues that match a convention exactly keep it. All others get convention = "custom", and their
 routes decide which are work, hold and dead-letter queues. Each queue is either in the configuration
-or listed with the reason, in a comment at the end and on stderr.
+or listed with the reason, in a comment at the end and on stderr. RabbitMQ policies become resources
+too, except operator policies.
 
 Review the retry policies: a broker does not know how often consumers retry. On Amazon SQS, remove
 the tags that the provider's default_tags set.

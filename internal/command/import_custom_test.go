@@ -63,7 +63,7 @@ func TestImportConfigOfAnEstate(t *testing.T) {
 	if file := b.run("import-config", "--definitions", "estate.json", "--vhost", b.vhost); !slices.Equal(lines(file), lines(live)) {
 		t.Errorf("the file gives\n%s\nand the broker\n%s", file.out, live.out)
 	}
-	if out := b.plan(live.out); !strings.Contains(out, "Plan: 29 to import, 0 to add, 0 to change, 0 to destroy") {
+	if out := b.plan(live.out); !strings.Contains(out, "Plan: 31 to import, 0 to add, 0 to change, 0 to destroy") {
 		t.Errorf("%s\n%s", out, live.out)
 	}
 	vhost := adopt.New(b.snapshot())

@@ -71,9 +71,11 @@ func (w *configWriter) customQueues(names []string) {
 		}
 		w.arguments(body, "extra_arguments", q.Arguments)
 		w.bindings(body, q.Bindings)
+		var bindings []hclwrite.Tokens
 		if q.Role == topology.RoleWork {
-			w.dependsOn(body, w.custom.Topic(name), separate)
+			bindings = w.routeBindings(w.custom.Topic(name), separate)
 		}
+		w.dependsOn(body, []rmqtopology.Queue{{Name: name, Type: q.Type}}, bindings...)
 	}
 	for _, b := range separate {
 		w.binding(b)
@@ -152,7 +154,7 @@ func (w *configWriter) arguments(body *hclwrite.Body, attribute string, argument
 	var fields []hclwrite.ObjectAttrTokens
 	for _, key := range slices.Sorted(maps.Keys(arguments)) {
 		value := hclwrite.TokensForValue(importconfig.Value(arguments[key]))
-		if name, ok := arguments[key].(string); ok && key == rmqtopology.ArgDeadLetterExchange {
+		if name, ok := arguments[key].(string); ok && strings.TrimPrefix(key, "x-") == "dead-letter-exchange" {
 			value = w.reference(destination{name, true})
 		}
 		fields = append(fields, hclwrite.ObjectAttrTokens{Name: text(key), Value: value})

@@ -107,8 +107,8 @@ func (w *configWriter) binding(b separateBinding) {
 	w.arguments(body, "arguments", b.Arguments)
 }
 
-// dependsOn orders a topic after the binding resources that its dead letters can take.
-func (w *configWriter) dependsOn(body *hclwrite.Body, t adopt.Topic, bindings []separateBinding) {
+// routeBindings returns the binding resources that a topic's dead letters can take.
+func (w *configWriter) routeBindings(t adopt.Topic, bindings []separateBinding) []hclwrite.Tokens {
 	route, routed := w.custom.Route(t.Topic)
 	var needed []hclwrite.Tokens
 	for _, b := range bindings {
@@ -118,7 +118,5 @@ func (w *configWriter) dependsOn(body *hclwrite.Body, t adopt.Topic, bindings []
 			needed = append(needed, hclwrite.TokensForTraversal(importconfig.Traversal(typeBinding, b.label)))
 		}
 	}
-	if len(needed) > 0 {
-		body.SetAttributeRaw("depends_on", list(needed))
-	}
+	return needed
 }

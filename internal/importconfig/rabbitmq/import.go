@@ -1,5 +1,6 @@
 // Package rabbitmq writes Terraform configuration for the queues of a vhost. A topic that follows a convention keeps it
-// (write.go). Every other queue is described under the custom convention (custom.go).
+// (write.go). Every other queue is described under the custom convention (custom.go). Policies come last
+// (policies.go).
 package rabbitmq
 
 import (
@@ -15,6 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/adopt"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/definitions"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/discover"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/routes"
 )
 
 // Write reads a live vhost and writes its configuration.
@@ -47,7 +49,11 @@ func WriteSnapshots(vhosts []definitions.Snapshot, o importconfig.Options) (*imp
 	for _, s := range vhosts {
 		s.VHost = cmp.Or(s.VHost, rmqtopology.DefaultVHost)
 		skipped := len(file.Skipped)
-		w := &configWriter{File: file, v: discover.NewIndex(s), custom: adopt.New(s), addresses: map[destination]address{}, owned: map[destination]bool{}}
+		w := &configWriter{
+			File: file, v: discover.NewIndex(s), custom: adopt.New(s),
+			policies:  routes.New(routes.VHost{Policies: s.Policies}),
+			addresses: map[destination]address{}, owned: map[destination]bool{}, policyLabels: map[string]string{},
+		}
 		w.vhost(chosen, o.Group)
 		for i := skipped; i < len(file.Skipped) && len(vhosts) > 1; i++ {
 			file.Skipped[i].VHost = s.VHost
@@ -69,6 +75,9 @@ type configWriter struct {
 	// owned are the queues and exchanges of the configuration. addresses has those that others can refer to by name.
 	owned     map[destination]bool
 	addresses map[destination]address
+	// policies finds policies by queue, and policyLabels has the names of their resources.
+	policies     *routes.Map
+	policyLabels map[string]string
 }
 
 // destination is a queue or an exchange.
@@ -114,6 +123,7 @@ func (w *configWriter) vhost(chosen []topology.Convention, group string) {
 		}
 	}
 	w.customQueues(rest)
+	w.writePolicies(withCustom)
 	for _, b := range w.v.Dangling {
 		w.Notes = append(w.Notes, fmt.Sprintf("the binding of %q to %q with the key %q is skipped: the file does not define both of them", b.Source, b.Destination, b.RoutingKey))
 	}

@@ -18,6 +18,7 @@ const (
 	typeTopic      = "redeliver_rabbitmq_topic"
 	typeExchange   = "redeliver_rabbitmq_exchange"
 	typeBinding    = "redeliver_rabbitmq_binding"
+	typePolicy     = "redeliver_rabbitmq_policy"
 )
 
 // topic writes everything that belongs to a topic, and what imports it.
@@ -163,6 +164,7 @@ func (w *configWriter) beyond(body *hclwrite.Body, t discover.Topic, queues []rm
 	if w.v.Merged(queues) {
 		body.SetAttributeValue("merge_policy", cty.True)
 	}
+	w.dependsOn(body, queues)
 	for _, text := range left {
 		w.Note(t.Topic, "it differs from its convention, and the plan will show this: %s", text)
 	}

@@ -26,9 +26,10 @@ func (v *vhost) checkDeliveryLimit(q *queue) {
 	}
 	limit, _ := v.deliveryLimit(q)
 	_, stated := q.settings[rabbitmq.ArgDeliveryLimit]
-	severity, which, fix := topology.SeverityError, "its delivery limit", "Set a dead-letter exchange by policy, and bind a dead-letter queue to it."
+	severity, which := topology.SeverityError, "its delivery limit"
+	fix := "Set a dead-letter exchange by policy (redeliver_rabbitmq_policy), and bind a dead-letter queue to it."
 	if q.dlq {
-		fix = "Set delivery-limit to 1000000 by policy, and remove any lower limit."
+		fix = "Set delivery-limit to 1000000 by policy (redeliver_rabbitmq_policy), and remove any lower limit."
 	}
 	switch {
 	case !stated && v.Version == "":
