@@ -116,10 +116,12 @@ func (f *File) Import(kind, label, id string) *hclwrite.Body {
 		body.AppendNewline()
 	}
 	f.blocks++
-	imports := body.AppendNewBlock("import", nil).Body()
-	imports.SetAttributeTraversal("to", Traversal(kind, label))
-	imports.SetAttributeValue("id", Text(id))
-	body.AppendNewline()
+	if id != "" { // otherwise the apply creates the resource
+		imports := body.AppendNewBlock("import", nil).Body()
+		imports.SetAttributeTraversal("to", Traversal(kind, label))
+		imports.SetAttributeValue("id", Text(id))
+		body.AppendNewline()
+	}
 	return body.AppendNewBlock("resource", []string{kind, label}).Body()
 }
 

@@ -47,9 +47,11 @@ func (w *Streams) resourceType(role topology.Role) string {
 	return "redeliver_" + w.broker + "_" + resourceKinds[role]
 }
 
-// FailureQueue begins the resource of a dead-letter or parked queue.
+// FailureQueue begins the resource of a dead-letter or parked queue. Without an id, the apply creates the queue.
 func (w *Streams) FailureQueue(role topology.Role, stream string, names topology.Names, id string) *hclwrite.Body {
-	w.labels[stream], w.Adopted = w.LabelOf(string(role), names.Topic), append(w.Adopted, stream)
+	if w.labels[stream] = w.LabelOf(string(role), names.Topic); id != "" {
+		w.Adopted = append(w.Adopted, stream)
+	}
 	body := w.Import(w.resourceType(role), w.labels[stream], id)
 	SetText(body, "topic", names.Topic)
 	w.Scheme(body, names.Convention, "")

@@ -53,6 +53,8 @@ func (q RedisQueue) Address() (stream, reader string) { return q.Stream, q.Group
 type JetStreamQueue struct {
 	// Stream is the stream's name.
 	Stream string `json:"stream"`
+	// Domain is the JetStream domain of all the topic's streams; absent if none is set, and for a dead-letter or parked queue.
+	Domain string `json:"domain,omitempty"`
 	// Existing says that the stream is managed elsewhere, and only the consumer belongs to the topic.
 	Existing bool `json:"existing,omitempty"`
 	// Subjects are the subjects of the queue's messages, and can have wildcards; absent for all subjects of an existing stream.

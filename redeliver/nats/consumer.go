@@ -25,7 +25,7 @@ type Config struct {
 	// Required.
 	URL string
 
-	// Manifest is the topic's manifest: see redeliver.LoadManifest.
+	// Manifest is the topic's manifest: see redeliver.LoadManifest. It names the JetStream domain, if the provider has one.
 	//
 	// Required.
 	Manifest redeliver.Manifest
@@ -64,10 +64,13 @@ func (cfg Config) connection(role topology.AccessRole) (transport.Config, error)
 	if doc.Topic == "" {
 		return transport.Config{}, redeliver.ErrNoManifest
 	}
+	if err := brokers.All.Require(doc, natstopology.Name); err != nil {
+		return transport.Config{Manifest: doc}, err
+	}
 	return transport.Config{Manifest: doc, Connection: api.Config{
-		URL: cfg.URL, TLS: cfg.TLS, Options: cfg.Options,
+		URL: cfg.URL, Domain: natstopology.DomainOf(doc), TLS: cfg.TLS, Options: cfg.Options,
 		Name: fmt.Sprintf("redeliver %s of %s", role, doc.Topic), Inbox: natstopology.InboxPrefix(doc.Topic, role),
-	}}, brokers.All.Require(doc, natstopology.Name)
+	}}, nil
 }
 
 // Consumer consumes one topic's work queue. Its methods may be called from several goroutines.

@@ -106,7 +106,7 @@ func (b *Broker) inspect(ctx context.Context, conn *api.Conn) (*live, error) {
 	if paused := durable.Pause(); paused != "" {
 		l.degraded = append(l.degraded, paused)
 	}
-	if limit := natstopology.LimitOf(settings, natstopology.MaxAckPending); limit > 0 && int64(durable.NumAckPending) >= limit {
+	if limit := durable.Config.Number(natstopology.MaxAckPending); limit > 0 && int64(durable.NumAckPending) >= limit {
 		l.degraded = append(l.degraded, fmt.Sprintf("consumer %q has %d messages that are unacked or wait for a retry, which is its %s, so NATS delivers "+
 			"no new ones; raise it, shorten the delays, or Reject messages that keep failing", q.Consumer, durable.NumAckPending, natstopology.MaxAckPending))
 	}
@@ -152,7 +152,8 @@ func (b *Broker) subscribe(ctx context.Context, conn *api.Conn, prefetch int) (*
 }
 
 func (b *Broker) pullSubject() string {
-	return "$JS.API.CONSUMER.MSG.NEXT." + b.queue.JetStream.Stream + "." + b.queue.JetStream.Consumer
+	q := b.queue.JetStream
+	return natstopology.APIPrefix(b.cfg.Connection.Domain) + "CONSUMER.MSG.NEXT." + q.Stream + "." + q.Consumer
 }
 
 // Widen implements consumer.Widener.

@@ -1,9 +1,11 @@
 // Package admin creates, updates and deletes streams and consumers on NATS JetStream. It knows nothing of Terraform.
+//
+// [Check] says what a [Change] would do, and [Write] makes it. Write can be repeated after a failure, and so can the
+// change back.
 package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -12,160 +14,143 @@ import (
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 )
 
+// Change creates a queue (From is nil), deletes one (To is nil), or updates one.
+type Change struct {
+	From, To *topology.JetStreamQueue
+	// Replace says that From is deleted, and To is created afterwards. Write takes these as two changes.
+	Replace bool
+	// AcceptLoss lets Write delete a stream that has messages.
+	AcceptLoss bool
+}
+
+// Result is what a write did, even if it failed.
+type Result struct {
+	// Incomplete says that a create failed and could not remove its stream.
+	Incomplete bool
+	// Warnings are sentences about defaults that were lowered to a limit.
+	Warnings []string
+}
+
+type writer struct {
+	Result
+	conn *api.Conn
+	// stop is the caller's context. It ends only the moving of messages: the other steps are short, and always finish.
+	stop context.Context //nolint:containedctx // a writer lives for one call
+}
+
+// Write makes a change that has passed [Check].
+func Write(ctx context.Context, conn *api.Conn, c Change) (Result, error) {
+	if err := ctx.Err(); err != nil {
+		return Result{}, err
+	}
+	w := &writer{conn: conn, stop: ctx}
+	var err error
+	switch ctx := context.WithoutCancel(ctx); {
+	case c.From == nil:
+		err = w.create(ctx, *c.To)
+	case c.To == nil:
+		err = w.delete(ctx, *c.From, c.AcceptLoss)
+	default:
+		err = w.update(ctx, *c.From, *c.To)
+	}
+	return w.Result, err
+}
+
 // Apply creates or updates a queue's stream, unless that is managed elsewhere, and its consumer.
-func Apply(ctx context.Context, c *api.Conn, q topology.JetStreamQueue) error {
+func Apply(ctx context.Context, conn *api.Conn, q topology.JetStreamQueue) error {
+	_, err := Write(ctx, conn, Change{From: &q, To: &q})
+	return err
+}
+
+// create changes nothing that exists. If the consumer fails, it removes the stream again.
+func (w *writer) create(ctx context.Context, q topology.JetStreamQueue) error {
 	if !q.Existing {
-		if err := applyStream(ctx, c, q); err != nil {
+		if err := w.writeStream(ctx, create, q.Stream, natstopology.Stream.Write(nil, q.StreamSettings)); err != nil {
 			return err
 		}
 	}
-	return applyConsumer(ctx, c, q)
-}
-
-// Create creates a queue, and changes nothing that exists. streamCreated is set even if the consumer then fails.
-func Create(ctx context.Context, c *api.Conn, q topology.JetStreamQueue) (streamCreated bool, err error) {
-	if !q.Existing {
-		if err := writeStream(ctx, c, "CREATE", q.Stream, natstopology.Stream.Write(nil, q.StreamSettings)); err != nil {
-			return false, err
-		}
+	err := w.writeConsumer(ctx, create, q.Stream, q.Consumer, natstopology.Consumer.Write(nil, q.ConsumerSettings))
+	if err != nil && !q.Existing {
+		w.Incomplete = w.delete(ctx, q, false) != nil
 	}
-	return !q.Existing, writeConsumer(ctx, c, "create", q, nil)
+	return err
 }
 
-// Update changes a queue within its stream. It recreates the consumer if the server cannot change it.
-func Update(ctx context.Context, c *api.Conn, from, to topology.JetStreamQueue) error {
-	live, err := read(ctx, c, from)
+func (w *writer) update(ctx context.Context, from, to topology.JetStreamQueue) error {
+	live, err := read(ctx, w.conn, from)
 	if err != nil {
 		return err
 	}
-	if !live.mustRecreateConsumer(to) {
-		return Apply(ctx, c, to)
-	}
-	if from.Consumer != to.Consumer && !live.has(natstopology.RetentionWorkQueue) {
-		// The new consumer comes first, because an interest stream without one drops messages.
-		if err := Apply(ctx, c, to); err != nil {
+	if live.renamed != nil && live.renamed.Name() != to.Stream {
+		if err := w.undoRename(ctx, live, to); err != nil {
 			return err
 		}
-		return deleteConsumer(ctx, c, from)
 	}
-	if err := deleteConsumer(ctx, c, from); err != nil {
-		return err
+	if from.Stream != to.Stream {
+		return w.rename(ctx, from, to)
 	}
-	return Apply(ctx, c, to)
+	if !to.Existing {
+		if err := w.applyStream(ctx, to.Stream, to.StreamSettings); err != nil {
+			return err
+		}
+	}
+	return w.updateConsumer(ctx, from, to)
 }
 
-// Delete deletes a queue's stream, or only its consumer if the stream is managed elsewhere. A stream with messages is
-// deleted only if nonEmpty is set.
-func Delete(ctx context.Context, c *api.Conn, q topology.JetStreamQueue, nonEmpty bool) error {
-	if q.Existing {
-		return deleteConsumer(ctx, c, q)
+// delete deletes a queue's stream, or only its consumer if the stream is managed elsewhere.
+func (w *writer) delete(ctx context.Context, q topology.JetStreamQueue, acceptLoss bool) error {
+	live, err := read(ctx, w.conn, q)
+	switch {
+	case err != nil || live.stream == nil:
+		return err
+	case q.Existing:
+		for _, c := range live.spare {
+			err = errors.Join(err, w.deleteConsumer(ctx, q.Stream, c.Name))
+		}
+		if live.consumer != nil && err == nil {
+			err = w.deleteConsumer(ctx, q.Stream, live.consumer.Name)
+		}
+		return err
+	case acceptLoss:
+		return w.deleteStream(ctx, q.Stream)
 	}
-	live, err := c.Stream(ctx, q.Stream)
+	return w.retire(ctx, q, func() error { return nil })
+}
+
+// retire deletes a queue's stream if it is empty after drain. NATS has no conditional delete, so the stream first gives up
+// its subjects, and confirms no message after the count. It gets them back if it stays.
+func (w *writer) retire(ctx context.Context, q topology.JetStreamQueue, drain func() error) error {
+	live, err := w.conn.Stream(ctx, q.Stream)
 	if err != nil {
 		return unlessMissing(err)
 	}
-	if nonEmpty || !natstopology.TakesPublishes(live.Settings()) {
-		return deleteStream(ctx, c, q.Stream)
+	if !natstopology.TakesPublishes(live.Settings()) {
+		return w.deleteEmptyStream(ctx, q.Stream)
 	}
-	// NATS has no conditional delete. The stream first loses its subjects, so that it confirms no message after the count.
-	err = writeStream(ctx, c, "UPDATE", q.Stream, live.Config.WithSubject(natstopology.DeletingSubject(q.Stream)))
+	open := live.Config
+	if natstopology.IsClosed(q.Stream, live.Settings()) { // by an earlier attempt
+		open = open.WithSubjects(natstopology.ListOf(q.StreamSettings, natstopology.Subjects)...)
+	}
+	err = w.writeStream(ctx, update, q.Stream, open.WithSubjects(natstopology.DeletingSubject(q.Stream)))
 	if err == nil {
-		err = deleteEmptyStream(ctx, c, q.Stream)
+		err = drain()
+	}
+	if err == nil {
+		err = w.deleteEmptyStream(ctx, q.Stream)
 	}
 	if err != nil {
-		return errors.Join(err, unlessMissing(writeStream(context.WithoutCancel(ctx), c, "UPDATE", q.Stream, live.Config)))
+		return errors.Join(err, unlessMissing(w.writeStream(ctx, update, q.Stream, open)))
 	}
 	return nil
 }
 
-func deleteEmptyStream(ctx context.Context, c *api.Conn, name string) error {
-	live, err := c.Stream(ctx, name)
+func (w *writer) deleteEmptyStream(ctx context.Context, name string) error {
+	live, err := w.conn.Stream(ctx, name)
 	switch {
 	case err != nil:
 		return err
 	case live.State.Msgs > 0:
 		return fmt.Errorf("stream %q received %s and was not deleted: stop its publishers and drain it", name, messages(live.State.Msgs))
 	}
-	return deleteStream(ctx, c, name)
-}
-
-func deleteStream(ctx context.Context, c *api.Conn, name string) error {
-	if _, err := api.Call[struct{}](ctx, c, "STREAM.DELETE."+name, nil); unlessMissing(err) != nil {
-		return fmt.Errorf("deleting stream %q: %w", name, err)
-	}
-	return nil
-}
-
-func deleteConsumer(ctx context.Context, c *api.Conn, q topology.JetStreamQueue) error {
-	if _, err := api.Call[struct{}](ctx, c, "CONSUMER.DELETE."+q.Stream+"."+q.Consumer, nil); unlessMissing(err) != nil {
-		return fmt.Errorf("deleting consumer %q of stream %q: %w", q.Consumer, q.Stream, err)
-	}
-	return nil
-}
-
-func unlessMissing(err error) error {
-	if api.IsMissing(err) {
-		return nil
-	}
-	return err
-}
-
-func applyStream(ctx context.Context, c *api.Conn, q topology.JetStreamQueue) error {
-	live, err := c.Stream(ctx, q.Stream)
-	operation := "UPDATE"
-	switch {
-	case api.IsMissing(err):
-		operation = "CREATE"
-	case err != nil:
-		return err
-	case len(natstopology.Stream.Diff(q.StreamSettings, live.Settings())) == 0:
-		return nil
-	}
-	return writeStream(ctx, c, operation, q.Stream, natstopology.Stream.Write(live.Config, q.StreamSettings))
-}
-
-func writeStream(ctx context.Context, c *api.Conn, operation, name string, config natstopology.Config) (err error) {
-	if config["name"], err = json.Marshal(name); err != nil {
-		return err
-	}
-	body, err := json.Marshal(config)
-	if err == nil {
-		_, err = api.Call[api.Stream](ctx, c, "STREAM."+operation+"."+name, body)
-	}
-	if err != nil {
-		return fmt.Errorf("writing stream %q: %w", name, err)
-	}
-	return nil
-}
-
-func applyConsumer(ctx context.Context, c *api.Conn, q topology.JetStreamQueue) error {
-	live, err := c.Consumer(ctx, q.Stream, q.Consumer)
-	switch {
-	case api.IsMissing(err):
-		return writeConsumer(ctx, c, "create", q, nil)
-	case err != nil:
-		return err
-	case len(natstopology.Consumer.Diff(q.ConsumerSettings, live.Settings())) == 0:
-		return nil
-	}
-	return writeConsumer(ctx, c, "update", q, live.Config)
-}
-
-func writeConsumer(ctx context.Context, c *api.Conn, action string, q topology.JetStreamQueue, base natstopology.Config) (err error) {
-	request := struct {
-		Stream string              `json:"stream_name"`
-		Config natstopology.Config `json:"config"`
-		Action string              `json:"action"`
-	}{q.Stream, natstopology.Consumer.Write(base, q.ConsumerSettings), action}
-	if request.Config["durable_name"], err = json.Marshal(q.Consumer); err != nil {
-		return err
-	}
-	body, err := json.Marshal(request)
-	if err == nil {
-		_, err = api.Call[api.Consumer](ctx, c, "CONSUMER.CREATE."+q.Stream+"."+q.Consumer, body)
-	}
-	if err != nil {
-		return fmt.Errorf("writing consumer %q of stream %q: %w", q.Consumer, q.Stream, err)
-	}
-	return nil
+	return w.deleteStream(ctx, name)
 }

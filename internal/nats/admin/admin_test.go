@@ -96,7 +96,7 @@ func TestDeleteCountsAgainAndRestoresTheSubjects(t *testing.T) {
 	for range 2 {
 		_, err := js.Publish(t.Context(), "orders", nil)
 		must(t, err)
-		if admin.Delete(t.Context(), conn, q, false) == nil {
+		if _, err := admin.Write(t.Context(), conn, admin.Change{From: &q}); err == nil {
 			t.Fatal("a stream with messages was deleted")
 		}
 	}

@@ -4,19 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 )
-
-// Change creates a queue (From is nil), deletes one (To is nil), or updates one within its stream.
-type Change struct {
-	From, To *topology.JetStreamQueue
-	// Replace says that From is deleted, and To is created afterwards.
-	Replace bool
-}
 
 // Report is what a change would do to the server. Its texts are whole sentences.
 type Report struct {
@@ -35,7 +29,12 @@ type Report struct {
 type checker struct {
 	Change
 	Report
-	conn *api.Conn
+	conn   *api.Conn
+	budget *Budget
+	// old is From on the server.
+	old liveQueue
+	// replacesConsumer says that an update replaces the consumer.
+	replacesConsumer bool
 }
 
 func add(list *[]string, applies bool, format string, args ...any) {
@@ -44,9 +43,12 @@ func add(list *[]string, applies bool, format string, args ...any) {
 	}
 }
 
-// Check compares a change with the server, and changes nothing.
-func Check(ctx context.Context, conn *api.Conn, change Change) (Report, error) {
-	c := checker{Change: change, conn: conn}
+// Check compares a change with the server, and changes nothing. The changes of one plan share a budget.
+func Check(ctx context.Context, conn *api.Conn, change Change, budget *Budget) (Report, error) {
+	if obstacle := change.Obstacle(); obstacle != "" {
+		return Report{Conflicts: []string{obstacle}}, nil
+	}
+	c := checker{Change: change, conn: conn, budget: budget}
 	var err error
 	if c.From != nil {
 		err = c.checkFrom(ctx)
@@ -63,6 +65,7 @@ func (c *checker) checkFrom(ctx context.Context) error {
 	if err != nil || live.stream == nil {
 		return err
 	}
+	c.old = live
 	deletes := c.To == nil || c.Replace
 	switch {
 	case deletes && !c.From.Existing:
@@ -70,12 +73,25 @@ func (c *checker) checkFrom(ctx context.Context) error {
 	case deletes:
 		c.checkConsumerDelete(live)
 		return nil
-	case live.mustRecreateConsumer(*c.To):
-		add(&c.Notes, true, "NATS cannot make this change to consumer %q of stream %q, so the consumer is deleted and created again.", c.From.Consumer, c.From.Stream)
-		c.checkConsumerDelete(live)
+	case c.From.Stream != c.To.Stream:
+		return c.checkRename(ctx, live)
+	}
+	if live.renamed != nil {
+		add(&c.Notes, true, "An interrupted rename is undone: the messages of stream %q move back.", live.renamed.Name())
 	}
 	if !c.To.Existing {
 		c.checkLimits(live)
+	}
+	if live.consumer != nil {
+		if _, c.replacesConsumer, err = live.compareConsumer(ctx, c.conn, *c.To); err != nil {
+			return err
+		}
+		add(&c.Notes, c.replacesConsumer, "NATS cannot make this change to consumer %q of stream %q, so a new consumer continues at its "+
+			"first unacked message. Retry counts and delays start again, and messages from there on may be delivered twice.",
+			c.From.Consumer, c.From.Stream)
+		policy := natstopology.DeliverPolicy
+		add(&c.Notes, c.From.ConsumerSettings[policy] != "" && c.From.ConsumerSettings[policy] != c.To.ConsumerSettings[policy],
+			"Consumer %q keeps its position, because deliver_policy applies only when it is created. To start again, use -replace.", c.To.Consumer)
 	}
 	return c.checkSubjects(ctx, live)
 }
@@ -83,10 +99,40 @@ func (c *checker) checkFrom(ctx context.Context) error {
 func (c *checker) checkStreamDelete(ctx context.Context, live liveQueue) error {
 	held := live.stream.State.Msgs
 	add(&c.Losses, held > 0, "Stream %q holds %s, and this change deletes the stream.", c.From.Stream, messages(held))
+	add(&c.Losses, held > 0 && natstopology.IsClosed(c.From.Stream, live.stream.Settings()),
+		"It refuses publishes, because an earlier delete was interrupted. To reopen it, keep the resource and apply.")
+	if live.renamed != nil {
+		add(&c.Conflicts, true, "The rename of stream %q to %q was interrupted. Apply either name before you delete the queue.",
+			c.From.Stream, live.renamed.Name())
+	}
+	return c.checkOtherConsumers(ctx)
+}
+
+func (c *checker) checkOtherConsumers(ctx context.Context) error {
 	others, err := c.otherConsumers(ctx, c.From.Stream, []string{">"})
 	add(&c.Conflicts, len(others) > 0, "Stream %q has other consumers, which would be deleted with it: %s. "+
 		"Delete them first, or keep the stream with a removed block.", c.From.Stream, topology.QuotedList(others))
 	return err
+}
+
+// copyOverhead bounds the bytes that a move adds to a message, apart from the names of the streams and the subject.
+const copyOverhead = 160
+
+func (c *checker) checkRename(ctx context.Context, live liveQueue) error {
+	from, to := c.From.Stream, c.To.Stream
+	add(&c.Notes, true, "Stream %q moves its messages to stream %q, and is deleted. Their retry counts and delays start again, and a "+
+		"message in progress may be delivered twice.", from, to)
+	held, size := live.stream.State.Msgs, live.stream.State.Bytes
+	size += held * uint64(copyOverhead+len(from)+len(to)+len(c.To.Subjects[0]))
+	if live.renamed != nil {
+		held, size = held+live.renamed.State.Msgs, size+live.renamed.State.Bytes
+	}
+	for name, need := range map[string]uint64{natstopology.MaxMessages: held, natstopology.MaxBytes: size} {
+		limit := uint64(max(0, natstopology.LimitOf(c.To.StreamSettings, name)))
+		add(&c.Conflicts, limit > 0 && need > limit, "The messages of stream %q do not fit into stream %q. Raise its %s to %d, or drain the queue first.",
+			from, to, strings.Replace(name, "msgs", "messages", 1), need)
+	}
+	return c.checkOtherConsumers(ctx)
 }
 
 func (c *checker) checkConsumerDelete(live liveQueue) {
@@ -95,13 +141,13 @@ func (c *checker) checkConsumerDelete(live liveQueue) {
 	}
 	consumer := fmt.Sprintf("Consumer %q of stream %q", c.From.Consumer, c.From.Stream)
 	recreated := c.To != nil && c.To.Stream == c.From.Stream
-	switch backlog := live.backlog(); {
+	switch backlog := live.consumer.Backlog(); {
 	case !recreated:
 		add(&c.Losses, backlog > 0, "%s has not acked %s, and this change deletes the consumer.", consumer, messages(backlog))
 	case live.has(natstopology.RetentionInterest):
 		add(&c.Losses, backlog > 0, "%s has not acked %s, which an interest stream drops with the consumer.", consumer, messages(backlog))
-		add(&c.Losses, c.Replace || c.To.Consumer == c.From.Consumer, "%s would be missing for a moment, and an interest stream drops the "+
-			"messages that arrive then; a consumer with a new name has no such gap.", consumer)
+		add(&c.Losses, true, "%s would be missing for a moment, and an interest stream drops the "+
+			"messages that arrive then; changing its name instead has no such gap.", consumer)
 	case c.To.ConsumerSettings[natstopology.DeliverPolicy] == natstopology.DeliverNew:
 		add(&c.Losses, backlog > 0, "%s has not acked %s, which the new consumer would skip.", consumer, messages(backlog))
 		add(&c.Losses, backlog == 0, "%s would be replaced by one that starts after the last message, and skips those that arrive meanwhile.", consumer)
@@ -141,97 +187,17 @@ func (c *checker) checkLimits(live liveQueue) {
 // checkSubjects finds the messages whose subjects the stream or the consumer's filter would no longer have.
 func (c *checker) checkSubjects(ctx context.Context, live liveQueue) error {
 	if !c.To.Existing {
-		n, err := countDropped(ctx, c.conn, c.To.Stream, natstopology.ListOf(live.stream.Settings(), natstopology.Subjects), c.To.Subjects)
-		add(&c.Losses, n > 0, "Stream %q holds %s on subjects that this change removes; after a failure they could not be replayed.", c.To.Stream, messages(n))
+		n, err := countDropped(ctx, c.conn, c.To.Stream, natstopology.ListOf(live.stream.Settings(), natstopology.Subjects), c.To.Subjects, 0)
+		add(&c.Notes, n > 0, "Stream %q holds %s on subjects that this change removes. They are still delivered; if they fail, "+
+			"replay them with --routing-key.", c.To.Stream, messages(n))
 		return err
 	}
-	if live.consumer == nil || live.backlog() == 0 {
+	if live.consumer == nil || live.consumer.Backlog() == 0 {
 		return nil
 	}
-	n, err := countDropped(ctx, c.conn, c.To.Stream, filterOf(live.consumer.Settings()), filterOf(c.To.ConsumerSettings))
+	n, err := countDropped(ctx, c.conn, c.To.Stream, live.consumer.Filter(), natstopology.FilterOf(c.To.ConsumerSettings),
+		live.consumer.Position())
 	add(&c.Losses, n > 0, "Consumer %q of stream %q has not acked up to %s on subjects that this change removes from its filter.",
-		c.From.Consumer, c.To.Stream, messages(min(n, live.backlog())))
+		c.From.Consumer, c.To.Stream, messages(min(n, live.consumer.Backlog())))
 	return err
-}
-
-// checkTo finds what is in the way of the queue that is wanted.
-func (c *checker) checkTo(ctx context.Context) error {
-	to := *c.To
-	live, err := read(ctx, c.conn, to)
-	if err != nil {
-		return err
-	}
-	sameStream := c.From != nil && c.From.Stream == to.Stream
-	ownStream := sameStream && !c.From.Existing
-	if ownStream && c.Replace {
-		live = liveQueue{}
-	}
-	switch {
-	case live.stream == nil:
-		c.NoStream = to.Existing
-	case !to.Existing && !ownStream:
-		c.Taken = fmt.Sprintf("Stream %q", to.Stream)
-		return nil
-	case live.consumer != nil && (!sameStream || c.From.Consumer != to.Consumer):
-		c.Taken = fmt.Sprintf("Consumer %q of stream %q", to.Consumer, to.Stream)
-		return nil
-	default:
-		err = c.checkConsumer(ctx, live)
-	}
-	if to.Existing || err != nil {
-		return err
-	}
-	return c.checkStream(ctx)
-}
-
-func (c *checker) checkConsumer(ctx context.Context, live liveQueue) error {
-	to := *c.To
-	all := to.ConsumerSettings[natstopology.DeliverPolicy] == natstopology.DeliverAll
-	if held := live.stream.State.Msgs; live.consumer == nil {
-		add(&c.Notes, to.Existing && all && held > 0, "Stream %q holds %s, and new consumer %q receives all that match its subjects.", to.Stream, messages(held), to.Consumer)
-	}
-	if stored := natstopology.ListOf(live.stream.Settings(), natstopology.Subjects); to.Existing && len(stored) > 0 {
-		for _, subject := range to.Subjects {
-			add(&c.Notes, !natstopology.OverlapsAny(stored, subject), "Subject %q matches none of the subjects of stream %q: %s.", subject, to.Stream, topology.QuotedList(stored))
-		}
-	}
-	if !live.has(natstopology.RetentionWorkQueue) {
-		return nil
-	}
-	add(&c.Conflicts, !all, "Stream %q is a work queue, whose consumers must start at the first message. Remove deliver_policy.", to.Stream)
-	others, err := c.otherConsumers(ctx, to.Stream, filterOf(to.ConsumerSettings))
-	add(&c.Conflicts, len(others) > 0, "Stream %q is a work queue, which allows one consumer for each subject, and already has %s. "+
-		"Import or delete that consumer, or choose other subjects.", to.Stream, topology.QuotedList(others))
-	return err
-}
-
-func (c *checker) checkStream(ctx context.Context) error {
-	to := *c.To
-	replicas := natstopology.LimitOf(to.StreamSettings, natstopology.Replicas)
-	add(&c.Conflicts, replicas > 1 && c.conn.ConnectedClusterName() == "",
-		"Stream %q cannot have %d replicas, because the server is not in a cluster. Remove replicas.", to.Stream, replicas)
-	for _, subject := range to.Subjects {
-		streams, err := streamsOf(ctx, c.conn, subject)
-		if err != nil {
-			return err
-		}
-		streams = slices.DeleteFunc(streams, func(name string) bool {
-			return name == to.Stream || c.From != nil && !c.From.Existing && name == c.From.Stream
-		})
-		add(&c.Conflicts, len(streams) > 0, "Subject %q of stream %q overlaps the subjects of stream %s. Choose another subject, "+
-			"or bind a topic to that stream with existing_stream.", subject, to.Stream, topology.QuotedList(streams))
-	}
-	return nil
-}
-
-// otherConsumers names a stream's consumers that receive any of these subjects, except the queue's own.
-func (c *checker) otherConsumers(ctx context.Context, stream string, subjects []string) (names []string, err error) {
-	consumers, err := c.conn.Consumers(ctx, stream)
-	for _, consumer := range consumers {
-		own := c.From != nil && c.From.Stream == stream && c.From.Consumer == consumer.Name
-		if !own && slices.ContainsFunc(filterOf(consumer.Settings()), func(s string) bool { return natstopology.OverlapsAny(subjects, s) }) {
-			names = append(names, consumer.Name)
-		}
-	}
-	return names, err
 }

@@ -28,6 +28,8 @@ const RequestTimeout = 15 * time.Second
 type Config struct {
 	// URL is one or more servers, separated by commas. It may hold credentials.
 	URL string
+	// Domain is the JetStream domain; "" is that of the server.
+	Domain string
 	// TLS, if set, makes TLS mandatory.
 	TLS *tls.Config
 	// Name is what the server's monitoring shows, and Inbox is the prefix of reply subjects.
@@ -39,6 +41,8 @@ type Config struct {
 // Conn is a connection. It is safe for concurrent use.
 type Conn struct {
 	*nats.Conn
+	// Domain is that of the configuration.
+	Domain string
 
 	mu      sync.Mutex
 	watches map[*watch]struct{}
@@ -49,6 +53,15 @@ type Conn struct {
 type watch struct {
 	subject string
 	denied  func(error)
+}
+
+// API is the subject of a request to the JetStream API, such as "STREAM.INFO.orders".
+func (c *Conn) API(operation string) string { return natstopology.APIPrefix(c.Domain) + operation }
+
+// IsDenied reports whether an error is a [*PermissionError].
+func IsDenied(err error) bool {
+	_, denied := errors.AsType[*PermissionError](err)
+	return denied
 }
 
 // PermissionError says that the user may not publish or subscribe to a subject.
@@ -90,7 +103,7 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Conn{watches: map[*watch]struct{}{}}
+	c := &Conn{Domain: cfg.Domain, watches: map[*watch]struct{}{}}
 	options := []nats.Option{nats.Name(cfg.Name), nats.Timeout(10 * time.Second), nats.MaxReconnects(-1), nats.ReconnectWait(250 * time.Millisecond)}
 	if cfg.Inbox != "" {
 		options = append(options, nats.CustomInboxPrefix(cfg.Inbox))
@@ -149,6 +162,9 @@ func (c *Conn) chainErrorHandler(o *nats.Options) error {
 			denied := &PermissionError{Subject: subject, Subscribe: !strings.EqualFold(match[1], "publish")}
 			if denied.Subscribe { // the rest of an inbox is random
 				denied.Subject = cmp.Or(conn.Opts.InboxPrefix, "_INBOX") + ".>"
+			}
+			if operation, ok := strings.CutPrefix(subject, natstopology.APIPrefix("")); ok {
+				denied.Subject = c.API(operation) // a server removes its own domain before it checks a subject
 			}
 			c.deny(denied)
 		}

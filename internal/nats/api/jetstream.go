@@ -40,6 +40,30 @@ type Consumer struct {
 // Settings are the consumer's settings in canonical form.
 func (c Consumer) Settings() topology.JetStreamSettings { return natstopology.Consumer.Read(c.Config) }
 
+// Own are the consumer's settings without an inactive_threshold that its stream imposes.
+func (c Consumer) Own(stream Stream) topology.JetStreamSettings {
+	settings := c.Settings()
+	imposed := time.Duration(stream.Config.ConsumerLimits().Number(natstopology.InactiveTimeout))
+	if time.Duration(c.Config.Number(natstopology.InactiveTimeout)) == imposed {
+		delete(settings, natstopology.InactiveTimeout)
+	}
+	return settings
+}
+
+// Backlog is the number of messages that the consumer has not acked.
+func (c Consumer) Backlog() uint64 { return c.NumPending + uint64(max(0, c.NumAckPending)) }
+
+// Position is the sequence before which the consumer has finished all messages.
+func (c Consumer) Position() uint64 {
+	if c.NumAckPending == 0 {
+		return c.Delivered.Stream + 1
+	}
+	return c.AckFloor.Stream + 1
+}
+
+// Filter is the subjects that the consumer receives.
+func (c Consumer) Filter() []string { return natstopology.FilterOf(c.Settings()) }
+
 // Pause describes the pause of a consumer; "" if it delivers.
 func (c Consumer) Pause() string {
 	if !c.Paused {
@@ -58,10 +82,12 @@ func Call[T any](ctx context.Context, c *Conn, operation string, body []byte) (T
 			Error *jetstream.APIError `json:"error"`
 		}
 	)
-	reply, err := c.Send(ctx, &nats.Msg{Subject: "$JS.API." + operation, Data: body})
+	reply, err := c.Send(ctx, &nats.Msg{Subject: c.API(operation), Data: body})
 	switch {
+	case errors.Is(err, nats.ErrNoResponders) && c.Domain != "":
+		return result, fmt.Errorf("JetStream does not answer in domain %q: check its name and its leaf node: %w", c.Domain, err)
 	case errors.Is(err, nats.ErrNoResponders):
-		return result, fmt.Errorf("JetStream does not answer: enable it on the server and for the account: %w", err)
+		return result, fmt.Errorf("JetStream does not answer: enable it on the server and for the account, or set its domain: %w", err)
 	case err != nil:
 		return result, err
 	case json.Unmarshal(reply.Data, &failed) == nil && failed.Error != nil:

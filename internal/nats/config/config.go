@@ -12,9 +12,10 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/tlsconfig"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 )
 
-// Settings are the connection settings, by the names of the provider's attributes: url, username, password, token,
+// Settings are the connection settings, by the names of the provider's attributes: url, domain, username, password, token,
 // credentials, nkey_seed, ca_cert, client_cert, client_key and tls_first.
 type Settings struct {
 	// Given are the attributes or flags that are set. The others come from the environment.
@@ -35,11 +36,14 @@ func (s Settings) Text(setting string) string {
 
 // Read makes the configuration of a connection. No error quotes a secret.
 func (s Settings) Read() (api.Config, error) {
-	cfg := api.Config{URL: s.Text("url")}
+	cfg := api.Config{URL: s.Text("url"), Domain: s.Text("domain")}
 	if cfg.URL == "" {
 		return cfg, fmt.Errorf("no NATS server is configured: set %s, for example to nats://localhost:4222", EnvName("url"))
 	}
 	if _, err := api.Hosts(cfg.URL); err != nil {
+		return cfg, err
+	}
+	if err := natstopology.ValidateDomain(cfg.Domain); err != nil {
 		return cfg, err
 	}
 	identity, err := s.identity()

@@ -148,7 +148,12 @@ func (s *Server) node(i int) *testproc.Process {
 }
 
 // URL has all nodes, with the credentials of a user who may do everything.
-func (s *Server) URL() string { return s.url("admin:" + s.password + "@") }
+func (s *Server) URL() string {
+	if s.opts.NoUsers {
+		return s.Address()
+	}
+	return s.url("admin:" + s.password + "@")
+}
 
 // Address has all nodes, without credentials.
 func (s *Server) Address() string { return s.url("") }

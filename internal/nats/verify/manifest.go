@@ -4,6 +4,7 @@ package verify
 import (
 	"context"
 	"errors"
+	"strconv"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -39,8 +40,12 @@ func Manifest(ctx context.Context, conn *api.Conn, m topology.Manifest) (verify.
 		if paused := consumer.Pause(); paused != "" {
 			r.Warnings = append(r.Warnings, "The "+paused+".")
 		}
+		r.Warnings = append(r.Warnings, stream.Config.CapWarnings("Stream "+strconv.Quote(q.Stream))...)
+		r.Warnings = append(r.Warnings, consumer.Config.CapWarnings("Consumer "+strconv.Quote(q.Consumer))...)
 		if err == nil && q.ConsumerSettings != nil {
-			o.Differences = natstopology.Consumer.Diff(q.ConsumerSettings, consumer.Settings())
+			var live topology.JetStreamSettings
+			live, err = conn.Observe(ctx, stream, consumer, q.ConsumerSettings)
+			o.Differences = natstopology.Consumer.Diff(q.ConsumerSettings, live)
 		} else if err == nil {
 			r.warn(natstopology.AuditConsumer(q.Stream, q.Consumer, consumer.Settings()))
 		}

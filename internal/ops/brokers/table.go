@@ -37,8 +37,11 @@ var Kinds = []Kind{
 		Name: natstopology.Name, Place: "a NATS account", RoutesByKey: true,
 		Flags: []Flag{
 			{"nats-url", "NATS servers, such as nats://host:4222 (or REDELIVER_NATS_URL); credentials and TLS come from REDELIVER_NATS_* variables"},
+			{"nats-domain", "JetStream domain (default: from the manifest, or REDELIVER_NATS_DOMAIN)"},
 		},
-		New:        func(s Settings) Broker { return nats.New(nats.Access{URL: s.Flag("nats-url"), Prefix: s.Prefix}) },
+		New: func(s Settings) Broker {
+			return nats.New(nats.Access{URL: s.Flag("nats-url"), Domain: s.Flag("nats-domain"), Prefix: s.Prefix})
+		},
 		AuditRules: natstopology.AuditRules(), ImportConfig: importer(natsconfig.Write),
 	},
 	{

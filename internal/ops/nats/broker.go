@@ -2,6 +2,7 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -18,6 +19,8 @@ import (
 type Access struct {
 	// URL replaces the one in the environment. It must have no credentials.
 	URL string
+	// Domain replaces the JetStream domain of a manifest and of the environment.
+	Domain string
 	// Prefix limits discovery to the streams whose names start with it.
 	Prefix string
 }
@@ -27,12 +30,12 @@ type Broker struct {
 	access Access
 
 	mu sync.Mutex
-	// conns are the connections by their inbox prefix.
-	conns map[string]*api.Conn
+	// conns are the connections by their inbox prefix and domain.
+	conns map[[2]string]*api.Conn
 }
 
 // New does not connect.
-func New(access Access) *Broker { return &Broker{access: access, conns: map[string]*api.Conn{}} }
+func New(access Access) *Broker { return &Broker{access: access, conns: map[[2]string]*api.Conn{}} }
 
 // Open binds a manifest to the connection.
 func (b *Broker) Open(ctx context.Context, m topology.Manifest) (ops.Topic, error) {
@@ -40,7 +43,7 @@ func (b *Broker) Open(ctx context.Context, m topology.Manifest) (ops.Topic, erro
 	if m.Discovery == nil {
 		inbox = natstopology.InboxPrefix(m.Topic, topology.AccessOperator)
 	}
-	conn, err := b.connect(ctx, inbox)
+	conn, err := b.connect(ctx, inbox, natstopology.DomainOf(m))
 	if err != nil {
 		return nil, err
 	}
@@ -56,15 +59,19 @@ func (b *Broker) Close() {
 	}
 }
 
-func (b *Broker) connect(ctx context.Context, inbox string) (*api.Conn, error) {
+func (b *Broker) connect(ctx context.Context, inbox, domain string) (*api.Conn, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if conn := b.conns[inbox]; conn != nil && !conn.IsClosed() {
+	key := [2]string{inbox, domain}
+	if conn := b.conns[key]; conn != nil && !conn.IsClosed() {
 		return conn, nil
 	}
 	given, err := ops.URLSetting("nats-url", b.access.URL, config.EnvName)
 	if err != nil {
 		return nil, err
+	}
+	if domain = cmp.Or(b.access.Domain, domain); domain != "" {
+		given["domain"] = domain
 	}
 	settings := config.Settings{Given: given, Getenv: os.Getenv}
 	if settings.Text("url") == "" {
@@ -77,7 +84,7 @@ func (b *Broker) connect(ctx context.Context, inbox string) (*api.Conn, error) {
 	cfg.Name, cfg.Inbox = "redeliver command", inbox
 	conn, err := api.Dial(ctx, cfg)
 	if err == nil {
-		b.conns[inbox] = conn
+		b.conns[key] = conn
 	}
 	return conn, err
 }

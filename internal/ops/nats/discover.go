@@ -3,7 +3,6 @@ package nats
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,11 +25,13 @@ type Account struct {
 	Unread []ops.Unread
 	// Where is the server in words.
 	Where string
+	// Domain is the JetStream domain that was read, or "".
+	Domain string
 }
 
 // Read reads the streams and their durable consumers. It leaves out key-value and object stores.
 func (b *Broker) Read(ctx context.Context) (Account, error) {
-	conn, err := b.connect(ctx, natstopology.DiscoveryInbox)
+	conn, err := b.connect(ctx, natstopology.DiscoveryInbox, "")
 	if err != nil {
 		return Account{}, err
 	}
@@ -38,19 +39,16 @@ func (b *Broker) Read(ctx context.Context) (Account, error) {
 	if err != nil {
 		return Account{}, fmt.Errorf("listing the streams: %w", err)
 	}
-	var streams []discover.Stream
-	for _, s := range live {
-		if name := s.Name(); strings.HasPrefix(name, b.access.Prefix) && !natstopology.IsStore(s.Settings()) {
-			streams = append(streams, discover.Stream{Name: name, Settings: s.Settings(), AllConsumers: s.State.Consumers})
-		}
-	}
-	slices.SortFunc(streams, func(a, b discover.Stream) int { return cmp.Compare(a.Name, b.Name) })
-	errs := make([]error, len(streams))
+	live = slices.DeleteFunc(live, func(s api.Stream) bool {
+		return !strings.HasPrefix(s.Name(), b.access.Prefix) || natstopology.IsStore(s.Settings())
+	})
+	slices.SortFunc(live, func(a, b api.Stream) int { return cmp.Compare(a.Name(), b.Name()) })
+	streams, errs := make([]discover.Stream, len(live)), make([]error, len(live))
 	var group errgroup.Group
 	group.SetLimit(readers)
 	for i := range streams {
 		group.Go(func() error {
-			if errs[i] = readConsumers(ctx, conn, &streams[i]); denied(errs[i]) || api.IsMissing(errs[i]) {
+			if streams[i], errs[i] = readStream(ctx, conn, live[i]); api.IsDenied(errs[i]) || api.IsMissing(errs[i]) {
 				return nil
 			}
 			return errs[i]
@@ -59,35 +57,39 @@ func (b *Broker) Read(ctx context.Context) (Account, error) {
 	if err := group.Wait(); err != nil {
 		return Account{}, err
 	}
-	a := Account{Where: "the NATS account at " + conn.ConnectedAddr()}
+	a := Account{Where: "the NATS account at " + conn.ConnectedAddr(), Domain: conn.Domain}
 	for i, s := range streams {
 		switch {
 		case errs[i] == nil:
 			a.Account = append(a.Account, s)
-		case denied(errs[i]):
+		case api.IsDenied(errs[i]):
 			a.Unread = append(a.Unread, ops.Unread{Stream: s.Name, Reason: errs[i].Error()})
 		}
 	}
 	return a, nil
 }
 
-func readConsumers(ctx context.Context, conn *api.Conn, s *discover.Stream) error {
+func readStream(ctx context.Context, conn *api.Conn, live api.Stream) (discover.Stream, error) {
+	s := discover.Stream{Name: live.Name(), Settings: live.Settings(), AllConsumers: live.State.Consumers}
 	if s.AllConsumers == 0 {
-		return nil
+		return s, nil
 	}
 	consumers, err := conn.Consumers(ctx, s.Name)
+	slices.SortFunc(consumers, func(a, b api.Consumer) int { return cmp.Compare(a.Name, b.Name) })
 	for _, c := range consumers {
-		if natstopology.IsDurable(c.Config) {
-			s.Consumers = append(s.Consumers, discover.Consumer{Name: c.Name, Settings: c.Settings()})
+		if !natstopology.IsDurable(c.Config) {
+			s.Ephemeral = append(s.Ephemeral, c.Name)
+			continue
 		}
+		stranded, err := conn.Stranded(ctx, live, c)
+		if err != nil && !api.IsDenied(err) && !api.IsMissing(err) {
+			return s, err
+		}
+		s.Consumers = append(s.Consumers, discover.Consumer{
+			Name: c.Name, Settings: c.Own(live), Expires: c.Settings()[natstopology.InactiveTimeout], Stranded: stranded,
+		})
 	}
-	slices.SortFunc(s.Consumers, func(a, b discover.Consumer) int { return cmp.Compare(a.Name, b.Name) })
-	return err
-}
-
-func denied(err error) bool {
-	_, ok := errors.AsType[*api.PermissionError](err)
-	return ok
+	return s, err
 }
 
 // Discover reads the topics of the account.

@@ -32,7 +32,7 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 		switch q, err := &queues[i], t.read(ctx, &queues[i]); {
 		case api.IsMissing(err):
 			q.Missing = true
-		case denied(err):
+		case api.IsDenied(err):
 			q.Unseen = err.Error()
 		case err != nil:
 			return ops.Status{}, err
@@ -53,12 +53,18 @@ func (t *topic) read(ctx context.Context, q *ops.Queue) error {
 		q.State = "without a leader"
 		return nil
 	}
+	if natstopology.IsClosed(js.Stream, stream.Settings()) {
+		q.State = "closed by an interrupted delete (run terraform apply)"
+	}
 	if stream.State.Msgs > 0 && !js.Existing {
 		q.Oldest = stream.State.FirstTime
 	}
 	c, err := t.conn.Consumer(ctx, js.Stream, js.Consumer)
 	if err != nil && (q.Role == topology.RoleWork || !api.IsMissing(err)) { // a dead-letter queue works without its consumer
 		return err
+	}
+	if stranded, err := t.conn.Stranded(ctx, stream, c); stranded > 0 && err == nil {
+		q.State = fmt.Sprintf("stuck with %d of its messages past max_deliver (remove it, and run terraform apply)", stranded)
 	}
 	unacked, total := int64(c.NumAckPending), int64(transfer.Count(stream))
 	if q.Role == topology.RoleWork {
@@ -68,7 +74,7 @@ func (t *topic) read(ctx context.Context, q *ops.Queue) error {
 	if c.NumWaiting > 0 && c.NumPending == 0 || c.NumWaiting == 0 && !c.PushBound && !recent(c.Delivered.Last) && !recent(c.AckFloor.Last) && (unacked == 0 || q.Role != topology.RoleWork) {
 		q.Consumers = &c.NumWaiting
 	}
-	if limit := natstopology.LimitOf(c.Settings(), natstopology.MaxAckPending); limit > 0 && unacked*10 >= limit*9 && c.NumPending > 0 {
+	if limit := c.Config.Number(natstopology.MaxAckPending); limit > 0 && unacked*10 >= limit*9 && c.NumPending > 0 {
 		q.NearLimit = fmt.Sprintf("work queue %q has %s unacked or waiting for a retry, and NATS stops delivering at %s: "+
 			"fix the cause of the failures, or raise %s", q.Name, ops.MessageCount(unacked), ops.Count(limit), natstopology.MaxAckPending)
 	}

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -12,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 )
@@ -22,12 +25,14 @@ type change struct {
 	wanted wanted
 	// model is the plan, or the state in a destroy.
 	model *queueModel
-	// planned is set unless the resource is destroyed, and accepted is delete_non_empty.
-	planned, accepted bool
+	// planned is set unless the resource is destroyed, unchanged if the plan is empty, and applying if the change is about
+	// to be written.
+	planned, unchanged, applying bool
 }
 
 func (*queueResource) changeTo(ctx context.Context, plan model, diags *diag.Diagnostics) change {
-	c := change{wanted: plan.wanted(ctx, diags), model: plan.shared(), planned: true, accepted: plan.shared().DeleteNonEmpty.ValueBool()}
+	c := change{wanted: plan.wanted(ctx, diags), model: plan.shared(), planned: true}
+	c.AcceptLoss = c.model.DeleteNonEmpty.ValueBool()
 	if c.wanted.known {
 		c.To = new(c.wanted.JetStreamQueue)
 	}
@@ -49,9 +54,8 @@ func (r *queueResource) check(ctx context.Context, conn *api.Conn, c change, dia
 	if c.To == nil && !c.deletes() {
 		return nil
 	}
-	// A refresh has just found an unchanged queue, but an apply may run long after it.
-	if c.changesServer() || r.rt.Applying.Load() {
-		report, err := admin.Check(ctx, conn, c.Change)
+	if !c.unchanged {
+		report, err := r.rt.report(ctx, conn, c)
 		if err != nil {
 			return err
 		}
@@ -60,7 +64,24 @@ func (r *queueResource) check(ctx context.Context, conn *api.Conn, c change, dia
 	if c.To == nil {
 		return nil
 	}
-	return c.audit(ctx, conn, diags)
+	return r.rt.audit(ctx, conn, c, diags)
+}
+
+// settleWait is how long an update waits for consumers to finish the messages that it would put at risk. The plan saw
+// none, but messages keep arriving.
+const settleWait = 10 * time.Second
+
+func (rt *runtime) report(ctx context.Context, conn *api.Conn, c change) (admin.Report, error) {
+	if !c.applying {
+		return admin.Check(ctx, conn, c.Change, &rt.budget)
+	}
+	for deadline := time.Now().Add(settleWait); ; {
+		report, err := admin.Check(ctx, conn, c.Change, &admin.Budget{})
+		if err != nil || len(report.Losses) == 0 || c.AcceptLoss || c.To == nil || time.Now().After(deadline) ||
+			sleep.For(ctx, 50*time.Millisecond) != nil {
+			return report, err
+		}
+	}
 }
 
 func (r *queueResource) report(c change, report admin.Report, diags *diag.Diagnostics) {
@@ -74,25 +95,34 @@ func (r *queueResource) report(c change, report admin.Report, diags *diag.Diagno
 	if len(report.Notes) > 0 {
 		diags.AddWarning(fmt.Sprintf("The change affects the consumer of stream %q", c.stream()), strings.Join(report.Notes, "\n"))
 	}
-	streams.ReportLosses(c.stream(), report.Losses, c.accepted, c.planned, diags)
+	streams.ReportLosses(c.stream(), report.Losses, c.AcceptLoss, c.planned, diags)
 }
 
-// audit reports the settings by which the queue's stream loses messages.
-func (c change) audit(ctx context.Context, conn *api.Conn, diags *diag.Diagnostics) error {
-	settings := c.To.StreamSettings
+// audit reports the settings by which the queue loses messages.
+func (rt *runtime) audit(ctx context.Context, conn *api.Conn, c change, diags *diag.Diagnostics) error {
+	settings, consumer := c.To.StreamSettings, maps.Clone(c.To.ConsumerSettings)
 	if c.To.Existing {
 		stream, err := conn.Stream(ctx, c.To.Stream)
 		if api.IsMissing(err) {
-			return nil // report has said so
+			return nil // the refresh or the report has said so
 		} else if err != nil {
 			return err
 		}
 		settings = stream.Settings()
+		if limit := stream.Config.ConsumerLimits().Number(natstopology.InactiveTimeout); limit > 0 {
+			consumer[natstopology.InactiveTimeout] = topology.FormatDuration(time.Duration(limit))
+		}
 		if err := natstopology.CheckMaxAge(c.wanted.topic, natstopology.DurationOf(settings, natstopology.MaxAge), c.wanted.retry); err != nil {
 			diags.AddError(fmt.Sprintf("Stream %q deletes messages before their last retry", c.To.Stream), tfutil.Sentence(err))
 		}
 	}
-	c.model.WarnOfFindings(ctx, natstopology.AuditStream(c.To.Stream, settings, 1), diags)
+	findings := append(natstopology.AuditStream(c.To.Stream, settings, 1), natstopology.AuditConsumer(c.To.Stream, c.To.Consumer, consumer)...)
+	for _, name := range c.wanted.failureQueues {
+		if natstopology.LimitOf(settings, natstopology.Replicas) > 1 {
+			findings = append(findings, natstopology.AuditReplicas(c.To.Stream, settings, name, rt.settingsOf(ctx, conn, name))...)
+		}
+	}
+	c.model.WarnOfFindings(ctx, findings, diags)
 	return nil
 }
 

@@ -8,19 +8,20 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 )
 
 // claim compares a change with those that were planned before it. Of two that conflict, the second finds out.
 func (rt *runtime) claim(c change, diags *diag.Diagnostics) {
-	if c.deletes() && !c.From.Existing && (!c.planned || !c.model.Stream.IsUnknown() && c.wanted.Stream != c.From.Stream) {
+	if c.From != nil && !c.From.Existing && (!c.planned || !c.model.Stream.IsUnknown() && c.wanted.Stream != c.From.Stream) {
 		rt.ClaimDelete(c.From.Stream, diags)
 	}
 	rt.ClaimUse(c.wanted.failureQueues, diags)
 	if c.To == nil {
 		return
 	}
-	rt.ClaimOwn(ownedKey(*c.To), "consumer", c.From == nil, diags)
+	rt.ClaimOwn(ownedKey(*c.To), "consumer", c.From == nil || ownedKey(*c.From) != ownedKey(*c.To), diags)
 	if !c.To.Existing {
 		rt.claimSubjects(c, diags)
 	}
@@ -29,28 +30,47 @@ func (rt *runtime) claim(c change, diags *diag.Diagnostics) {
 func (rt *runtime) claimSubjects(c change, diags *diag.Diagnostics) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	if c.Replace {
-		delete(rt.subjects, c.From.Stream)
-	}
-	rt.subjects[c.To.Stream] = c.To.Subjects
-	if !c.changesServer() {
+	rt.planned[c.To.Stream] = c.To.StreamSettings
+	if c.unchanged {
 		return // the other resource finds this stream on the server
 	}
-	for stream, subjects := range rt.subjects {
-		if stream != c.To.Stream && slices.ContainsFunc(subjects, func(s string) bool { return natstopology.OverlapsAny(c.To.Subjects, s) }) {
+	for stream, settings := range rt.planned {
+		if stream != c.To.Stream && natstopology.Intersect(natstopology.ListOf(settings, natstopology.Subjects), c.To.Subjects) {
 			diags.AddError(fmt.Sprintf("Stream %q cannot be changed as planned", c.To.Stream),
 				fmt.Sprintf("Its subjects overlap those of stream %q in this configuration. Give each subject to one stream.", stream))
 		}
 	}
 }
 
-// warnOfFailureQueues warns of a topic whose dead-letter or parked queue is missing, and of such a queue that is
-// destroyed while its topic lives outside this state.
-func (rt *runtime) warnOfFailureQueues(ctx context.Context, conn *api.Conn, c change, diags *diag.Diagnostics) {
+// settingsOf returns a stream's settings as the plan has them, or else the server; nil if neither has the stream.
+func (rt *runtime) settingsOf(ctx context.Context, conn *api.Conn, name string) topology.JetStreamSettings {
+	rt.mu.Lock()
+	settings := rt.planned[name]
+	rt.mu.Unlock()
+	if settings != nil {
+		return settings
+	}
+	if stream, err := conn.Stream(ctx, name); err == nil {
+		return stream.Settings()
+	}
+	return nil
+}
+
+// checkFailureQueues reports a topic whose dead-letter or parked queue is missing, and such a queue that is destroyed or
+// renamed while its topic lives outside this state.
+func (rt *runtime) checkFailureQueues(ctx context.Context, conn *api.Conn, c change, diags *diag.Diagnostics) {
 	valid := slices.DeleteFunc(slices.Clone(c.wanted.failureQueues), func(name string) bool { return natstopology.ValidateName("stream", name) != nil })
-	rt.WarnOfMissing(ctx, valid, func(name string) error { return checkFailureQueue(ctx, conn, c.wanted.topic, name) }, diags)
+	var missing diag.Diagnostics
+	rt.WarnOfMissing(ctx, valid, func(name string) error { return checkFailureQueue(ctx, conn, c.wanted.topic, name) }, &missing)
+	for _, d := range missing {
+		if !c.unchanged && !rt.Applying.Load() { // an apply that repeats the plan waits for the queue instead
+			d = diag.NewErrorDiagnostic(d.Summary(), d.Detail())
+		}
+		diags.Append(d)
+	}
 	topic := c.wanted.topic
-	if c.planned || c.From.Existing || topic == c.From.Stream || natstopology.ValidateName("topic", topic) != nil {
+	leaves := !c.planned || c.From != nil && c.To != nil && c.From.Stream != c.To.Stream
+	if !leaves || c.model.role == topology.RoleWork || natstopology.ValidateName("topic", topic) != nil {
 		return
 	}
 	if _, err := conn.Stream(ctx, topic); err == nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -16,13 +15,19 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/nats/discover"
 )
 
 var (
 	streamPart    = tfutil.IdentityPart{Name: "stream", Description: "The stream's name."}
 	identityParts = []tfutil.IdentityPart{tfutil.InTopic[0], {Name: "topic", Description: "The topic's name, if the other names do not follow the convention."}}
 
-	topicIdentity   = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{streamPart, {Name: "consumer", Description: "The durable consumer's name."}}, Params: identityParts}
+	topicIdentity = tfutil.IdentityForm{
+		Segments: []tfutil.IdentityPart{streamPart, {Name: "consumer", Description: "The durable consumer's name."}},
+		Params: append(slices.Clone(identityParts), tfutil.IdentityPart{
+			Name: "existing", Description: "`true` imports only the consumer, even if the stream could be the topic's own.",
+		}),
+	}
 	failureIdentity = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{streamPart}, Params: identityParts}
 )
 
@@ -35,11 +40,14 @@ func identified(name string, role topology.Role, identity tfutil.IdentityForm) s
 
 // parseID reads STREAM/CONSUMER or TOPIC for a topic, and STREAM for the others.
 func parseID(role topology.Role, text string) (tfutil.ImportID, error) {
-	form := "STREAM"
+	form, params := "STREAM", []string{"convention", "topic"}
+	if role == topology.RoleWork {
+		params = append(params, "existing")
+	}
 	if role == topology.RoleWork && strings.Contains(text, "/") {
 		form = "STREAM/CONSUMER"
 	}
-	id, err := tfutil.ParseImportID(text, form, "convention", "topic")
+	id, err := tfutil.ParseImportID(text, form, params...)
 	for _, name := range id.Segments {
 		err = cmp.Or(err, natstopology.ValidateName("name", name))
 	}
@@ -71,9 +79,10 @@ func (r *queueResource) readImport(ctx context.Context, state model) error {
 		return err
 	}
 	m.Convention, m.DeleteNonEmpty = types.StringValue(cmp.Or(id.Params["convention"], string(topology.Redeliver))), types.BoolValue(false)
-	if err := state.importFrom(ctx, conn, id, stream.Settings()); err != nil {
+	if err := state.importFrom(ctx, conn, id, stream); err != nil {
 		return err
 	}
+	m.domain = types.StringValue(conn.Domain)
 	state.resolve()
 	state.complete(ctx, true, &diag.Diagnostics{}) // the plan validates the configuration, which may correct what was imported
 	return nil
@@ -98,23 +107,24 @@ func (m *failureModel) id() types.String {
 	return m.importID(m.Topic, name == defaultName(m.role, m.Topic.ValueString()), name)
 }
 
-func (m *failureModel) importFrom(_ context.Context, _ *api.Conn, id tfutil.ImportID, stream topology.JetStreamSettings) error {
+func (m *failureModel) importFrom(_ context.Context, _ *api.Conn, id tfutil.ImportID, stream api.Stream) error {
 	topic, conventional := strings.CutSuffix(id.Segments[0], defaultName(m.role, ""))
 	if !conventional {
 		topic = ""
 	}
 	m.Name, m.Topic = types.StringValue(id.Segments[0]), tfutil.OptionalText(cmp.Or(id.Params["topic"], topic))
-	m.importOptions(stream)
+	m.importOptions(stream.Settings())
 	return nil
 }
 
-func (m *topicModel) importFrom(ctx context.Context, conn *api.Conn, id tfutil.ImportID, stream topology.JetStreamSettings) error {
+func (m *topicModel) importFrom(ctx context.Context, conn *api.Conn, id tfutil.ImportID, source api.Stream) error {
+	stream := source.Settings()
 	streamName, consumerName := id.Segments[0], id.Segments[1]
 	live, err := conn.Consumer(ctx, streamName, consumerName)
 	if err != nil {
 		return fmt.Errorf("%w; name a durable consumer with the id STREAM/CONSUMER", err)
 	}
-	consumer := live.Settings()
+	consumer := live.Own(source)
 	workQueue := stream[natstopology.Retention] == natstopology.RetentionWorkQueue && consumer[natstopology.FilterSubjects] == ""
 	topic, conventional := strings.CutSuffix(consumerName, natstopology.ConsumerName(""))
 	if !conventional && workQueue {
@@ -123,7 +133,7 @@ func (m *topicModel) importFrom(ctx context.Context, conn *api.Conn, id tfutil.I
 	topic = cmp.Or(id.Params["topic"], topic)
 	m.Name, m.Consumer = types.StringValue(topic), types.StringValue(consumerName)
 	subjects := natstopology.ListOf(consumer, natstopology.FilterSubjects)
-	if workQueue && topic == streamName {
+	if workQueue && topic == streamName && id.Params["existing"] != "true" {
 		m.importOptions(stream)
 		if stream[natstopology.Subjects] != topic {
 			subjects = natstopology.ListOf(stream, natstopology.Subjects)
@@ -134,7 +144,7 @@ func (m *topicModel) importFrom(ctx context.Context, conn *api.Conn, id tfutil.I
 	if len(subjects) > 0 {
 		m.Subjects = tfutil.StringSet(subjects)
 	}
-	m.importConsumer(consumer)
+	m.importConsumer(consumer, stream)
 	return m.importFailureQueues(ctx, conn)
 }
 
@@ -147,15 +157,19 @@ func (m *queueModel) importOptions(live topology.JetStreamSettings) {
 	m.MaxAge = tfutil.OptionalText(live[natstopology.MaxAge])
 }
 
-// importConsumer sets the consumer's options that differ from the defaults. The server does not know the retry policy,
-// so ack_wait stands in for its delays.
-func (m *topicModel) importConsumer(live topology.JetStreamSettings) {
-	s := importedSettings{live, natstopology.Spec{}.Queue().ConsumerSettings}
-	m.AckWait, m.MaxAckPending = s.text(natstopology.AckWait), s.limit(natstopology.MaxAckPending)
-	if live[natstopology.DeliverPolicy] == natstopology.DeliverNew {
-		m.DeliverPolicy = s.text(natstopology.DeliverPolicy)
+// importConsumer sets the consumer's options that differ from the defaults.
+func (m *topicModel) importConsumer(live, stream topology.JetStreamSettings) {
+	s := discover.ConsumerSpec(live, stream)
+	if s.AckWait != 0 {
+		m.AckWait = types.StringValue(topology.FormatDuration(s.AckWait))
 	}
-	m.Retry = tfutil.RetryValue(types.Int64Null(), []time.Duration{natstopology.DurationOf(live, natstopology.AckWait)})
+	if s.MaxAckPending != 0 {
+		m.MaxAckPending = types.Int64Value(s.MaxAckPending)
+	}
+	if len(s.Extra) > 0 {
+		m.Extra = tfutil.StringMap(s.Extra)
+	}
+	m.DeliverPolicy, m.Retry = tfutil.OptionalText(s.DeliverPolicy), tfutil.RetryValue(types.Int64Null(), s.Retry.Delays)
 }
 
 // importFailureQueues sets the dead-letter and parked queues that exist under the convention's names.

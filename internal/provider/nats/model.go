@@ -40,7 +40,7 @@ type model interface {
 	// complete validates the attributes and sets the id and other outputs. These stay unknown unless known is set.
 	complete(ctx context.Context, known bool, diags *diag.Diagnostics)
 	// importFrom sets the attributes from an import id, the stream that it names, and the server.
-	importFrom(ctx context.Context, conn *api.Conn, id tfutil.ImportID, stream topology.JetStreamSettings) error
+	importFrom(ctx context.Context, conn *api.Conn, id tfutil.ImportID, stream api.Stream) error
 	manifest() types.String
 }
 
@@ -70,6 +70,8 @@ type queueModel struct {
 	ConsumerSettings types.Map    `tfsdk:"consumer_settings"`
 
 	role topology.Role
+	// domain is the provider's. It is set only in a plan and an import, which compute the manifest.
+	domain types.String
 }
 
 func (k kind) schema(ctx context.Context) schema.Schema {
@@ -85,7 +87,8 @@ func (k kind) schema(ctx context.Context) schema.Schema {
 		},
 		"storage": schema.StringAttribute{
 			Optional: true, Validators: tfutil.OneOf([]string{natstopology.StorageFile, natstopology.StorageMemory}),
-			MarkdownDescription: "`file` (the default), or `memory`, which loses messages in a restart. Changing it replaces the stream.",
+			MarkdownDescription: "`file` (the default), or `memory`, which loses messages in a restart. " +
+				"It can change only together with the stream's name, or with `delete_non_empty`.",
 		},
 		"max_age": schema.StringAttribute{
 			Optional: true, Validators: tfutil.DurationText(),
@@ -96,10 +99,14 @@ func (k kind) schema(ctx context.Context) schema.Schema {
 		"max_message_size": limit("The largest message that the stream accepts, in bytes and with its headers."),
 		"duplicate_window": schema.StringAttribute{
 			Optional: true, Validators: tfutil.DurationText(),
-			MarkdownDescription: fmt.Sprintf("How long the server drops a message whose id it has already stored. Defaults to `%s`, or to a shorter `max_age`.",
+			MarkdownDescription: fmt.Sprintf("How long the server drops a message whose id it has already stored. "+
+				"Defaults to `%s`, or to a shorter `max_age` or limit of the server.",
 				topology.FormatDuration(natstopology.DefaultDuplicateWindow)),
 		},
-		"acknowledge_warnings": tfutil.WarningsAttribute(string(natstopology.RuleMemoryStorage), string(natstopology.RuleMaxAge), string(natstopology.RuleDiscardOld)),
+		"acknowledge_warnings": tfutil.WarningsAttribute(
+			string(natstopology.RuleMemoryStorage), string(natstopology.RuleMaxAge), string(natstopology.RuleDiscardOld),
+			string(natstopology.RuleFewerReplicas), string(natstopology.RuleMaxDeliver), string(natstopology.RuleBackOff),
+			string(natstopology.RuleConsumerExpires)),
 		"stream_settings": schema.MapAttribute{
 			Computed: true, ElementType: types.StringType,
 			MarkdownDescription: "The stream's settings that affect messages, by their names in the JetStream API. " +

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -27,7 +26,7 @@ func (r *queueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	}
 	before := state.shared()
 	if req.Plan.Raw.IsNull() {
-		c := change{Change: admin.Change{From: before.stored(ctx)}, model: before, accepted: before.DeleteNonEmpty.ValueBool()}
+		c := change{Change: admin.Change{From: before.stored(ctx), AcceptLoss: before.DeleteNonEmpty.ValueBool()}, model: before}
 		c.wanted.topic = state.wanted(ctx, diags).topic
 		r.checkPlan(ctx, c, diags)
 		return
@@ -36,6 +35,7 @@ func (r *queueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	if diags.HasError() {
 		return
 	}
+	plan.shared().domain = r.rt.domainOr(state.manifest())
 	c := r.compute(ctx, plan, before, req.Config.Raw.IsFullyKnown(), diags)
 	if diags.HasError() {
 		return
@@ -48,7 +48,7 @@ func (r *queueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		r.checkPlan(ctx, c, diags)
 		return
 	}
-	c.From = before.stored(ctx)
+	c.From, c.unchanged = before.stored(ctx), resp.Plan.Raw.Equal(req.State.Raw)
 	streams.NotePrior(ctx, resp.Private, topology.JetStreamQueue{Stream: c.From.Stream, Consumer: c.From.Consumer, Existing: c.From.Existing}, diags)
 	resp.RequiresReplace = c.forcesReplacement()
 	c.explainDrift(state.wanted(ctx, &diag.Diagnostics{}), diags)
@@ -63,7 +63,7 @@ func (r *queueResource) compute(ctx context.Context, plan model, before *queueMo
 	m := plan.shared()
 	m.SetDefaults(r.rt.Run.Run, before.Model)
 	plan.resolve()
-	plan.complete(ctx, known && !m.Convention.IsUnknown(), diags)
+	plan.complete(ctx, known && !m.Convention.IsUnknown() && (!m.domain.IsUnknown() || r.role != topology.RoleWork), diags)
 	c := r.changeTo(ctx, plan, diags)
 	m.StreamSettings, m.ConsumerSettings = types.MapUnknown(types.StringType), types.MapUnknown(types.StringType)
 	if w := c.wanted; w.known {
@@ -78,15 +78,18 @@ func (r *queueResource) compute(ctx context.Context, plan model, before *queueMo
 	return c
 }
 
-// forcesReplacement lists the attributes that no update can change. An unknown value may turn out to be such a change.
+// forcesReplacement lists the attributes that no update can change, if delete_non_empty allows a replacement. Otherwise
+// the check refuses the update. An unknown value may turn out to be such a change.
 func (c change) forcesReplacement() (paths path.Paths) {
 	switch {
+	case !c.AcceptLoss || c.To != nil && c.Obstacle() == "":
+		return nil
 	case !c.model.Stream.Equal(types.StringValue(c.From.Stream)):
 		return path.Paths{path.Root("stream")}
 	case c.wanted.Existing:
 		return nil
-	case c.From.Existing: // an update would take over the stream
-		return path.Paths{path.Root("existing_stream")}
+	case c.From.Existing: // the check refuses to take over the stream
+		return nil
 	case c.model.Storage.IsUnknown():
 		return path.Paths{path.Root("storage")}
 	}
@@ -141,13 +144,7 @@ func (r *queueResource) checkPlan(ctx context.Context, c change, diags *diag.Dia
 		warnUnchecked(diags, err)
 		return
 	}
-	r.rt.warnOfFailureQueues(ctx, conn, c, diags)
-}
-
-// changesServer reports whether the change is more than an update of the manifest.
-func (c change) changesServer() bool {
-	return c.From == nil || c.To == nil || c.Replace || c.From.Consumer != c.To.Consumer ||
-		!maps.Equal(c.From.StreamSettings, c.To.StreamSettings) || !maps.Equal(c.From.ConsumerSettings, c.To.ConsumerSettings)
+	r.rt.checkFailureQueues(ctx, conn, c, diags)
 }
 
 func warnUnchecked(diags *diag.Diagnostics, err error) {

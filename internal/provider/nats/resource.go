@@ -3,6 +3,9 @@ package nats
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -11,6 +14,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // queueResource is the lifecycle of a topic, a dead-letter queue or a parked queue.
@@ -40,7 +45,7 @@ func (r *queueResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	streams.Reading[model]{Noun: r.noun, State: state, Imported: state.shared().Stream.IsNull(), Import: r.readImport, Refresh: r.refresh}.Read(ctx, r.rt.Run, resp)
 }
 
-// refresh mirrors the server's settings. A resource whose own stream lost its consumer stays, with no consumer settings.
+// refresh mirrors the server's settings. A resource that lost its consumer stays, with no consumer settings.
 func (r *queueResource) refresh(ctx context.Context, state model, diags *diag.Diagnostics) error {
 	conn, err := r.rt.connect(ctx)
 	if errors.Is(err, errUnknown) {
@@ -50,40 +55,39 @@ func (r *queueResource) refresh(ctx context.Context, state model, diags *diag.Di
 		return err
 	}
 	m, q := state.shared(), state.wanted(ctx, &diag.Diagnostics{})
-	if !q.Existing {
-		stream, err := conn.Stream(ctx, q.Stream)
-		if err != nil {
-			return goneIfMissing(err)
-		}
+	stream, err := conn.Stream(ctx, q.Stream)
+	switch {
+	case api.IsMissing(err) && q.Existing:
+		// Without the resource, the plan would refuse to create it, and a destroy starts with such a plan.
+		diags.AddWarning(fmt.Sprintf("Stream %q does not exist", q.Stream), fmt.Sprintf("Topic %q receives no messages. "+
+			"Create the stream and apply again, or remove the topic.", q.topic))
+		return nil
+	case api.IsMissing(err):
+		return streams.ErrGone
+	case err != nil:
+		return err
+	case !q.Existing:
 		m.StreamSettings = tfutil.StringMap(stream.Settings())
 	}
+	settings := topology.JetStreamSettings{}
 	consumer, err := conn.Consumer(ctx, q.Stream, q.Consumer)
-	if err != nil && (q.Existing || !api.IsMissing(err)) {
-		return goneIfMissing(err)
+	if err == nil {
+		settings, err = conn.Observe(ctx, stream, consumer, q.ConsumerSettings)
 	}
-	m.ConsumerSettings = tfutil.StringMap(consumer.Settings())
+	if err != nil && !api.IsMissing(err) {
+		return err
+	}
+	m.ConsumerSettings = tfutil.StringMap(settings)
 	r.rt.See(ownedKey(q.JetStreamQueue))
 	return nil
-}
-
-func goneIfMissing(err error) error {
-	if api.IsMissing(err) {
-		return streams.ErrGone
-	}
-	return err
 }
 
 func (r *queueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer r.Identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	plan := r.load(ctx, req.Plan.Get, &resp.Diagnostics)
-	c := r.changeTo(ctx, plan, &resp.Diagnostics)
-	r.apply(ctx, "create", c, &resp.Diagnostics, func(ctx context.Context, conn *api.Conn) error {
-		streamCreated, err := admin.Create(ctx, conn, *c.To)
-		if err == nil || streamCreated {
-			resp.State.Raw = req.Plan.Raw
-		}
-		return err
-	})
+	if r.apply(ctx, "create", r.changeTo(ctx, plan, &resp.Diagnostics), &resp.Diagnostics) {
+		resp.State.Raw = req.Plan.Raw
+	}
 }
 
 func (r *queueResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
@@ -91,32 +95,26 @@ func (r *queueResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	plan, state := r.load(ctx, req.Plan.Get, &resp.Diagnostics), r.load(ctx, req.State.Get, &resp.Diagnostics)
 	c := r.changeTo(ctx, plan, &resp.Diagnostics)
 	c.From = state.shared().stored(ctx)
-	r.apply(ctx, "update", c, &resp.Diagnostics, func(ctx context.Context, conn *api.Conn) error {
-		err := admin.Update(ctx, conn, *c.From, *c.To)
-		if err == nil {
-			resp.State.Raw = req.Plan.Raw
-		}
-		return err
-	})
+	if r.apply(ctx, "update", c, &resp.Diagnostics) {
+		resp.State.Raw = req.Plan.Raw
+	}
 }
 
 func (r *queueResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	m := r.load(ctx, req.State.Get, &resp.Diagnostics).shared()
-	c := change{Change: admin.Change{From: m.stored(ctx)}, model: m, accepted: tfutil.DeleteAnyway(ctx, req.Private, m.DeleteNonEmpty)}
-	r.apply(ctx, "delete", c, &resp.Diagnostics, func(ctx context.Context, conn *api.Conn) error {
-		return admin.Delete(ctx, conn, *c.From, c.accepted)
-	})
-	if resp.Diagnostics.HasError() {
+	c := change{Change: admin.Change{From: m.stored(ctx), AcceptLoss: tfutil.DeleteAnyway(ctx, req.Private, m.DeleteNonEmpty)}, model: m}
+	if !r.apply(ctx, "delete", c, &resp.Diagnostics) {
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
 
-// apply repeats the plan's checks, and writes if they pass.
-func (r *queueResource) apply(ctx context.Context, operation string, c change, diags *diag.Diagnostics, write func(context.Context, *api.Conn) error) {
+// apply repeats the plan's checks, and writes if they pass. It reports whether the state must record the change.
+func (r *queueResource) apply(ctx context.Context, operation string, c change, diags *diag.Diagnostics) bool {
 	if diags.HasError() {
-		return
+		return false
 	}
 	r.rt.Applying.Store(true)
+	c.applying = true
 	ctx, cancel := c.model.WithTimeout(ctx, operation)
 	defer cancel()
 	conn, err := r.rt.connect(ctx)
@@ -129,8 +127,31 @@ func (r *queueResource) apply(ctx context.Context, operation string, c change, d
 		err = r.check(ctx, conn, c, &found)
 		diags.Append(found.Errors()...) // the plan has shown the warnings
 	}
+	var result admin.Result
 	if err == nil && !diags.HasError() {
-		err = write(ctx, conn)
+		result, err = r.rt.write(ctx, conn, c.Change)
+	}
+	if len(result.Warnings) > 0 && err == nil {
+		diags.AddWarning(fmt.Sprintf("Queue %q has lower settings than the defaults", c.model.Name.ValueString()), strings.Join(result.Warnings, "\n"))
 	}
 	tfutil.AddError(diags, "Could not "+operation+" the "+r.noun, err)
+	return !diags.HasError() || result.Incomplete
+}
+
+// reconnectWait is how long a write tries to replace a lost connection.
+const reconnectWait = 15 * time.Second
+
+// write repeats a write whose connection was lost, because it may have left a stream closed or without its consumer.
+func (rt *runtime) write(ctx context.Context, conn *api.Conn, c admin.Change) (admin.Result, error) {
+	result, err := admin.Write(ctx, conn, c)
+	for deadline := time.Now().Add(reconnectWait); err != nil && !conn.IsConnected() && time.Now().Before(deadline); {
+		if sleep.For(ctx, 250*time.Millisecond) != nil {
+			break
+		}
+		if next, failed := rt.connect(ctx); failed == nil {
+			conn = next
+			result, err = admin.Write(ctx, conn, c)
+		}
+	}
+	return result, err
 }

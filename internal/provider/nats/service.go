@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/nats-io/nats.go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
@@ -33,6 +34,7 @@ func Service() tfutil.Service {
 func configSchema() schema.Attribute {
 	attributes := streams.ConnectionAttributes(config.EnvName, []streams.Setting{
 		{Name: "url", Secret: true, Description: "The servers, separated by commas, such as `nats://localhost:4222` or `tls://nats.example.com`. It may contain credentials."},
+		{Name: "domain", Description: "The JetStream domain, if it is not that of the server in `url`. Manifests name it, so applications and the command follow."},
 		{Name: "token", Secret: true, Description: "The authentication token."},
 		{Name: "credentials", Secret: true, Description: "A user's `.creds` file, as its content or its path."},
 		{Name: "nkey_seed", Secret: true, Description: "A user's NKey seed, which starts with `SU`."},
@@ -52,19 +54,35 @@ func configSchema() schema.Attribute {
 type runtime struct {
 	*streams.Run
 	settings config.Settings
+	// domainUnknown says that the JetStream domain depends on a resource that is not applied yet.
+	domainUnknown bool
 
 	dialing sync.Mutex
 	conn    *api.Conn
 
 	mu sync.Mutex
-	// subjects are those of the streams that this run plans, by stream.
-	subjects map[string][]string
+	// planned has the settings of the streams that this run plans, by name.
+	planned map[string]topology.JetStreamSettings
+	budget  admin.Budget
 }
 
 func configure(_ context.Context, object types.Object, setup tfutil.Setup) (any, diag.Diagnostics) {
 	return &runtime{
-		Run: streams.NewRun(object, setup), settings: config.Settings{Given: streams.Given(object), Getenv: setup.Getenv}, subjects: map[string][]string{},
+		Run: streams.NewRun(object, setup), settings: config.Settings{Given: streams.Given(object), Getenv: setup.Getenv},
+		domainUnknown: object.IsUnknown() || !object.IsNull() && object.Attributes()["domain"].IsUnknown(),
+		planned:       map[string]topology.JetStreamSettings{},
 	}, nil
+}
+
+// domainOr returns the JetStream domain. While that is unknown, it returns the one in the state's manifest, if any.
+func (rt *runtime) domainOr(manifest types.String) types.String {
+	if !rt.domainUnknown {
+		return types.StringValue(rt.settings.Text("domain"))
+	}
+	if m, err := (topology.Brokers{natstopology.Broker}).Decode([]byte(manifest.ValueString())); err == nil {
+		return types.StringValue(natstopology.DomainOf(m))
+	}
+	return types.StringUnknown()
 }
 
 var errUnknown = errors.New("the provider's NATS configuration is not known yet, because it depends on a resource that has not been applied")

@@ -1,16 +1,24 @@
 package nats_test
 
 import (
+	"encoding/json"
 	"maps"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
+	natsverify "github.com/redeliver/terraform-provider-redeliver/internal/nats/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
 
 func TestMain(m *testing.M) { tftest.Main(m) }
@@ -20,6 +28,7 @@ type workspace struct {
 	*tftest.Workspace
 	t      *testing.T
 	server *natstest.Server
+	conn   *api.Conn
 	js     jetstream.JetStream
 }
 
@@ -28,10 +37,51 @@ func newWorkspace(t *testing.T, opts natstest.Options) *workspace {
 	w := &workspace{Workspace: tftest.New(t), t: t}
 	w.server = natstest.New(t, opts)
 	if !opts.NoUsers {
-		_, w.js = w.server.Connect(t)
-		w.Provider = `nats = { url = "` + w.server.URL() + `" }`
+		w.connect()
 	}
 	return w
+}
+
+func (w *workspace) connect() *workspace {
+	w.t.Helper()
+	w.conn, w.js = w.server.Connect(w.t)
+	w.Provider = `nats = { url = "` + w.server.URL() + `" }`
+	return w
+}
+
+// manifests are those in the state.
+func (w *workspace) manifests() (manifests []topology.Manifest) {
+	w.t.Helper()
+	text, err := os.ReadFile(filepath.Join(w.Dir, "terraform.tfstate"))
+	w.Must(err)
+	var state struct {
+		Resources []struct {
+			Instances []struct{ Attributes struct{ Manifest string } }
+		}
+	}
+	w.Must(json.Unmarshal(text, &state))
+	for _, r := range state.Resources {
+		if text := r.Instances[0].Attributes.Manifest; text != "" {
+			m, err := brokers.All.Decode([]byte(text))
+			w.Must(err)
+			manifests = append(manifests, m)
+		}
+	}
+	return manifests
+}
+
+// verify expects no drift from any manifest.
+func (w *workspace) verify() {
+	w.t.Helper()
+	for _, m := range w.manifests() {
+		report, err := natsverify.Manifest(w.t.Context(), w.conn, m)
+		w.Must(err)
+		for _, o := range report.Objects {
+			if o.Status != verify.Present {
+				w.t.Errorf("verify reports %+v", o)
+			}
+		}
+	}
 }
 
 // quick starts a parallel test on one server.

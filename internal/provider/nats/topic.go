@@ -3,8 +3,10 @@ package nats
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/mapvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -32,6 +34,7 @@ type topicModel struct {
 	AckWait       types.String `tfsdk:"ack_wait"`
 	MaxAckPending types.Int64  `tfsdk:"max_ack_pending"`
 	DeliverPolicy types.String `tfsdk:"deliver_policy"`
+	Extra         types.Map    `tfsdk:"extra_consumer_settings"`
 }
 
 func topicAttributes() map[string]schema.Attribute {
@@ -39,7 +42,7 @@ func topicAttributes() map[string]schema.Attribute {
 		delays      = "Their total, including jitter, must fit into the stream's `max_age`."
 		permissions = "Each is JSON in the form of a user's `permissions` in the server's configuration."
 	)
-	return streams.TopicAttributes(natstopology.Name, delays, permissions, map[string]schema.Attribute{
+	attributes := streams.TopicAttributes(natstopology.Name, delays, permissions, map[string]schema.Attribute{
 		"subjects": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType, Validators: []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.NoNullValues()},
 			MarkdownDescription: "The subjects that the stream stores, with wildcards if needed; the default is the topic's name. " +
@@ -52,7 +55,8 @@ func topicAttributes() map[string]schema.Attribute {
 		},
 		"consumer": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: streams.NotEmpty(),
-			MarkdownDescription: "The durable consumer's name. Defaults to the topic's name with `-consumer`. Changing it recreates the consumer.",
+			MarkdownDescription: "The durable consumer's name. Defaults to the topic's name with `-consumer`. " +
+				"A consumer with a new name continues at the first unacked message.",
 		},
 		"ack_wait": schema.StringAttribute{
 			Optional: true, Validators: tfutil.DurationText(),
@@ -62,14 +66,27 @@ func topicAttributes() map[string]schema.Attribute {
 		"max_ack_pending": schema.Int64Attribute{
 			Optional: true, Validators: []validator.Int64{int64validator.NoneOf(0)},
 			MarkdownDescription: fmt.Sprintf("How many messages may be unacked or wait for a retry before deliveries stop; `-1` is no limit. "+
-				"Keep it above the failure rate times the total delay. Defaults to `%d`.", natstopology.DefaultMaxAckPending),
+				"Keep it above the failure rate times the total delay. Defaults to `%d`, or to a lower limit of the server, "+
+				"the account or the stream.", natstopology.DefaultMaxAckPending),
 		},
 		"deliver_policy": schema.StringAttribute{
 			Optional: true, Validators: tfutil.OneOf([]string{natstopology.DeliverAll, natstopology.DeliverNew}),
 			MarkdownDescription: "Where a new consumer of `existing_stream` starts: `all` (the default) at the first stored message, " +
-				"or `new` after the last. Changing it recreates the consumer.",
+				"or `new` after the last. A consumer that exists keeps its position.",
+		},
+		"extra_consumer_settings": schema.MapAttribute{
+			Optional: true, ElementType: types.StringType, Validators: []validator.Map{mapvalidator.NoNullValues()},
+			MarkdownDescription: "Settings of a consumer that another client library reads, in the form of `consumer_settings`: `" +
+				strings.Join(natstopology.ExtraSettings(), "`, `") + "`. The Go library refuses `backoff`, `headers_only`, " +
+				"`max_deliver` and `priority_groups`, so remove those before it takes over.",
 		},
 	})
+	attributes["name"] = schema.StringAttribute{
+		Required: true,
+		MarkdownDescription: "The topic's name. Without `existing_stream` it is also the stream's name, " +
+			"and changing it moves the messages to a new stream.",
+	}
+	return attributes
 }
 
 func (m *topicModel) manifest() types.String { return m.Manifest }
@@ -89,6 +106,10 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) natstopo
 		MaxAckPending: m.MaxAckPending.ValueInt64(), DeliverPolicy: m.DeliverPolicy.ValueString(),
 		DeadLetterQueue: m.DeadLetterQueue.ValueString(), ParkedQueue: m.ParkedQueue.ValueString(), AllowMessageLoss: m.AllowMessageLoss.ValueBool(),
 	}
+	spec.Domain = m.domain.ValueString()
+	if tfutil.FullyKnown(m.Extra) {
+		spec.Extra = tfutil.MapOf(ctx, m.Extra)
+	}
 	if tfutil.FullyKnown(m.Retry) {
 		spec.Retry = tfutil.RetryPolicy(ctx, m.Retry, diags)
 	}
@@ -98,7 +119,7 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) natstopo
 func (m *topicModel) wanted(ctx context.Context, diags *diag.Diagnostics) wanted {
 	spec := m.spec(ctx, diags)
 	return wanted{
-		JetStreamQueue: spec.Queue(), known: m.queueKnown(m.Subjects, m.AckWait, m.MaxAckPending, m.DeliverPolicy),
+		JetStreamQueue: spec.Queue(), known: m.queueKnown(m.Subjects, m.AckWait, m.MaxAckPending, m.DeliverPolicy, m.Extra),
 		topic: spec.Topic, retry: spec.Retry.InPlaceManifest(natstopology.MaxDelay),
 		failureQueues: m.FailureQueues(),
 	}

@@ -19,11 +19,16 @@ const (
 	RuleBackOff         topology.AuditRule = "nats-backoff"
 	RuleAckPolicy       topology.AuditRule = "nats-ack-policy"
 	RuleConsumerExpires topology.AuditRule = "nats-consumer-expires"
+	RuleFewerReplicas   topology.AuditRule = "nats-fewer-replicas"
+	RuleClosed          topology.AuditRule = "nats-interrupted-delete"
 )
 
 // AuditRules lists the audit rules of NATS.
 func AuditRules() []topology.AuditRule {
-	return []topology.AuditRule{RuleMemoryStorage, RuleMaxAge, RuleDiscardOld, RuleNoInterest, RuleMaxDeliver, RuleBackOff, RuleAckPolicy, RuleConsumerExpires}
+	return []topology.AuditRule{
+		RuleMemoryStorage, RuleMaxAge, RuleDiscardOld, RuleNoInterest, RuleMaxDeliver, RuleBackOff, RuleAckPolicy,
+		RuleConsumerExpires, RuleFewerReplicas, RuleClosed,
+	}
 }
 
 type findings struct {
@@ -52,6 +57,24 @@ func AuditStream(name string, s topology.JetStreamSettings, consumers int) []top
 	f.add(s[Retention] == RetentionInterest && consumers == 0, RuleNoInterest, topology.SeverityError,
 		fmt.Sprintf("Stream %q confirms and drops every message, because it has interest retention and no consumer.", name),
 		"Create a durable consumer.")
+	f.add(IsClosed(name, s), RuleClosed, topology.SeverityError,
+		fmt.Sprintf("Stream %q refuses all publishes, because its delete or rename was interrupted.", name),
+		"Run terraform apply with the resource to reopen the stream, or without it to delete the stream.")
+	return f.list
+}
+
+// IsClosed reports whether a stream has given up its subjects in order to be deleted.
+func IsClosed(name string, s topology.JetStreamSettings) bool {
+	return s[Subjects] == DeletingSubject(name)
+}
+
+// AuditReplicas reports a dead-letter or parked queue that survives fewer failures than its topic's stream.
+func AuditReplicas(stream string, s topology.JetStreamSettings, queue string, q topology.JetStreamSettings) []topology.Finding {
+	f := findings{object: queue}
+	f.add(q != nil && LimitOf(q, Replicas) < LimitOf(s, Replicas), RuleFewerReplicas, topology.SeverityWarning,
+		fmt.Sprintf("Stream %q has %s replicas, but its failed messages go to stream %q, which has only %s.",
+			stream, s[Replicas], queue, q[Replicas]),
+		fmt.Sprintf("Set replicas = %s on %q.", s[Replicas], queue))
 	return f.list
 }
 

@@ -32,6 +32,14 @@ func QueueOf(m topology.Manifest, role topology.Role) *topology.JetStreamQueue {
 	return m.QueueOf(role).JetStream
 }
 
+// DomainOf returns the JetStream domain that a manifest names, or "".
+func DomainOf(m topology.Manifest) string {
+	if q := m.WorkQueue.JetStream; q != nil {
+		return q.Domain
+	}
+	return ""
+}
+
 // validateManifest refuses a manifest that a consumer could not act on.
 func validateManifest(m topology.Manifest) error { return m.ValidateStream("NATS", validateQueue) }
 
@@ -41,7 +49,7 @@ func validateQueue(q topology.ManifestQueue) (stream string, err error) {
 		return "", errors.New("a queue on NATS needs the field jetstream, and no other broker's")
 	}
 	err = cmp.Or(ValidateName("name", q.Name), ValidateName("stream", js.Stream), ValidateName("consumer", js.Consumer),
-		Stream.validate(js.StreamSettings), Consumer.validate(js.ConsumerSettings))
+		ValidateDomain(js.Domain), Stream.validate(js.StreamSettings), Consumer.validate(js.ConsumerSettings))
 	for _, subject := range js.Subjects {
 		err = cmp.Or(err, ValidateSubject(subject))
 	}

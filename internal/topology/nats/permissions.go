@@ -61,6 +61,11 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 	if len(work.Subjects) == 0 && role != topology.AccessConsumer {
 		g.Notes = append(g.Notes, fmt.Sprintf("Also allow publishing to the subjects of stream %q, which the topic does not name.", work.Stream))
 	}
+	for _, subject := range publish { // a server of the domain itself checks the subject without the domain
+		if operation, ok := strings.CutPrefix(subject, APIPrefix("")); ok && work.Domain != "" {
+			publish = append(publish, APIPrefix(work.Domain)+operation)
+		}
+	}
 	var text strings.Builder
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false) // ">" is a wildcard

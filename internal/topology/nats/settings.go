@@ -42,14 +42,10 @@ const (
 	DeliverSubject   = "deliver_subject"
 	HeadersOnly      = "headers_only"
 	MemoryConsumer   = "mem_storage"
+	PriorityPolicy   = "priority_policy"
+	PriorityTimeout  = "priority_timeout"
 	filterSubjectOld = "filter_subject"
 )
-
-// Config is a stream's or consumer's configuration as the JetStream API has it, with fields that this package does not know.
-type Config map[string]json.RawMessage
-
-// MaxBatch is the most messages that one pull request may ask a consumer for; 0 is no limit.
-func (c Config) MaxBatch() int { return int(decode[int64](c["max_batch"])) }
 
 // Object is a kind of JetStream object with the settings that affect messages. Its other fields are left alone.
 type Object map[string]setting
@@ -71,6 +67,10 @@ const (
 	list
 	durations
 	document
+	// note is kept in the object's metadata.
+	note
+	// observed is not configuration, and is neither read nor written.
+	observed
 )
 
 // Stream is the settings of streams.
@@ -95,6 +95,7 @@ var Stream = Object{
 	"allow_msg_ttl":     {flag, true, "A message with a TTL header expires, also while it waits for a retry."},
 	SubjectTransform:    {document, false, "Messages are stored under other subjects than they were published to."},
 	"mirror":            {document, true, "A mirror takes no published messages."},
+	RenamingTo:          {note, false, "A rename was interrupted, and the named stream may have some of the messages."},
 }
 
 // Consumer is the settings of consumers. max_batch is not among them, because a server with max_request_batch sets it.
@@ -102,7 +103,7 @@ var Consumer = Object{
 	AckPolicy:         {text, true, "Without explicit acks, the server drops messages that failed or still wait for a retry."},
 	AckWait:           {duration, false, "Messages of a crashed consumer come back after another time, and waiting retries shift by the difference."},
 	MaxAckPending:     {limit, false, "Deliveries stop when this many messages are unacked or wait for a retry."},
-	DeliverPolicy:     {text, true, "The consumer started at another place in the stream."},
+	DeliverPolicy:     {text, false, "The policy applies only when the consumer is created."},
 	ReplayPolicy:      {text, true, "With \"original\", a backlog is delivered only as fast as it was published."},
 	FilterSubjects:    {list, false, "The consumer receives other subjects, and skips messages outside its filter."},
 	MaxDeliver:        {limit, false, "After this many deliveries a message is stuck: it is neither redelivered nor dead-lettered."},
@@ -114,16 +115,26 @@ var Consumer = Object{
 	"max_expires":     {duration, false, "The server refuses pull requests that wait longer."},
 	MaxBytes:          {limit, false, "The server refuses pull requests for more bytes."},
 	"priority_groups": {list, false, "The server refuses pull requests that name no priority group."},
+	PriorityPolicy:    {text, false, "The server prefers some pull requests to others."},
+	PriorityTimeout:   {duration, false, "The server keeps an idle client pinned for this long."},
+	Replacing:         {note, false, "A replacement of the consumer was interrupted, and may have left a second consumer."},
+	Stranded:          {observed, false, "These messages reached max_deliver, and only a new consumer receives them."},
 }
 
 // Fixed reports whether only recreating the object repairs a setting.
 func (o Object) Fixed(name string) bool { return o[name].fixed }
 
 // Read returns the settings of a configuration in canonical form. Unset ones are absent, however the server spells them.
+// A default that a limit has capped reads as the default.
 func (o Object) Read(config Config) topology.JetStreamSettings {
 	out := topology.JetStreamSettings{}
 	for name, s := range o {
-		out[name] = s.kind.read(config[name])
+		if out[name] = s.kind.read(config[name]); s.kind == note {
+			out[name] = config.Note(name)
+		}
+	}
+	for name, c := range config.Capped() {
+		out[name] = c.Wanted
 	}
 	if _, filters := o[FilterSubjects]; filters {
 		out[FilterSubjects] = cmp.Or(out[FilterSubjects], text.read(config[filterSubjectOld]))
@@ -139,10 +150,18 @@ func (o Object) Write(base Config, settings topology.JetStreamSettings) Config {
 	out := Config{}
 	maps.Copy(out, base)
 	for name, s := range o {
-		if delete(out, name); settings[name] != "" {
+		switch {
+		case s.kind == note:
+			out.SetNote(name, settings[name])
+		case s.kind == observed, name == DeliverPolicy && base != nil:
+		case settings[name] == "":
+			delete(out, name)
+		default:
 			out[name] = s.kind.write(settings[name])
 		}
+		out.SetNote(cappedNote+name, "")
 	}
+	delete(out, "discard_new_per_subject") // it needs max_msgs_per_subject
 	if _, filters := o[FilterSubjects]; filters {
 		delete(out, filterSubjectOld)
 		out[MaxAckPending] = limit.write(cmp.Or(settings[MaxAckPending], "-1")) // omitted is 1,000
@@ -176,7 +195,7 @@ func (o Object) validate(settings topology.JetStreamSettings) error {
 
 func (k kind) read(raw json.RawMessage) string {
 	switch k {
-	case text:
+	case text, note:
 		return decode[string](raw)
 	case flag:
 		if decode[bool](raw) {
@@ -198,7 +217,7 @@ func (k kind) read(raw json.RawMessage) string {
 	return ""
 }
 
-// write encodes a value. No spec sets one of the kinds durations and document.
+// write encodes a value. No spec sets a document.
 func (k kind) write(value string) json.RawMessage {
 	switch k {
 	case flag:
@@ -211,18 +230,29 @@ func (k kind) write(value string) json.RawMessage {
 		return encode(d)
 	case list:
 		return encode(strings.Fields(value))
+	case durations:
+		var all []time.Duration
+		for text := range strings.SplitSeq(value, ",") {
+			d, _ := topology.ParseDuration(strings.TrimSpace(text))
+			all = append(all, d)
+		}
+		return encode(all)
 	default:
 		return encode(value)
 	}
 }
 
+type field interface {
+	string | bool | int64 | uint64 | time.Duration | []string | []time.Duration | map[string]string | Config
+}
+
 // decode returns the zero value for an absent field.
-func decode[T string | bool | int64 | time.Duration | []string | []time.Duration](raw json.RawMessage) (value T) {
+func decode[T field](raw json.RawMessage) (value T) {
 	_ = json.Unmarshal(raw, &value)
 	return value
 }
 
-func encode[T string | bool | int64 | time.Duration | []string](value T) json.RawMessage {
+func encode[T field](value T) json.RawMessage {
 	raw, _ := json.Marshal(value) // these types always encode
 	return raw
 }
@@ -272,13 +302,10 @@ func LimitOf(s topology.JetStreamSettings, name string) int64 {
 // ListOf returns a setting that is a list of subjects.
 func ListOf(s topology.JetStreamSettings, name string) []string { return strings.Fields(s[name]) }
 
+// FilterOf returns the subjects that a consumer receives.
+func FilterOf(consumer topology.JetStreamSettings) []string {
+	return strings.Fields(cmp.Or(consumer[FilterSubjects], ">"))
+}
+
 // TakesPublishes reports whether publishers can add messages to a stream with these settings.
 func TakesPublishes(s topology.JetStreamSettings) bool { return s[Subjects] != "" && s["sealed"] == "" }
-
-// WithSubject returns a stream's configuration with one subject instead of its own.
-func (c Config) WithSubject(subject string) Config {
-	out := maps.Clone(c)
-	out[Subjects] = list.write(subject)
-	delete(out, "subject_transform") // it must match a subject
-	return out
-}

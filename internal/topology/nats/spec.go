@@ -41,6 +41,14 @@ const (
 	DeliverNew = "new"
 )
 
+// ExtraSettings lists the settings that a consumer of another client library may need. A topic sets none by itself.
+func ExtraSettings() []string {
+	return []string{
+		AckWait, BackOff, HeadersOnly, InactiveTimeout, MaxBytes, MaxDeliver, MaxExpires, MemoryConsumer,
+		PriorityGroups, PriorityPolicy, PriorityTimeout, ReplayPolicy,
+	}
+}
+
 // Conventions lists the conventions that exist on NATS, the default first.
 func Conventions() []topology.Convention {
 	return []topology.Convention{topology.Redeliver, topology.Shove}
@@ -74,6 +82,10 @@ type Spec struct {
 	MaxAckPending int64
 	// DeliverPolicy says where a new consumer of an existing stream starts; "" is [DeliverAll].
 	DeliverPolicy string
+	// Extra has further settings of the consumer, from [ExtraSettings].
+	Extra topology.JetStreamSettings
+	// Domain is the JetStream domain; "" is that of the server which a client connects to.
+	Domain string
 	// DeadLetterQueue and ParkedQueue are names of streams; "" is none.
 	DeadLetterQueue, ParkedQueue string
 	// AllowMessageLoss accepts a topic without a dead-letter queue.
@@ -120,6 +132,7 @@ func (s Spec) Queue() topology.JetStreamQueue {
 	out := topology.JetStreamQueue{
 		Stream: cmp.Or(s.ExistingStream, s.Topic), Existing: s.ExistingStream != "",
 		Subjects: slices.Sorted(slices.Values(s.Subjects)), Consumer: cmp.Or(s.Consumer, ConsumerName(s.Topic)),
+		Domain: s.Domain,
 	}
 	filter := out.Subjects
 	if !out.Existing {
@@ -129,6 +142,13 @@ func (s Spec) Queue() topology.JetStreamQueue {
 		out.StreamSettings = s.settings(out.Subjects)
 	}
 	out.ConsumerSettings = consumerSettings(cmp.Or(s.AckWait, DefaultAckWait), cmp.Or(s.MaxAckPending, DefaultMaxAckPending), cmp.Or(s.DeliverPolicy, DeliverAll), filter)
+	if backOff := decode[[]time.Duration](durations.write(s.Extra[BackOff])); backOff[0] > 0 {
+		out.ConsumerSettings[AckWait] = durationText(backOff[0]) // the server does this
+	}
+	for name, value := range s.Extra {
+		kind := Consumer[name].kind
+		out.ConsumerSettings[name] = kind.read(kind.write(value))
+	}
 	return out
 }
 

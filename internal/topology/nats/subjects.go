@@ -64,9 +64,39 @@ func Overlap(a, b string) bool {
 	}
 }
 
+// Covers reports whether pattern a matches every subject that pattern b matches.
+func Covers(a, b string) bool {
+	for {
+		x, restA, moreA := strings.Cut(a, ".")
+		y, restB, moreB := strings.Cut(b, ".")
+		switch {
+		case x == ">":
+			return true
+		case y == ">" || x != y && x != "*":
+			return false
+		case !moreA || !moreB:
+			return moreA == moreB
+		}
+		a, b = restA, restB
+	}
+}
+
+// APIPrefix starts the subjects of the JetStream API in a domain, which may be "".
+func APIPrefix(domain string) string {
+	if domain == "" {
+		return "$JS.API."
+	}
+	return "$JS." + domain + ".API."
+}
+
 // OverlapsAny reports whether a subject overlaps one of the patterns.
 func OverlapsAny(patterns []string, subject string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool { return Overlap(pattern, subject) })
+}
+
+// Intersect reports whether some subject matches a pattern of each list.
+func Intersect(a, b []string) bool {
+	return slices.ContainsFunc(a, func(subject string) bool { return OverlapsAny(b, subject) })
 }
 
 // DeletingSubject replaces the subjects of a stream that is about to be deleted. Nothing publishes to it.

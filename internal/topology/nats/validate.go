@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -16,7 +18,8 @@ func (s Spec) Validate() error {
 	if err := validateNames(s.Names); err != nil {
 		return err
 	}
-	if err := errors.Join(s.validateStream(), s.validateConsumer(), s.validateFailureQueues(), s.Retry.ValidateDelayedRequeue(s.Names, "NATS", MaxDelay)); err != nil {
+	if err := errors.Join(s.validateStream(), s.validateConsumer(), s.validateExtra(), ValidateDomain(s.Domain),
+		s.validateFailureQueues(), s.Retry.ValidateDelayedRequeue(s.Names, "NATS", MaxDelay)); err != nil {
 		return err
 	}
 	return CheckMaxAge(s.Topic, s.MaxAge, s.Retry.InPlaceManifest(MaxDelay))
@@ -72,13 +75,11 @@ func (s Spec) validateStream() error {
 		if err := ValidateSubject(subject); err != nil {
 			return err
 		}
-		if OverlapsAny(s.Subjects[:i], subject) {
-			return fmt.Errorf("subject %q overlaps another of the topic's subjects, which NATS refuses; remove one", subject)
+		conflicts := func(other string) bool { // a filter only must not contain another
+			return Overlap(other, subject) && (s.ExistingStream == "" || Covers(other, subject) || Covers(subject, other))
 		}
-	}
-	for _, subject := range s.Queue().Subjects {
-		if slices.ContainsFunc([]string{"$JS.>", "$JSC.>", "$NRG.>", "$SYS.>", "_INBOX.>"}, func(own string) bool { return Overlap(own, subject) }) {
-			return fmt.Errorf("subject %q also matches the server's own requests and replies: start it with a word of your own, such as %q", subject, "orders.>")
+		if slices.ContainsFunc(s.Subjects[:i], conflicts) {
+			return fmt.Errorf("subject %q overlaps another of the topic's subjects, which NATS refuses; remove one", subject)
 		}
 	}
 	if s.ExistingStream != "" {
@@ -87,7 +88,48 @@ func (s Spec) validateStream() error {
 		}
 		return ValidateName("existing_stream", s.ExistingStream)
 	}
+	for _, subject := range s.Queue().Subjects {
+		if slices.ContainsFunc([]string{"$JS.>", "$JSC.>", "$NRG.>", "$SYS.>", "_INBOX.>"}, func(own string) bool { return Overlap(own, subject) }) {
+			return fmt.Errorf("subject %q also matches the server's own requests and replies: start it with a word of your own, such as %q", subject, "orders.>")
+		}
+	}
 	return s.validate()
+}
+
+func (s Spec) validateExtra() error {
+	const attribute = "extra_consumer_settings"
+	settings := s.Queue().ConsumerSettings
+	for _, name := range slices.Sorted(maps.Keys(s.Extra)) {
+		if !slices.Contains(ExtraSettings(), name) {
+			return fmt.Errorf("%s cannot set %q: use %s", attribute, name, topology.QuotedList(ExtraSettings()))
+		}
+		if settings[name] == "" || name == BackOff && slices.Contains(strings.Split(settings[name], ", "), "0s") {
+			return fmt.Errorf(`%s has the invalid value %q for %s: use a value such as "5", "true", "30s" or "1s, 5s", `+
+				"or leave it out", attribute, s.Extra[name], name)
+		}
+	}
+	first, _, _ := strings.Cut(settings[BackOff], ",")
+	attempts, pinned := LimitOf(settings, MaxDeliver), settings[PriorityPolicy] == "pinned_client"
+	switch {
+	case s.AckWait != 0 && durationText(s.AckWait) != settings[AckWait], first != "" && first != settings[AckWait]:
+		return fmt.Errorf("ack_wait conflicts with backoff or ack_wait in %s: remove one", attribute)
+	case attempts > 0 && int64(strings.Count(settings[BackOff], ",")) >= attempts:
+		return fmt.Errorf("backoff in %s has more delays than max_deliver: remove some", attribute)
+	case settings[ReplayPolicy] != "instant" && settings[ReplayPolicy] != "original":
+		return fmt.Errorf(`replay_policy in %s is unknown: use "original", or leave it out`, attribute)
+	case (settings[PriorityGroups] == "") != (settings[PriorityPolicy] == ""), pinned != (settings[PriorityTimeout] != ""):
+		return fmt.Errorf(`%s is incomplete: set priority_groups together with priority_policy, and priority_timeout `+
+			`together with the policy "pinned_client"`, attribute)
+	}
+	return nil
+}
+
+// ValidateDomain refuses a malformed JetStream domain. "" is none.
+func ValidateDomain(domain string) error {
+	if domain == "" {
+		return nil
+	}
+	return ValidateName("domain", domain)
 }
 
 func (s Spec) validateConsumer() error {

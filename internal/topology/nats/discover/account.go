@@ -4,6 +4,7 @@
 package discover
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -19,14 +20,19 @@ type Stream struct {
 	Name      string
 	Settings  topology.JetStreamSettings
 	Consumers []Consumer
-	// AllConsumers also counts those that are not durable.
+	// AllConsumers also counts those that are not durable, and Ephemeral names those.
 	AllConsumers int
+	Ephemeral    []string
 }
 
 // Consumer is a live durable consumer.
 type Consumer struct {
 	Name     string
 	Settings topology.JetStreamSettings
+	// Expires is its inactive_threshold. Settings leaves out one that the stream imposes.
+	Expires string
+	// Stranded is the number of messages that reached max_deliver, and are still in a work queue.
+	Stranded uint64
 }
 
 // Role is what a stream's name and subject say that it is for.
@@ -145,7 +151,20 @@ func (a Account) Audit() []topology.Finding {
 	for _, s := range a {
 		findings = append(findings, natstopology.AuditStream(s.Name, s.Settings, s.AllConsumers)...)
 		for _, c := range s.Consumers {
-			findings = append(findings, natstopology.AuditConsumer(s.Name, c.Name, c.Settings)...)
+			settings := maps.Clone(c.Settings)
+			if c.Expires != "" {
+				settings[natstopology.InactiveTimeout] = c.Expires
+			}
+			findings = append(findings, natstopology.AuditConsumer(s.Name, c.Name, settings)...)
+		}
+	}
+	settings := map[string]topology.JetStreamSettings{}
+	for _, s := range a {
+		settings[s.Name] = s.Settings
+	}
+	for _, t := range a.Topics() {
+		for _, name := range []string{t.DeadLetterQueue, t.ParkedQueue} {
+			findings = append(findings, natstopology.AuditReplicas(t.Stream.Name, t.Stream.Settings, name, settings[name])...)
 		}
 	}
 	return findings

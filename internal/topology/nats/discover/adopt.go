@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,31 +13,67 @@ import (
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 )
 
-// Spec is the configuration that computes the topic's live consumer, and its own stream. The error says why there is none.
-func (t Topic) Spec(convention topology.Convention) (natstopology.Spec, error) {
-	live := t.Consumer.Settings
+// ConsumerSpec has the attributes that compute a live consumer, apart from its name and filter.
+func ConsumerSpec(live, stream topology.JetStreamSettings) natstopology.Spec {
+	ackWait := natstopology.DurationOf(live, natstopology.AckWait)
 	s := natstopology.Spec{
-		Names: topology.Names{Topic: t.Name, Convention: convention}, DeadLetterQueue: t.DeadLetterQueue, AllowMessageLoss: t.DeadLetterQueue == "",
-		Consumer:      unless(t.Consumer.Name, natstopology.ConsumerName(t.Name)),
-		AckWait:       unless(natstopology.DurationOf(live, natstopology.AckWait), natstopology.DefaultAckWait),
 		MaxAckPending: unless(cmp.Or(natstopology.LimitOf(live, natstopology.MaxAckPending), -1), natstopology.DefaultMaxAckPending),
-		DeliverPolicy: unless(live[natstopology.DeliverPolicy], natstopology.DeliverAll),
+		Extra:         topology.JetStreamSettings{},
 	}
-	// The server does not know the retry policy. The provider imports this one.
-	s.Retry = topology.RetryPolicy{MaxRetries: topology.DefaultMaxRetries, Delays: []time.Duration{natstopology.DurationOf(live, natstopology.AckWait)}}
+	if live[natstopology.DeliverPolicy] == natstopology.DeliverNew {
+		s.DeliverPolicy = natstopology.DeliverNew
+	}
+	if ackWait >= natstopology.MinAckWait && live[natstopology.BackOff] == "" {
+		s.AckWait = unless(ackWait, natstopology.DefaultAckWait)
+	}
+	s.Extra[natstopology.BackOff] = live[natstopology.BackOff] // it implies ack_wait
+	computed := s.Queue().ConsumerSettings
+	for _, name := range natstopology.ExtraSettings() {
+		if live[name] != computed[name] {
+			s.Extra[name] = live[name]
+		}
+	}
+	maps.DeleteFunc(s.Extra, func(_, value string) bool { return value == "" })
+	// The server does not know the retry policy. ack_wait stands in for its delay, as far as the stream keeps messages.
+	delay, maxAge := cmp.Or(ackWait, natstopology.DefaultAckWait), natstopology.DurationOf(stream, natstopology.MaxAge)
+	for {
+		s.Retry = topology.RetryPolicy{MaxRetries: topology.DefaultMaxRetries, Delays: []time.Duration{delay}}
+		if delay <= time.Millisecond || natstopology.CheckMaxAge("", maxAge, s.Retry.InPlaceManifest(natstopology.MaxDelay)) == nil {
+			return s
+		}
+		delay = (delay / 2).Truncate(time.Millisecond)
+	}
+}
+
+// Spec is the configuration that computes the topic's live consumer, and its stream if the provider would leave that as
+// it is. The error says why there is none.
+func (t Topic) Spec(convention topology.Convention) (natstopology.Spec, error) {
+	live := maps.Clone(t.Consumer.Settings)
+	s := ConsumerSpec(live, t.Stream.Settings)
+	switch {
+	case live[natstopology.DeliverSubject] != "":
+		return s, errors.New("it is a push consumer, and a topic has a pull consumer")
+	case live[natstopology.AckPolicy] != natstopology.AckExplicit:
+		return s, fmt.Errorf("its ack_policy is %q, and retries need explicit acks", live[natstopology.AckPolicy])
+	}
+	s.Names = topology.Names{Topic: t.Name, Convention: convention}
+	s.Consumer = unless(t.Consumer.Name, natstopology.ConsumerName(t.Name))
+	s.DeadLetterQueue, s.AllowMessageLoss = t.DeadLetterQueue, t.DeadLetterQueue == ""
 	if convention.HasParkedQueue() {
 		s.ParkedQueue = t.ParkedQueue
 	}
-	var stream error
-	if t.OwnsStream() {
-		if s.StreamOptions = t.Stream.options(); t.Stream.Settings[natstopology.Subjects] != t.Name {
-			s.Subjects = natstopology.ListOf(t.Stream.Settings, natstopology.Subjects)
-		}
-		stream = differences(natstopology.Stream, s.Queue().StreamSettings, t.Stream.Settings)
+	own := s
+	if own.StreamOptions = t.Stream.options(); t.Stream.Settings[natstopology.Subjects] != t.Name {
+		own.Subjects = natstopology.ListOf(t.Stream.Settings, natstopology.Subjects)
+	}
+	if t.OwnsStream() && own.Validate() == nil && maps.Equal(own.Queue().StreamSettings, t.Stream.Settings) {
+		s = own
 	} else {
 		s.ExistingStream, s.Subjects = t.Stream.Name, natstopology.ListOf(live, natstopology.FilterSubjects)
 	}
-	return s, cmp.Or(stream, differences(natstopology.Consumer, s.Queue().ConsumerSettings, live), s.Validate())
+	want := s.Queue().ConsumerSettings
+	live[natstopology.DeliverPolicy] = want[natstopology.DeliverPolicy] // it applies only to a new consumer
+	return s, cmp.Or(differences(natstopology.Consumer, want, live), s.Validate())
 }
 
 // FailureQueue is the configuration that computes a live dead-letter or parked queue. The error says why there is none.
