@@ -1,6 +1,7 @@
 package command_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -20,8 +21,6 @@ func TestImportConfigNATS(t *testing.T) {
 	_, js := server.Connect(t)
 	b.env = append(b.env, config.EnvName("url")+"="+server.URL())
 	must(js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "EVENTS", Subjects: []string{"events.>"}}))(t)
-	must(js.CreateConsumer(t.Context(), "EVENTS", jetstream.ConsumerConfig{Durable: "archive"}))(t)
-	must(js.CreateConsumer(t.Context(), "EVENTS", jetstream.ConsumerConfig{Durable: "limited", MaxDeliver: 3}))(t)
 	for topic, s := range map[string]natstopology.Spec{
 		"orders": {DeadLetterQueue: "orders-dlq", ParkedQueue: "orders-parked"},
 		"mail": {
@@ -31,15 +30,53 @@ func TestImportConfigNATS(t *testing.T) {
 			},
 		},
 		"billing":  {DeadLetterQueue: "billing-dlq", ExistingStream: "EVENTS", Subjects: []string{"events.paid"}, DeliverPolicy: natstopology.DeliverNew},
-		"a${b}?%é": {AllowMessageLoss: true},
+		"a${b}?%é": {DeadLetterQueue: "a${b}?%é-dlq"},
 	} {
 		s.Topic, s.Retry = topic, topology.RetryPolicy{MaxRetries: 1, Delays: []time.Duration{time.Second}}
 		server.Provision(t, s)
 	}
 	for convention, want := range map[string]string{"redeliver": "9", "shove": "8"} {
-		r := b.run("import-config", "--nats", "--convention", convention).exits(0).says("5 topics in", `"EVENTS/limited" is skipped`, "max_deliver")
+		r := b.run("import-config", "--nats", "--convention", convention).exits(0).says("4 topics in")
 		if out := b.planAt("{}", r.out); !strings.Contains(out, "Plan: "+want+" to import, 0 to add, 0 to change, 0 to destroy") {
 			t.Errorf("the plan is not clean:\n%s\n%s", out, r.out)
 		}
+	}
+}
+
+func TestImportConfigNATSHandMadeConsumers(t *testing.T) {
+	b := offline(t)
+	server := natstest.New(t, natstest.Options{})
+	_, js := server.Connect(t)
+	b.env = append(b.env, config.EnvName("url")+"="+server.URL())
+	for _, s := range []jetstream.StreamConfig{
+		{Name: "EVENTS", Subjects: []string{"eu.>"}, MaxAge: time.Minute},
+		{Name: "IDLE", ConsumerLimits: jetstream.StreamConsumerLimits{InactiveThreshold: time.Hour}},
+		{Name: "JOBS", Retention: jetstream.WorkQueuePolicy},
+		{Name: "old-dlq"},
+	} {
+		must(js.CreateStream(t.Context(), s))(t)
+		must(js.CreateConsumer(t.Context(), s.Name, jetstream.ConsumerConfig{Durable: "worker", MaxDeliver: 3}))(t)
+	}
+	for _, c := range []jetstream.ConsumerConfig{
+		{Durable: "backoff", MaxDeliver: 5, BackOff: []time.Duration{time.Second, time.Minute}},
+		{Durable: "since", DeliverPolicy: jetstream.DeliverByStartTimePolicy, OptStartTime: new(time.Now())},
+		{Durable: "from", DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: 7, AckWait: 500 * time.Millisecond},
+		{Durable: "last", DeliverPolicy: jetstream.DeliverLastPerSubjectPolicy, FilterSubjects: []string{"*.orders.created", "eu.*.paid"}},
+		{Durable: "odd", HeadersOnly: true, MemoryStorage: true, ReplayPolicy: jetstream.ReplayOriginalPolicy, InactiveThreshold: time.Hour},
+		{Durable: "bounded", MaxRequestExpires: time.Second, MaxRequestMaxBytes: 1024, MaxRequestBatch: 5, Description: "theirs"},
+		{Durable: "pinned", PriorityGroups: []string{"a"}, PriorityPolicy: jetstream.PriorityPolicyPinned},
+		{Durable: "unacked", AckPolicy: jetstream.AckNonePolicy},
+		{Name: "brief", InactiveThreshold: time.Hour},
+	} {
+		must(js.CreateConsumer(t.Context(), "EVENTS", c))(t)
+	}
+	must(js.CreatePushConsumer(t.Context(), "EVENTS", jetstream.ConsumerConfig{Durable: "push", DeliverSubject: "out"}))(t)
+	r := b.run("import-config", "--nats").exits(0).
+		says("11 topics in", "push consumer", "retries need explicit acks", "not durable", "refuses max_deliver")
+	out := b.planAt("{}", r.out)
+	// Each topic gains a dead-letter queue, and no consumer changes.
+	if !strings.Contains(out, "Plan: 11 to import, 11 to add, 11 to change, 0 to destroy") ||
+		regexp.MustCompile(`~ (consumer|stream)_settings`).MatchString(out) || strings.Contains(r.out, "allow_message_loss") {
+		t.Errorf("the plan changes a consumer:\n%s\n%s", out, r.out)
 	}
 }

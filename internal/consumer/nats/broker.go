@@ -70,12 +70,6 @@ type live struct {
 	degraded                    []string
 }
 
-// harmful are the consumer's settings under which retries or dead letters would go wrong.
-var harmful = []string{
-	natstopology.AckPolicy, natstopology.BackOff, natstopology.MaxDeliver, natstopology.DeliverSubject, natstopology.HeadersOnly,
-	natstopology.PriorityGroups,
-}
-
 // inspect reads the queue's live state, and refuses harmful settings.
 func (b *Broker) inspect(ctx context.Context, conn *api.Conn) (*live, error) {
 	q := b.queue.JetStream
@@ -90,7 +84,7 @@ func (b *Broker) inspect(ctx context.Context, conn *api.Conn) (*live, error) {
 	settings := durable.Settings()
 	var problems settingsError
 	for _, d := range natstopology.Consumer.Diff(topology.JetStreamSettings{natstopology.AckPolicy: natstopology.AckExplicit}, settings) {
-		if slices.Contains(harmful, d.Key) {
+		if slices.Contains(natstopology.RefusedSettings(), d.Key) {
 			problems = append(problems, fmt.Sprintf("consumer %q has %s = %s (%s)", q.Consumer, d.Key, d.Live, d.Explanation))
 		}
 	}

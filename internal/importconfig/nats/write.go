@@ -25,15 +25,26 @@ func Write(ctx context.Context, broker *ops.Broker, o importconfig.Options) (*im
 	if err != nil {
 		return nil, err
 	}
-	w := &configWriter{Streams: importconfig.NewStreams(natstopology.Name, account.Where, account.Unread), convention: chosen[0]}
+	w := &configWriter{
+		Streams: importconfig.NewStreams(natstopology.Name, account.Where, account.Unread), convention: chosen[0],
+		domain: account.Domain, taken: map[string]bool{},
+	}
+	for _, u := range account.Unread {
+		w.taken[u.Stream] = true
+	}
+	topics := account.Topics()
 	for _, s := range account.Account {
+		w.taken[s.Name] = true
+		for _, name := range s.Ephemeral {
+			w.Leave(s.Name+"/"+name, "it is not durable, so it ends with its client")
+		}
 		if s.Role() != topology.RoleWork {
-			w.failureQueue(s)
+			topics = append(topics, w.failureQueue(s)...)
 		} else if len(s.Consumers) == 0 {
 			w.Leave(s.Name, "it has no durable consumer")
 		}
 	}
-	for _, t := range account.Topics() {
+	for _, t := range topics {
 		if t.Consumer.Settings != nil {
 			w.topic(t)
 		}
@@ -44,16 +55,58 @@ func Write(ctx context.Context, broker *ops.Broker, o importconfig.Options) (*im
 type configWriter struct {
 	*importconfig.Streams
 	convention topology.Convention
+	domain     string
+	// taken has the names of the streams that exist or are written.
+	taken map[string]bool
 }
 
-func (w *configWriter) failureQueue(s discover.Stream) {
+// failureQueue writes a dead-letter or parked queue. If it cannot, it returns the stream's consumers as topics.
+func (w *configWriter) failureQueue(s discover.Stream) (topics []discover.Topic) {
 	q, err := s.FailureQueue(w.convention)
 	if err != nil {
 		w.Leave(s.Name, err.Error())
-		return
+		for _, c := range s.Consumers {
+			topics = append(topics, discover.Topic{Name: s.Name + "-" + c.Name, Stream: s, Consumer: c})
+		}
+		return topics
 	}
 	body := w.FailureQueue(q.Role, s.Name, q.Names, importconfig.ImportID(importconfig.Encoded(s.Name), w.convention, ""))
 	streamOptions(body, q.StreamOptions)
+	return nil
+}
+
+// newDeadLetterQueue writes a queue that the apply creates, and returns its name. Without one, a topic would discard
+// messages that NATS has so far kept.
+func (w *configWriter) newDeadLetterQueue(names topology.Names, replicas int64) string {
+	name := names.DeadLetterQueue()
+	for w.taken[name] {
+		name += "_"
+	}
+	w.taken[name] = true
+	body := w.FailureQueue(topology.RoleDeadLetter, name, names, "")
+	if name != names.DeadLetterQueue() {
+		importconfig.SetText(body, "name", name)
+	}
+	if replicas > 1 {
+		setNumber(body, "replicas", replicas)
+	}
+	w.Note(names.Topic, "it has no dead-letter queue, so the apply creates stream %q", name)
+	return name
+}
+
+// explain notes what the topic's resource does not show.
+func (w *configWriter) explain(t discover.Topic, s natstopology.Spec) {
+	if w.domain != "" {
+		w.Note(t.Name, "set nats.domain = %q on the provider", w.domain)
+	}
+	for _, name := range natstopology.RefusedSettings() {
+		if s.Extra[name] != "" {
+			w.Note(t.Name, "the Go library refuses %s: remove it from extra_consumer_settings before the library takes over", name)
+		}
+	}
+	if n := t.Consumer.Stranded; n > 0 {
+		w.Note(t.Name, "max_deliver has stranded %d of its messages: they are delivered again by an apply without max_deliver", n)
+	}
 }
 
 func (w *configWriter) topic(t discover.Topic) {
@@ -63,17 +116,33 @@ func (w *configWriter) topic(t discover.Topic) {
 		w.Leave(id, err.Error())
 		return
 	}
+	if s.DeadLetterQueue == "" {
+		s.DeadLetterQueue = w.newDeadLetterQueue(s.Names, natstopology.LimitOf(t.Stream.Settings, natstopology.Replicas))
+	}
+	w.explain(t, s)
+	existing := ""
+	if s.ExistingStream == t.Name {
+		existing = "true"
+	}
 	topic := "" // the import id needs it if the consumer's name does not tell it
 	if s.Consumer != "" {
 		topic = t.Name
 	}
-	body := w.Topic(id, s.Names, importconfig.ImportID(importconfig.Encoded(t.Stream.Name)+"/"+importconfig.Encoded(t.Consumer.Name), w.convention, "", "topic", topic))
+	path := importconfig.Encoded(t.Stream.Name) + "/" + importconfig.Encoded(t.Consumer.Name)
+	body := w.Topic(id, s.Names, importconfig.ImportID(path, w.convention, "", "existing", existing, "topic", topic))
 	importconfig.SetText(body, "existing_stream", s.ExistingStream)
 	importconfig.SetTexts(body, "subjects", s.Subjects)
 	importconfig.SetText(body, "consumer", s.Consumer)
 	setDuration(body, "ack_wait", s.AckWait)
 	setNumber(body, "max_ack_pending", s.MaxAckPending)
 	importconfig.SetText(body, "deliver_policy", s.DeliverPolicy)
+	if len(s.Extra) > 0 {
+		extra := map[string]cty.Value{}
+		for name, value := range s.Extra {
+			extra[name] = cty.StringVal(value)
+		}
+		body.SetAttributeValue("extra_consumer_settings", cty.MapVal(extra))
+	}
 	streamOptions(body, s.StreamOptions)
 	w.EndTopic(body, t.Name, importconfig.Failures{DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Derived: s.Names.DeadLetterQueue(), Retry: s.Retry})
 }

@@ -21,6 +21,8 @@ type Change struct {
 	Replace bool
 	// AcceptLoss lets Write delete a stream that has messages.
 	AcceptLoss bool
+	// Owner is noted on what an update creates, for [FindStream] and [FindConsumer].
+	Owner string
 }
 
 // Result is what a write did, even if it failed.
@@ -33,7 +35,8 @@ type Result struct {
 
 type writer struct {
 	Result
-	conn *api.Conn
+	conn  *api.Conn
+	owner string
 	// stop is the caller's context. It ends only the moving of messages: the other steps are short, and always finish.
 	stop context.Context //nolint:containedctx // a writer lives for one call
 }
@@ -43,7 +46,7 @@ func Write(ctx context.Context, conn *api.Conn, c Change) (Result, error) {
 	if err := ctx.Err(); err != nil {
 		return Result{}, err
 	}
-	w := &writer{conn: conn, stop: ctx}
+	w := &writer{conn: conn, owner: c.Owner, stop: ctx}
 	var err error
 	switch ctx := context.WithoutCancel(ctx); {
 	case c.From == nil:

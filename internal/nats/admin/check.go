@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -22,6 +21,8 @@ type Report struct {
 	Conflicts []string
 	// Losses are the ways in which the change loses, strands or repeats messages.
 	Losses []string
+	// Repeats are the ways in which the change keeps all messages, but may deliver some twice.
+	Repeats []string
 	// Notes are other effects on consumers.
 	Notes []string
 }
@@ -77,16 +78,21 @@ func (c *checker) checkFrom(ctx context.Context) error {
 		return c.checkRename(ctx, live)
 	}
 	if live.renamed != nil {
-		add(&c.Notes, true, "An interrupted rename is undone: the messages of stream %q move back.", live.renamed.Name())
+		add(&c.Repeats, true, "An interrupted rename is undone: the messages of stream %q move back.", live.renamed.Name())
 	}
 	if !c.To.Existing {
 		c.checkLimits(live)
 	}
 	if live.consumer != nil {
-		if _, c.replacesConsumer, err = live.compareConsumer(ctx, c.conn, *c.To); err != nil {
+		var differences []topology.Difference
+		if differences, c.replacesConsumer, err = live.compareConsumer(ctx, c.conn, *c.To); err != nil {
 			return err
 		}
-		add(&c.Notes, c.replacesConsumer, "NATS cannot make this change to consumer %q of stream %q, so a new consumer continues at its "+
+		for _, d := range differences {
+			add(&c.Repeats, d.Key == natstopology.Stranded, "Stream %q has messages that reached max_deliver (%s = %s). They are delivered again.",
+				c.To.Stream, d.Key, d.Live)
+		}
+		add(&c.Repeats, c.replacesConsumer, "NATS cannot make this change to consumer %q of stream %q, so a new consumer continues at its "+
 			"first unacked message. Retry counts and delays start again, and messages from there on may be delivered twice.",
 			c.From.Consumer, c.From.Stream)
 		policy := natstopology.DeliverPolicy
@@ -120,7 +126,7 @@ const copyOverhead = 160
 
 func (c *checker) checkRename(ctx context.Context, live liveQueue) error {
 	from, to := c.From.Stream, c.To.Stream
-	add(&c.Notes, true, "Stream %q moves its messages to stream %q, and is deleted. Their retry counts and delays start again, and a "+
+	add(&c.Repeats, true, "Stream %q moves its messages to stream %q, and is deleted. Their retry counts and delays start again, and a "+
 		"message in progress may be delivered twice.", from, to)
 	held, size := live.stream.State.Msgs, live.stream.State.Bytes
 	size += held * uint64(copyOverhead+len(from)+len(to)+len(c.To.Subjects[0]))

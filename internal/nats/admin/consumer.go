@@ -18,7 +18,9 @@ func (w *writer) updateConsumer(ctx context.Context, from, to topology.JetStream
 		return err
 	}
 	if live.consumer == nil {
-		return w.writeConsumer(ctx, create, to.Stream, to.Consumer, natstopology.Consumer.Write(nil, to.ConsumerSettings))
+		config := natstopology.Consumer.Write(nil, to.ConsumerSettings)
+		config.SetNote(natstopology.Owner, w.owner)
+		return w.writeConsumer(ctx, create, to.Stream, to.Consumer, config)
 	}
 	for _, c := range live.spare {
 		if err := w.deleteConsumer(ctx, to.Stream, c.Name); err != nil {
@@ -45,6 +47,7 @@ func (w *writer) replaceConsumer(ctx context.Context, live liveQueue, known stri
 	}
 	config := natstopology.Consumer.Write(base, to.ConsumerSettings)
 	config.SetNote(natstopology.Replacing, known)
+	config.SetNote(natstopology.Owner, w.owner)
 	var err error
 	switch {
 	case live.has(natstopology.RetentionWorkQueue):

@@ -71,6 +71,7 @@ func (w *writer) rename(ctx context.Context, from, to topology.JetStreamQueue) e
 		do = create
 	}
 	config.SetNote(natstopology.RenamedFrom, from.Stream)
+	config.SetNote(natstopology.Owner, w.owner)
 	if err := w.writeStream(ctx, do, to.Stream, config); err != nil {
 		return err
 	}

@@ -92,6 +92,9 @@ func (r *queueResource) report(c change, report admin.Report, diags *diag.Diagno
 		streams.RefuseNoStream(c.To.Stream, diags)
 	}
 	streams.RefuseConflicts(c.stream(), report.Conflicts, diags)
+	if len(report.Repeats) > 0 {
+		diags.AddWarning(fmt.Sprintf("Messages of stream %q may be delivered twice", c.stream()), strings.Join(report.Repeats, "\n"))
+	}
 	if len(report.Notes) > 0 {
 		diags.AddWarning(fmt.Sprintf("The change affects the consumer of stream %q", c.stream()), strings.Join(report.Notes, "\n"))
 	}

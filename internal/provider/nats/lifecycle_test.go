@@ -108,10 +108,10 @@ func TestHazardsAreReported(t *testing.T) {
 	w.Configure(topic("a", existing, `subjects = ["events.a", "evnets.b"]`, `acknowledge_warnings = ["nats-max-age"]`)).Apply().
 		Says("nats-discard-old").Omits("deletes messages after")
 	w.Must(w.js.DeleteConsumer(t.Context(), "events", "a-consumer"))
-	w.Apply().Says("1 added")
+	w.Apply().Says("1 changed")
 	w.Must(w.js.DeleteStream(t.Context(), "events"))
-	w.PlanFails().Says(`Stream "events" does not exist`)
-	w.Apply("-destroy", "-refresh=false") // as the guide says
+	w.PlanIsEmpty().Says(`Stream "events" does not exist`)
+	w.Apply("-destroy")
 }
 
 func TestRedeployAdvice(t *testing.T) {
@@ -150,8 +150,8 @@ func TestUnknownValues(t *testing.T) {
 	w.Apply("-replace=terraform_data.url").Says("was not checked against NATS", "1 added, 0 changed, 1 destroyed")
 	w.PlanIsEmpty()
 	config("7", `"renamed"`)
-	w.PlanFails().Says(`Stream "orders" holds 2 messages`)
-	w.holds(map[string]uint64{"events": 0, "orders": 2, "orders-dlq": 0})
+	w.Run(false, "apply", "-auto-approve").Says(`cannot hand the subjects of stream "orders"`)
+	w.holds(map[string]uint64{"events": 0, "orders": 2, "renamed-dlq": 0})
 }
 
 func TestFunctions(t *testing.T) {

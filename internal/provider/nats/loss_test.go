@@ -14,17 +14,18 @@ func TestLossesFailThePlan(t *testing.T) {
 	w.stream(jetstream.StreamConfig{Name: "log"})
 	w.stream(jetstream.StreamConfig{Name: "bus", Retention: jetstream.InterestPolicy})
 	const log, bus = `existing_stream = "log"`, `existing_stream = "bus"`
-	w.Configure(topic("count"), topic("size"), topic("disk"), topic("forced"), topic("wide", `subjects = ["wide.*"]`), topic("busy"), topic("removed"),
+	w.Configure(topic("count"), topic("size"), topic("forced"), topic("wide", `subjects = ["wide.*"]`), topic("busy"), topic("removed"),
 		topic("replay", log, `subjects = ["log.r"]`), topic("filter", log), topic("skip", log), topic("gone", log), topic("interest", bus)).Apply()
-	w.publish("count", "count", "size", "disk", "forced", "wide.a", "wide.b", "wide.b", "busy", "removed", "log.r", "log.x", "bus.a")
+	w.publish("count", "count", "size", "forced", "wide.a", "wide.b", "wide.b", "busy", "removed", "log.r", "log.x", "bus.a")
 	w.next("busy", "busy-consumer")
 	w.Must(w.next("log", "replay-consumer").DoubleAck(t.Context()))
-	w.Configure(topic("count", "max_messages = 1"), topic("size", "max_bytes = 10"), topic("disk", `storage = "memory"`), topic("forced"),
-		topic("wide", `subjects = ["wide.a"]`), topic("busy", `consumer = "new"`), topic("replay", log, `subjects = ["log.r"]`, `consumer = "new"`),
-		topic("filter", log, `subjects = ["log.r"]`), topic("skip", log, `deliver_policy = "new"`), topic("interest", bus, `deliver_policy = "new"`),
-	).PlanFails("-replace=redeliver_nats_topic.forced").Says(
-		"At max_messages = 1", "At max_bytes = 10", `"disk" holds 1 message`, `"forced" holds 1 message`, `"removed" holds 1 message`,
-		`"wide" holds 2 messages on subjects`, "resets retry counts", "repeat those that it has acked", "up to 1 message on subjects",
+	w.Configure(topic("count", "max_messages = 1"), topic("size", "max_bytes = 10"), topic("forced"),
+		topic("wide", `subjects = ["wide.a"]`), topic("busy"), topic("replay", log, `subjects = ["log.r"]`),
+		topic("filter", log, `subjects = ["log.r"]`), topic("skip", log, `deliver_policy = "new"`), topic("interest", bus),
+	).PlanFails("-replace=redeliver_nats_topic.forced", "-replace=redeliver_nats_topic.replay", "-replace=redeliver_nats_topic.skip",
+		"-replace=redeliver_nats_topic.interest").Says(
+		"At max_messages = 1", "At max_bytes = 10", `"forced" holds 1 message`, `"removed" holds 1 message`,
+		`"wide" holds 2 messages on subjects`, "repeat those that it has acked", "up to 1 message on subjects",
 		"would skip", `"gone-consumer" of stream "log" has not acked 2 messages`, "an interest stream drops with the consumer", "missing for a moment")
 }
 
@@ -32,13 +33,12 @@ func TestApplyChecksAgain(t *testing.T) {
 	w := full(t)
 	w.stream(jetstream.StreamConfig{Name: "log"})
 	const log = `existing_stream = "log"`
-	w.Configure(topic("removed"), topic("count"), topic("disk"), topic("busy"), topic("gone", log)).Apply()
-	w.Configure(topic("count", "max_messages = 1"), topic("disk", `storage = "memory"`), topic("busy", `consumer = "new"`), topic("late")).Run(true, "plan", "-out=saved")
+	w.Configure(topic("removed"), topic("count"), topic("gone", log)).Apply()
+	w.Configure(topic("count", "max_messages = 1"), topic("late")).Run(true, "plan", "-out=saved")
 	w.stream(jetstream.StreamConfig{Name: "late"})
-	w.publish("removed", "count", "count", "disk", "busy", "log.a")
-	w.next("busy", "busy-consumer")
-	w.Run(false, "apply", "saved").Says(`"removed" holds 1 message`, "max_messages = 1", `"disk" holds 1 message`, "resets retry counts", "has not acked 1 message", `Stream "late" exists`)
-	w.holds(map[string]uint64{"removed": 1, "count": 2, "disk": 1, "busy": 1, "log": 1, "late": 0})
+	w.publish("removed", "count", "count", "log.a")
+	w.Run(false, "apply", "saved").Says(`"removed" holds 1 message`, "max_messages = 1", "has not acked 1 message", `Stream "late" exists`)
+	w.holds(map[string]uint64{"removed": 1, "count": 2, "log": 1, "late": 0})
 }
 
 func TestAcceptedLosses(t *testing.T) {
@@ -71,7 +71,7 @@ func TestNewConsumerAtTheEndHasAGap(t *testing.T) {
 	w := full(t)
 	w.stream(jetstream.StreamConfig{Name: "log"})
 	w.Configure(topic("a", `existing_stream = "log"`)).Apply()
-	w.Configure(topic("a", `existing_stream = "log"`, `deliver_policy = "new"`)).PlanFails().Says("skips those that arrive meanwhile")
+	w.Configure(topic("a", `existing_stream = "log"`, `deliver_policy = "new"`)).PlanFails("-replace=redeliver_nats_topic.a").Says("skips those that arrive meanwhile")
 }
 
 func TestSafeChangesKeepMessages(t *testing.T) {
@@ -102,11 +102,11 @@ func TestDriftThatTheServerCannotUndo(t *testing.T) {
 	w.Must(w.js.DeleteConsumer(t.Context(), "b", "b-consumer"))
 	w.consumer("b", jetstream.ConsumerConfig{Durable: "b-consumer", ReplayPolicy: jetstream.ReplayOriginalPolicy})
 	w.publish("a", "b")
-	w.PlanFails().Says(`"a" holds 1 message`, "a replay cannot remove them")
+	w.PlanFails().Says(`cannot change deny_delete of stream "a"`, "a replay cannot remove them")
 	stream, err := w.js.Stream(t.Context(), "a")
 	w.Must(err)
 	w.Must(stream.Purge(t.Context()))
-	w.Apply().Says("forces replacement", "deleted and created again", "1 added, 1 changed, 1 destroyed")
+	w.Configure(topic("a", accept), topic("b")).Apply().Says("forces replacement", "a new consumer continues", "1 added, 1 changed, 1 destroyed")
 	w.PlanIsEmpty()
 	w.holds(map[string]uint64{"a": 0, "b": 1})
 }
@@ -125,7 +125,7 @@ func TestStreamWithOtherConsumersStays(t *testing.T) {
 func TestDeadLetterQueueInUseStays(t *testing.T) {
 	w := full(t)
 	spelled := block("topic", "orders", `name = "orders"`, `dead_letter_queue = "orders-dlq"`, "retry = { max_retries = 0 }", `timeouts = { create = "1m" }`)
-	w.Configure(spelled).Run(false, "apply", "-auto-approve").Says(`Stream "orders-dlq" does not exist`, "no stream has that name")
+	w.Configure(spelled).PlanFails().Says(`Stream "orders-dlq" does not exist`, "no stream has that name")
 	w.holds(nil)
 	w.Configure(dlq(), orders()).Apply()
 	w.Configure(spelled).PlanFails().Says(`Stream "orders-dlq" is still in use`)

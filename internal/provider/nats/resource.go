@@ -2,13 +2,17 @@ package nats
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
@@ -42,11 +46,26 @@ func (r *queueResource) Configure(_ context.Context, req resource.ConfigureReque
 func (r *queueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer r.Identity.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	state := r.load(ctx, req.State.Get, &resp.Diagnostics)
-	streams.Reading[model]{Noun: r.noun, State: state, Imported: state.shared().Stream.IsNull(), Import: r.readImport, Refresh: r.refresh}.Read(ctx, r.rt.Run, resp)
+	streams.Reading[model]{
+		Noun: r.noun, State: state, Imported: state.shared().Stream.IsNull(), Import: r.readImport,
+		Refresh: func(ctx context.Context, state model, diags *diag.Diagnostics) error {
+			return r.refresh(ctx, state, ownerOf(ctx, resp.Private), diags)
+		},
+	}.Read(ctx, r.rt.Run, resp)
+}
+
+// ownerOf returns the random text by which a resource recognises the objects that it created, and sets one if needed.
+func ownerOf(ctx context.Context, private tfutil.PrivateState) (owner string) {
+	const key = "owner"
+	if text, _ := private.GetKey(ctx, key); json.Unmarshal(text, &owner) != nil {
+		owner = rand.Text()
+		private.SetKey(ctx, key, []byte(strconv.Quote(owner)))
+	}
+	return owner
 }
 
 // refresh mirrors the server's settings. A resource that lost its consumer stays, with no consumer settings.
-func (r *queueResource) refresh(ctx context.Context, state model, diags *diag.Diagnostics) error {
+func (r *queueResource) refresh(ctx context.Context, state model, owner string, diags *diag.Diagnostics) error {
 	conn, err := r.rt.connect(ctx)
 	if errors.Is(err, errUnknown) {
 		warnUnchecked(diags, err)
@@ -55,7 +74,12 @@ func (r *queueResource) refresh(ctx context.Context, state model, diags *diag.Di
 		return err
 	}
 	m, q := state.shared(), state.wanted(ctx, &diag.Diagnostics{})
-	stream, err := conn.Stream(ctx, q.Stream)
+	var stream api.Stream
+	if q.Existing {
+		stream, err = conn.Stream(ctx, q.Stream)
+	} else {
+		stream, err = admin.FindStream(ctx, conn, q.Stream, owner)
+	}
 	switch {
 	case api.IsMissing(err) && q.Existing:
 		// Without the resource, the plan would refuse to create it, and a destroy starts with such a plan.
@@ -67,24 +91,26 @@ func (r *queueResource) refresh(ctx context.Context, state model, diags *diag.Di
 	case err != nil:
 		return err
 	case !q.Existing:
-		m.StreamSettings = tfutil.StringMap(stream.Settings())
+		m.Stream, m.StreamSettings = types.StringValue(stream.Name()), tfutil.StringMap(stream.Settings())
 	}
 	settings := topology.JetStreamSettings{}
-	consumer, err := conn.Consumer(ctx, q.Stream, q.Consumer)
+	consumer, err := admin.FindConsumer(ctx, conn, stream.Name(), q.Consumer, owner)
 	if err == nil {
+		m.Consumer = types.StringValue(consumer.Name)
 		settings, err = conn.Observe(ctx, stream, consumer, q.ConsumerSettings)
 	}
 	if err != nil && !api.IsMissing(err) {
 		return err
 	}
 	m.ConsumerSettings = tfutil.StringMap(settings)
-	r.rt.See(ownedKey(q.JetStreamQueue))
+	r.rt.See(ownedKey(*m.stored(ctx)))
 	return nil
 }
 
 func (r *queueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer r.Identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	plan := r.load(ctx, req.Plan.Get, &resp.Diagnostics)
+	ownerOf(ctx, resp.Private)
 	if r.apply(ctx, "create", r.changeTo(ctx, plan, &resp.Diagnostics), &resp.Diagnostics) {
 		resp.State.Raw = req.Plan.Raw
 	}
@@ -94,7 +120,7 @@ func (r *queueResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	defer r.Identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	plan, state := r.load(ctx, req.Plan.Get, &resp.Diagnostics), r.load(ctx, req.State.Get, &resp.Diagnostics)
 	c := r.changeTo(ctx, plan, &resp.Diagnostics)
-	c.From = state.shared().stored(ctx)
+	c.From, c.Owner = state.shared().stored(ctx), ownerOf(ctx, resp.Private)
 	if r.apply(ctx, "update", c, &resp.Diagnostics) {
 		resp.State.Raw = req.Plan.Raw
 	}

@@ -3,6 +3,7 @@ package nats
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -39,6 +40,10 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 		}
 	}
 	work := m.WorkQueue.JetStream
+	// A filter that starts with a wildcard can match the server's own subjects, which no role may publish to.
+	subjects := slices.DeleteFunc(slices.Clone(work.Subjects), func(subject string) bool {
+		return OverlapsAny([]string{"$JS.API.>", "$JS.*.API.>", "$JS.ACK.>", "$SYS.REQ.>", "_INBOX.redeliver.>"}, subject)
+	})
 	switch role {
 	case topology.AccessConsumer:
 		publish = consuming(work)
@@ -46,9 +51,9 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 			publish = append(publish, q.Stream, streamAPI("INFO", q))
 		}
 	case topology.AccessPublisher:
-		publish = append([]string{streamAPI("INFO", work)}, work.Subjects...)
+		publish = append([]string{streamAPI("INFO", work)}, subjects...)
 	case topology.AccessOperator:
-		publish = append([]string{streamAPI("INFO", work), consumerAPI("INFO", work), "$JS.API.CONSUMER.LIST." + work.Stream}, work.Subjects...)
+		publish = append([]string{streamAPI("INFO", work), consumerAPI("INFO", work), "$JS.API.CONSUMER.LIST." + work.Stream}, subjects...)
 		for _, q := range failure {
 			publish = append(publish, q.Stream, streamAPI("MSG.GET", q), streamAPI("MSG.DELETE", q), streamAPI("PURGE", q))
 			publish = append(publish, consuming(q)...)
@@ -58,7 +63,7 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 	default:
 		return g, fmt.Errorf("role %q does not exist on NATS, where topic %q cannot delay a new message; use %q", role, m.Topic, topology.AccessPublisher)
 	}
-	if len(work.Subjects) == 0 && role != topology.AccessConsumer {
+	if len(subjects) < max(1, len(work.Subjects)) && role != topology.AccessConsumer {
 		g.Notes = append(g.Notes, fmt.Sprintf("Also allow publishing to the subjects of stream %q, which the topic does not name.", work.Stream))
 	}
 	for _, subject := range publish { // a server of the domain itself checks the subject without the domain

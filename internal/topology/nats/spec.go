@@ -49,6 +49,12 @@ func ExtraSettings() []string {
 	}
 }
 
+// RefusedSettings lists the consumer's settings under which the library's retries or dead letters would go wrong, unless
+// they have a topic's defaults.
+func RefusedSettings() []string {
+	return []string{AckPolicy, BackOff, MaxDeliver, DeliverSubject, HeadersOnly, PriorityGroups}
+}
+
 // Conventions lists the conventions that exist on NATS, the default first.
 func Conventions() []topology.Convention {
 	return []topology.Convention{topology.Redeliver, topology.Shove}

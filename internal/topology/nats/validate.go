@@ -155,7 +155,7 @@ func (s Spec) validateFailureQueues() error {
 		switch {
 		case name == "":
 			return nil
-		case name == work.Stream || OverlapsAny(work.Subjects, name):
+		case name == work.Stream || !work.Existing && OverlapsAny(work.Subjects, name):
 			return fmt.Errorf("%s %q is the stream or a subject of topic %q, so failed messages would come back; choose another name", role.Text(), name, s.Topic)
 		}
 		return validateFailureName(s.Names, role, name)

@@ -1,0 +1,48 @@
+package admin
+
+import (
+	"context"
+	"errors"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+)
+
+// FindStream reads a queue's stream. If that is missing, it returns the stream that the same owner renamed it to: an apply
+// can be killed after its last write, and before the new name is saved.
+func FindStream(ctx context.Context, conn *api.Conn, name, owner string) (api.Stream, error) {
+	stream, missing := conn.Stream(ctx, name)
+	if !api.IsMissing(missing) || owner == "" {
+		return stream, missing
+	}
+	all, err := conn.Streams(ctx)
+	for _, s := range all {
+		if s.Config.Note(natstopology.Owner) == owner {
+			return s, nil
+		}
+	}
+	if err != nil && !api.IsDenied(err) {
+		return stream, err
+	}
+	return stream, missing
+}
+
+// FindConsumer is [FindStream] for a consumer. It leaves an unfinished replacement to the next update.
+func FindConsumer(ctx context.Context, conn *api.Conn, stream, name, owner string) (api.Consumer, error) {
+	consumer, missing := conn.Consumer(ctx, stream, name)
+	if !errors.Is(missing, jetstream.ErrConsumerNotFound) || owner == "" {
+		return consumer, missing
+	}
+	all, err := conn.Consumers(ctx, stream)
+	for _, c := range all {
+		if c.Config.Note(natstopology.Owner) == owner && c.Config.Note(natstopology.Replacing) == "" {
+			return c, nil
+		}
+	}
+	if err != nil && !api.IsDenied(err) {
+		return consumer, err
+	}
+	return consumer, missing
+}

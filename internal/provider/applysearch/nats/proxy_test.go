@@ -1,0 +1,87 @@
+package nats_test
+
+import (
+	"bufio"
+	"bytes"
+	"io"
+	"net"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// proxy stands between the provider and the server, and reports each write before the provider gets its answer.
+type proxy struct {
+	url     string
+	written func()
+}
+
+// WatchWrites implements applysearch.WriteWatcher.
+func (p *proxy) WatchWrites(written func()) { p.written = written }
+
+func newProxy(t *testing.T, server string) *proxy {
+	t.Helper()
+	u, err := url.Parse(server)
+	if err != nil {
+		t.Fatal(err)
+	}
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = listener.Close() })
+	target := u.Host
+	u.Host = listener.Addr().String()
+	p := &proxy{url: u.String()}
+	go func() {
+		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
+			if server, err := new(net.Dialer).DialContext(t.Context(), "tcp", target); err == nil {
+				p.relay(client, server)
+			}
+		}
+	}()
+	return p
+}
+
+// write matches the requests that change an object, and the first delete in each batch of moved messages.
+var write = regexp.MustCompile(`^\$JS\.API\.((STREAM|CONSUMER)\.(CREATE|UPDATE|DELETE)\.|STREAM\.MSG\.DELETE\.\S+ \S+\.0$)`)
+
+func (p *proxy) relay(client, server net.Conn) {
+	var replies sync.Map
+	go copyFrames(server, client, func(words []string, _ []byte) {
+		if write.MatchString(words[1] + " " + words[2]) {
+			replies.Store(words[2], true)
+		}
+	})
+	go copyFrames(client, server, func(words []string, payload []byte) {
+		if _, ok := replies.LoadAndDelete(words[1]); ok && !bytes.Contains(payload, []byte(`"err_code"`)) {
+			p.written()
+		}
+	})
+}
+
+// copyFrames copies the client protocol, and shows each message to see first.
+func copyFrames(to, from net.Conn, see func(words []string, payload []byte)) {
+	defer to.Close()
+	for reader := bufio.NewReader(from); ; {
+		line, err := reader.ReadString('\n')
+		if err != nil {
+			return
+		}
+		var payload []byte
+		if words := strings.Fields(line); len(words) > 2 && (strings.HasSuffix(words[0], "PUB") || strings.HasSuffix(words[0], "MSG")) {
+			size, _ := strconv.Atoi(words[len(words)-1])
+			payload = make([]byte, size+len("\r\n"))
+			if _, err := io.ReadFull(reader, payload); err != nil {
+				return
+			}
+			see(words, payload)
+		}
+		if _, err := to.Write(append([]byte(line), payload...)); err != nil {
+			return
+		}
+	}
+}
