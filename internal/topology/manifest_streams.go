@@ -53,7 +53,7 @@ func (q RedisQueue) Address() (stream, reader string) { return q.Stream, q.Group
 type JetStreamQueue struct {
 	// Stream is the stream's name.
 	Stream string `json:"stream"`
-	// Domain is the JetStream domain of all the topic's streams; absent if none is set, and for a dead-letter or parked queue.
+	// Domain is the JetStream domain of all the topic's streams. Only the work queue can have it.
 	Domain string `json:"domain,omitempty"`
 	// Existing says that the stream is managed elsewhere, and only the consumer belongs to the topic.
 	Existing bool `json:"existing,omitempty"`

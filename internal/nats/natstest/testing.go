@@ -3,12 +3,14 @@ package natstest
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 )
@@ -23,6 +25,27 @@ func New(t testing.TB, opts Options) *Server {
 	must(t, err)
 	t.Cleanup(s.Close)
 	return s
+}
+
+// NewLeaf starts a server in the JetStream domain "hub", and a leaf node of it in another domain.
+func NewLeaf(t testing.TB) (hub, leaf *Server) {
+	t.Helper()
+	ports, err := testproc.Ports(1)
+	must(t, err)
+	address := fmt.Sprint("127.0.0.1:", ports[0])
+	hub = New(t, Options{JetStream: "domain: hub", Config: fmt.Sprintf("leafnodes { listen: %q }", address)})
+	leaf = New(t, Options{
+		JetStream: "domain: edge",
+		Config:    fmt.Sprintf("server_name: leaf\nleafnodes { remotes: [{url: %q}] }", "nats://admin:"+hub.password+"@"+address),
+	})
+	conn, err := api.Dial(t.Context(), api.Config{URL: leaf.URL(), Domain: "hub"})
+	must(t, err)
+	defer conn.Close()
+	must(t, leaf.node(0).Await(t.Context(), func() error {
+		_, err := conn.Streams(t.Context())
+		return err
+	}))
+	return hub, leaf
 }
 
 // Connect connects as the administrator until the test ends.
@@ -42,7 +65,7 @@ func (s *Server) Apply(ctx context.Context, spec natstopology.Spec) (topology.Ma
 	if err != nil {
 		return m, err
 	}
-	conn, err := api.Dial(ctx, api.Config{URL: s.URL()})
+	conn, err := api.Dial(ctx, api.Config{URL: s.URL(), Domain: spec.Domain})
 	if err != nil {
 		return m, err
 	}

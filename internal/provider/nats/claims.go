@@ -56,8 +56,8 @@ func (rt *runtime) settingsOf(ctx context.Context, conn *api.Conn, name string) 
 	return nil
 }
 
-// checkFailureQueues reports a topic whose dead-letter or parked queue is missing, and such a queue that is destroyed or
-// renamed while its topic lives outside this state.
+// checkFailureQueues reports a topic whose dead-letter or parked queue is missing, and such a queue that is renamed, or
+// destroyed while its topic lives outside this state.
 func (rt *runtime) checkFailureQueues(ctx context.Context, conn *api.Conn, c change, diags *diag.Diagnostics) {
 	valid := slices.DeleteFunc(slices.Clone(c.wanted.failureQueues), func(name string) bool { return natstopology.ValidateName("stream", name) != nil })
 	var missing diag.Diagnostics
@@ -69,8 +69,11 @@ func (rt *runtime) checkFailureQueues(ctx context.Context, conn *api.Conn, c cha
 		diags.Append(d)
 	}
 	topic := c.wanted.topic
-	leaves := !c.planned || c.From != nil && c.To != nil && c.From.Stream != c.To.Stream
-	if !leaves || c.model.role == topology.RoleWork || natstopology.ValidateName("topic", topic) != nil {
+	if c.model.role != topology.RoleWork && c.From != nil && c.To != nil && c.From.Stream != c.To.Stream {
+		diags.AddWarning(fmt.Sprintf("Stream %q may still be in use", c.From.Stream), fmt.Sprintf("Until a topic and its consumers name "+
+			"stream %q, its failed messages stay in the topic and are redelivered. Also change the topics of other configurations.", c.To.Stream))
+	}
+	if c.planned || c.model.role == topology.RoleWork || natstopology.ValidateName("topic", topic) != nil {
 		return
 	}
 	if _, err := conn.Stream(ctx, topic); err == nil {

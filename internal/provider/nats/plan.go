@@ -53,7 +53,11 @@ func (r *queueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	resp.RequiresReplace = c.forcesReplacement()
 	c.explainDrift(state.wanted(ctx, &diag.Diagnostics{}), diags)
 	tfutil.WarnOfRedeploy(ctx, req.Private, natstopology.Broker, state.manifest(), plan.manifest(), diags)
-	if len(resp.RequiresReplace) == 0 && r.rt.AsksLive(true) {
+	switch obstacle := c.Obstacle(); {
+	case len(resp.RequiresReplace) > 0:
+	case obstacle != "": // this needs no server
+		streams.RefuseConflicts(c.stream(), []string{obstacle}, diags)
+	case r.rt.AsksLive(true):
 		r.checkPlan(ctx, c, diags)
 	}
 }

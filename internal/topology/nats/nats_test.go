@@ -76,9 +76,11 @@ func TestSpecRefused(t *testing.T) {
 		"does not exist on NATS":    func(s *nats.Spec) { s.Convention = topology.AceMQ },
 		"allow_message_loss":        func(s *nats.Spec) { s.DeadLetterQueue = "" },
 		"max_age 2m is too short":   func(s *nats.Spec) { s.MaxAge = 2 * time.Minute },
-		"would come back":           func(s *nats.Spec) { s.ExistingStream, s.Subjects = "all", []string{"*"} },
+		"would come back":           func(s *nats.Spec) { s.Subjects = []string{"orders-dlq"} },
 		"server's own requests":     func(s *nats.Spec) { s.Subjects = []string{"*.a"} },
-		`subject ">" also matches`:  func(s *nats.Spec) { s.ExistingStream, s.Subjects = "all", []string{">"} },
+		`cannot set "ack_policy"`:   func(s *nats.Spec) { s.Extra = topology.JetStreamSettings{"ack_policy": "none"} },
+		`invalid value "1s, soon"`:  func(s *nats.Spec) { s.Extra = topology.JetStreamSettings{"backoff": "1s, soon"} },
+		`domain "a.b"`:              func(s *nats.Spec) { s.Domain = "a.b" },
 		"overlaps another":          func(s *nats.Spec) { s.Subjects = []string{"a.*", "a.b"} },
 		"does not manage existing_": func(s *nats.Spec) { s.ExistingStream, s.Replicas = "all", 3 },
 		"needs existing_stream":     func(s *nats.Spec) { s.DeliverPolicy = nats.DeliverNew },
@@ -131,4 +133,14 @@ func FuzzOverlap(f *testing.F) {
 			t.Errorf("%q matches its own prefix", a+".>")
 		}
 	})
+}
+
+func TestWildcardFilterGrantsNoAPI(t *testing.T) {
+	m, err := nats.Spec{Names: topology.Names{Topic: "a"}, ExistingStream: "all", Subjects: []string{">"}, DeadLetterQueue: "a-dlq"}.Manifest()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if g, err := nats.Broker.Grant(m, topology.AccessPublisher); err != nil || strings.Contains(g.Policy, `">"`) || len(g.Notes) == 0 {
+		t.Errorf("got %+v, %v", g, err)
+	}
 }

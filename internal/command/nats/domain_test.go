@@ -1,0 +1,57 @@
+package nats_test
+
+import (
+	"testing"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/command/commandtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+)
+
+func TestDomain(t *testing.T) {
+	t.Parallel()
+	hub, leaf := natstest.NewLeaf(t)
+	f := &fixture{server: leaf, Shell: commandtest.New(t, leaf.Password())}
+	_, f.js = hub.Connect(t)
+	s := spec("orders", "orders-dlq")
+	s.Domain = "hub"
+	f.m = f.provision(s)
+	f.dead("orders-dlq", "orders", "a")
+	f.as(leaf.URL())
+	f.Run("audit --nats --nats-domain nowhere", 2, `does not answer in domain "nowhere"`)
+	f.Run("import-config --nats --nats-domain hub", 0, `nats.domain = "hub"`)
+	f.as(leaf.As(t, f.m, topology.AccessOperator))
+	f.Run("dlq replay orders.json --yes", 0)
+	f.has("orders", "a")
+	f.server = hub
+	f.as(hub.As(t, f.m, topology.AccessOperator))
+	f.Run("verify orders.json", 0)
+}
+
+func TestStatusNamesHiddenFaults(t *testing.T) {
+	f := setup(t)
+	ctx := t.Context()
+	consumer, err := f.js.Consumer(ctx, "orders", "orders-consumer")
+	f.Must(err)
+	config := consumer.CachedInfo().Config
+	config.MaxDeliver = 1
+	_, err = f.js.UpdateConsumer(ctx, "orders", config)
+	f.Must(err)
+	for _, settle := range []func(jetstream.Msg) error{jetstream.Msg.Nak, func(m jetstream.Msg) error { return m.DoubleAck(ctx) }} {
+		_, err = f.js.Publish(ctx, "orders.a", nil)
+		f.Must(err)
+		m, err := consumer.Next()
+		f.Must(err)
+		f.Must(settle(m))
+	}
+	stream, err := f.js.Stream(ctx, "orders-dlq")
+	f.Must(err)
+	closed := stream.CachedInfo().Config
+	closed.Subjects = []string{natstopology.DeletingSubject("orders-dlq")}
+	_, err = f.js.UpdateStream(ctx, closed)
+	f.Must(err)
+	f.Run("status orders.json", 1, "1 of its messages past max_deliver", "closed by an interrupted delete")
+}
