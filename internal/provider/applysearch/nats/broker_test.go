@@ -123,7 +123,7 @@ func (b *broker) pull(q queue, fails bool, found search.Found) error {
 		}
 		m, err := inbox.NextMsg(2 * time.Second)
 		if err != nil || m.Reply == "" {
-			return nil //nolint:nilerr // the consumer is empty, missing or being deleted
+			return nil // the consumer is empty, missing or being deleted
 		}
 		id, answer := m.Header.Get(idHeader), "+ACK"
 		if meta, err := m.Metadata(); err == nil && fails && meta.NumDelivered == 1 && crc32.ChecksumIEEE([]byte(id))%4 == 0 {
