@@ -60,13 +60,15 @@ type configWriter struct {
 	taken map[string]bool
 }
 
-// failureQueue writes a dead-letter or parked queue. If it cannot, it returns the stream's consumers as topics.
+// failureQueue writes a dead-letter or parked queue. If it cannot, it returns the stream's other consumers as topics.
 func (w *configWriter) failureQueue(s discover.Stream) (topics []discover.Topic) {
 	q, err := s.FailureQueue(w.convention)
 	if err != nil {
 		w.Leave(s.Name, err.Error())
 		for _, c := range s.Consumers {
-			topics = append(topics, discover.Topic{Name: s.Name + "-" + c.Name, Stream: s, Consumer: c})
+			if c.Name != natstopology.ConsumerName(s.Name) { // that one belongs to the queue
+				topics = append(topics, discover.Topic{Name: s.Name + "-" + c.Name, Stream: s, Consumer: c})
+			}
 		}
 		return topics
 	}
