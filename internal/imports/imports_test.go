@@ -71,7 +71,7 @@ var rules = []rule{
 	},
 	{
 		why:  "a migration knows neither Terraform nor consumers",
-		dirs: []string{"internal/rabbitmq/migration"},
+		dirs: []string{"internal/rabbitmq/migration", "internal/rabbitmq/journal"},
 		deny: []string{terraform, module + "internal/provider", module + "internal/consumer", module + "redeliver"},
 	},
 	{

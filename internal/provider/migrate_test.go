@@ -281,7 +281,7 @@ func TestMigrationThatBeginsDuringADelete(t *testing.T) {
 	c := b.commandLine(b.throughProxy(p) + migratingOrders("delivery_limit = 100"))
 	c.apply()
 	names := rmqtopology.Queue{Name: "orders"}.Migrating()
-	arguments := names.SwitchArguments(topology.Arguments{"x-queue-type": "quorum", "x-delivery-limit": 100})
+	arguments := names.SwitchArguments(topology.Arguments{"x-queue-type": "quorum", "x-delivery-limit": 100}, "")
 	var began atomic.Bool
 	p.answer(func(_ http.ResponseWriter, r *http.Request) bool {
 		if isOfQueue(r, "orders") && r.Method == http.MethodDelete && !began.Swap(true) {

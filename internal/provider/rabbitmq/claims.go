@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -33,6 +34,8 @@ type claims struct {
 	mu sync.Mutex
 	// targets are the topics, by the key of their dead-letter queue.
 	targets map[string]string
+	// unbindsAny is true once a plan removes a binding.
+	unbindsAny atomic.Bool
 }
 
 func newClaims() *claims { return &claims{targets: map[string]string{}} }
@@ -85,17 +88,28 @@ func (rt *Runtime) claim(before, after []object, adopts bool, diags *diag.Diagno
 		case adopts:
 			rt.claims.Add(o.key(), ensures)
 		default:
-			o.refuse(rt.claims.Add(o.key(), creates), creates|keeps|destroys, diags)
+			o.refuse(rt.claims.Add(o.key(), creates), creates|keeps|destroys|o.handover(), diags)
 		}
 	}
 	for o := range have {
 		if len(after) > 0 {
-			rt.claims.Add(o.key(), leaves)
+			if before := rt.claims.Add(o.key(), leaves); o.handover() != 0 {
+				o.refuse(before, creates, diags)
+			}
 		} else {
 			o.refuse(rt.claims.Add(o.key(), destroys), creates|keeps, diags)
 		}
 	}
 	return diags.ErrorsCount() == errorsBefore
+}
+
+// handover is the claim that keeps another resource from creating an object. A renamed queue or exchange may outlast the
+// apply, so its name is not free.
+func (o object) handover() claim {
+	if o.kind == "queue" || o.kind == "exchange" {
+		return leaves
+	}
+	return 0
 }
 
 // refuse refuses the second claim on an object, if there was one that contradicts it.
@@ -105,13 +119,14 @@ func (o object) refuse(before, contradicts claim, diags *diag.Diagnostics) {
 	}
 	diags.AddError(fmt.Sprintf("Two resources have %q", o.name),
 		fmt.Sprintf("Two resources in this plan manage %s %q in vhost %q, so one would undo the other. If only the address changed, "+
-			"such as a for_each key, add a moved block. Otherwise rename one of them.", o.kind, o.name, o.vhost))
+			"such as a for_each key, add a moved block. Otherwise rename one of them, or free the name in an earlier apply.", o.kind, o.name, o.vhost))
 }
 
-// unbinds notes the bindings that a topic gives up: a resource of their own may take them over.
-func (rt *Runtime) unbinds(vhost string, bindings []rmqtopology.Binding, what claim) {
+// planUnbinds notes the bindings that a plan removes.
+func (rt *Runtime) planUnbinds(vhost string, bindings []rmqtopology.Binding, what claim) {
 	rt.routingOf(vhost).remove(bindings)
 	for _, b := range bindings {
+		rt.claims.unbindsAny.Store(true)
 		rt.claims.Add(tfutil.ObjectKey("binding", vhost, bindingID(vhost, b)), what)
 	}
 }

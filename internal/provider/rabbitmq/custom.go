@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
-	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -19,12 +18,6 @@ import (
 )
 
 func (m *partModel) custom() bool { return m.Convention.ValueString() == string(topology.Custom) }
-
-// relabels reports whether a plan may change a resource's convention and topic in place. A moved block cannot state
-// them, and a custom queue does not depend on them. The queue's name and arguments still decide about a replacement.
-func (m *partModel) relabels(ctx context.Context, state *partModel, resp *resource.ModifyPlanResponse) bool {
-	return m.custom() || !m.Convention.IsUnknown() && (state.custom() || wasMoved(ctx, resp.Private))
-}
 
 // sideQueueModel has the attributes that dead-letter, parked and hold queues have in common.
 type sideQueueModel struct {
@@ -38,7 +31,7 @@ type sideQueueModel struct {
 func sideQueueAttributes(own map[string]schema.Attribute) map[string]schema.Attribute {
 	own["topic"] = schema.StringAttribute{
 		Optional: true, Validators: tfutil.NameOf("topic"),
-		MarkdownDescription: "The topic's name. Changing it replaces the resource. Required, except under `custom`, where it has no effect and topics can share the queue.",
+		MarkdownDescription: "The topic's name. Changing it renames the queues. Required, except under `custom`, where it has no effect and topics can share the queue.",
 	}
 	own["queue_type"] = schema.StringAttribute{
 		Optional: true, Validators: tfutil.OneOf(rmqtopology.QueueTypes(topology.Custom)),
@@ -68,13 +61,6 @@ func (m *sideQueueModel) unknown() {
 	}
 }
 
-// planTopic asks for a replacement if the queue becomes another topic's.
-func (m *sideQueueModel) planTopic(state *sideQueueModel, relabels bool, resp *resource.ModifyPlanResponse) {
-	if !relabels {
-		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"topic": {state.Topic, m.Topic}})
-	}
-}
-
 // subject is the name that the resource's id has: the topic's, or the queue's under the custom convention.
 func (m *sideQueueModel) subject(part *partModel) string {
 	if part.custom() {
@@ -88,14 +74,6 @@ func (m *sideQueueModel) customQueue(part *partModel, role topology.Role, extra 
 		Role: role, VHost: part.VHost.ValueString(), Name: m.Name.ValueString(), Type: topology.QueueType(m.QueueType.ValueString()),
 		Arguments: extra, Bindings: bindingsOf(m.Bindings, m.Name.ValueString(), rmqtopology.BindingToQueue),
 	}
-}
-
-// dropped are the bindings that state has and that a custom queue's configuration no longer lists.
-func (m *sideQueueModel) dropped(part *partModel, objects rmqtopology.Objects) []rmqtopology.Binding {
-	if !part.custom() {
-		return nil
-	}
-	return without(bindingsOf(m.Bindings, m.Name.ValueString(), rmqtopology.BindingToQueue), objects.Bindings)
 }
 
 // refuseMisplaced refuses attributes that the convention does not have. customOnly and derivedOnly are the resource's own.

@@ -109,20 +109,3 @@ func (rt *Runtime) checkCustomRoutes(ctx context.Context, spec rmqtopology.Spec,
 		}
 	}
 }
-
-// checkSharedQueue warns before a create that an apply would refuse: the convention's exchange has no binding to a
-// dead-letter queue that belongs to another topic. A binding resource may still be planned.
-func (rt *Runtime) checkSharedQueue(ctx context.Context, spec rmqtopology.Spec, diags *diag.Diagnostics) {
-	manifest, err := spec.Manifest()
-	to := manifest.DeadLetter
-	if err != nil || rt.Applying.Load() || to == nil || to.Exchange == "" || to.Name == spec.DeadLetterQueueName() {
-		return
-	}
-	rt.followRoutes(ctx, spec.VHost, diags, func(m *routes.Map, _ routes.SettingsOf) {
-		if !slices.Contains(m.Publish(to.Exchange, routes.Message{Key: to.RoutingKey}).Certain, to.Name) {
-			diags.AddAttributeWarning(path.Root("dead_letter_queue"), fmt.Sprintf("Queue %q is not bound for topic %q", to.Name, spec.Topic),
-				fmt.Sprintf("The topic dead-letters to exchange %q with the key %q, and apply fails unless a %s routes that to the queue. "+
-					"To share a dead-letter queue between topics, use convention = %q.", to.Exchange, to.RoutingKey, bindingTypeName, topology.Custom))
-		}
-	})
-}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/routes"
@@ -28,7 +28,7 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 	if plan == nil {
 		r.rt.claim(state.objects(), nil, false, &resp.Diagnostics)
 		if !state.DeleteInUse.ValueBool() {
-			allowLeaving(ctx, resp.Private, r.checkUse(ctx, state, destroysThem, &resp.Diagnostics), &resp.Diagnostics)
+			allowLeaving(ctx, resp.Private, r.checkUse(ctx, state, &resp.Diagnostics), &resp.Diagnostics)
 		}
 		return
 	}
@@ -46,14 +46,10 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 		plan.VHost = r.rt.plannedVHost(config.VHost, nil, &resp.Diagnostics)
 	} else {
 		plan.VHost = r.rt.plannedVHost(config.VHost, &state.VHost, &resp.Diagnostics)
-		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{
-			"vhost": {state.VHost, plan.VHost}, "name": {state.Name, plan.Name}, "type": {state.Type, plan.Type},
-			"durable": {state.Durable, plan.Durable}, "auto_delete": {state.AutoDelete, plan.AutoDelete}, "internal": {state.Internal, plan.Internal},
-		})
-		tfutil.ReplaceUnknown(resp, map[string]attr.Value{"extra_arguments": plan.ExtraArguments})
+		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"vhost": {state.VHost, plan.VHost}})
 		shown = tfutil.MapOf(ctx, state.Arguments)
 	}
-	plan.ID, plan.Arguments = types.StringUnknown(), types.MapUnknown(types.StringType)
+	plan.ID, plan.Arguments, plan.Migrating = types.StringUnknown(), types.MapUnknown(types.StringType), types.BoolNull()
 	if !plan.VHost.IsUnknown() && !plan.Name.IsUnknown() {
 		plan.ID = types.StringValue(plan.importID())
 	}
@@ -62,11 +58,7 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 		r.rt.routingOf(plan.VHost.ValueString()).plan(routes.VHost{Exchanges: []routes.Exchange{planned}})
 	}
 	if known {
-		differences := exchangeDifferences(args, shown)
-		for _, d := range differences {
-			resp.RequiresReplace = append(resp.RequiresReplace, path.Root("arguments").AtMapKey(d.Key))
-		}
-		plan.Arguments = tfutil.StringMap(plannedArguments(args, shown, differences))
+		plan.Arguments = tfutil.StringMap(plannedArguments(args, shown, exchangeDifferences(args, shown)))
 	}
 	if known && !plan.ID.IsUnknown() && !plan.Type.IsUnknown() && !replacing {
 		r.check(ctx, plan, state, args, resp)
@@ -74,9 +66,9 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 }
 
-// check refuses what an apply would refuse.
+// check refuses what apply would refuse.
 func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel, args topology.Arguments, resp *resource.ModifyPlanResponse) {
-	replaced, diags := len(resp.RequiresReplace) > 0, &resp.Diagnostics
+	diags, want := &resp.Diagnostics, plan.live(args)
 	var before []object
 	if state != nil {
 		before = state.objects()
@@ -84,18 +76,61 @@ func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel
 	if !r.rt.claim(before, plan.objects(), plan.AdoptExisting.ValueBool(), diags) {
 		return
 	}
-	if state == nil || replaced {
-		r.tryExchange(ctx, plan.live(args), replaced, diags)
+	same := slices.Equal(before, plan.objects())
+	if same && !differsFrom(state.live(mirrored("", tfutil.MapOf(ctx, state.Arguments)).Arguments), want) {
+		return
 	}
-	if state == nil || !slices.Equal(before, plan.objects()) {
+	r.tryExchange(ctx, want, same || len(resp.RequiresReplace) > 0, diags)
+	if !same {
 		r.checkExisting(ctx, plan, args, diags)
 	}
-	if replaced && !plan.DeleteInUse.ValueBool() {
-		allowLeaving(ctx, resp.Private, r.checkUse(ctx, state, replacement(before, plan.objects()), diags), diags)
+	switch {
+	case state == nil:
+	case len(resp.RequiresReplace) > 0:
+		allowLeaving(ctx, resp.Private, !plan.DeleteInUse.ValueBool() && r.checkUse(ctx, state, diags), diags)
+	case same && !plan.DeleteInUse.ValueBool():
+		if users := r.users(ctx, want.VHost, want.Name, diags); len(users) > 0 {
+			diags.AddError(fmt.Sprintf("Exchange %q cannot be changed while it is used", want.Name), cannotRecreate(want, users)+".")
+		}
+	case !same:
+		r.planRename(ctx, journal.Step{Kind: journal.Rename, From: state.Name.ValueString(), To: want.Name}, want.VHost, diags)
 	}
 }
 
-// checkExisting refuses to create an exchange that is there.
+// planRename describes a rename, and adds the copied bindings to the plan's routes.
+func (r *exchangeResource) planRename(ctx context.Context, s journal.Step, vhost string, diags *diag.Diagnostics) {
+	client, err := r.rt.asker()
+	if err != nil || !r.rt.AsksLive(true) {
+		return
+	}
+	if err := mayRecord(ctx, client, vhost, s); err != nil {
+		diags.AddError(fmt.Sprintf("Exchange %q cannot be renamed", s.From), tfutil.Sentence(err))
+		return
+	}
+	bindings, _ := exchangeBindings(ctx, client.View(), vhost, s.From) // users reports an error
+	r.rt.routingOf(vhost).plan(routes.VHost{Bindings: s.Renamed(bindings)})
+	text := fmt.Sprintf("In vhost %q apply creates exchange %q with all bindings of %q, and deletes %[3]q once nothing "+
+		"refers to it. RabbitMQ then rejects messages that are published to the old name.", vhost, s.To, s.From)
+	if users := r.users(ctx, vhost, s.From, diags); len(users) > 0 {
+		text += " It keeps working while any of these remain:\n" + listUsers(users)
+	}
+	diags.AddWarning(fmt.Sprintf("Exchange %q moves to %q", s.From, s.To), text)
+}
+
+// users returns what uses an exchange. It returns nothing during an apply, which checks again.
+func (r *exchangeResource) users(ctx context.Context, vhost, name string, diags *diag.Diagnostics) []rabbitmqadmin.ExchangeUser {
+	view, err := r.rt.view()
+	if err != nil || r.rt.Applying.Load() {
+		return nil
+	}
+	users, err := view.ExchangeUsers(ctx, vhost, name)
+	if err != nil {
+		r.rt.sayUnchecked(diags, err)
+	}
+	return users
+}
+
+// checkExisting refuses to create an exchange that exists.
 func (r *exchangeResource) checkExisting(ctx context.Context, plan *exchangeModel, args topology.Arguments, diags *diag.Diagnostics) {
 	vhost, name := plan.VHost.ValueString(), plan.Name.ValueString()
 	view, err := r.rt.view()
@@ -127,8 +162,7 @@ func (r *exchangeResource) checkExisting(ctx context.Context, plan *exchangeMode
 	}
 }
 
-// exchangeDifferences are the arguments in which an exchange differs from what the broker shows; none where there is
-// none to compare with.
+// exchangeDifferences compares arguments with those in the state. It returns none if shown is nil.
 func exchangeDifferences(want topology.Arguments, shown map[string]string) []topology.Difference {
 	if shown == nil {
 		return nil
@@ -144,7 +178,7 @@ func (m *exchangeModel) objects() []object {
 	return []object{{"exchange", m.VHost.ValueString(), m.Name.ValueString()}}
 }
 
-// tryExchange refuses a type or an argument that RabbitMQ does: a replacement would find out after the old exchange is deleted.
+// tryExchange declares a trial exchange, to find out whether RabbitMQ accepts its type and arguments.
 func (r *exchangeResource) tryExchange(ctx context.Context, want rabbitmqadmin.LiveExchange, replaces bool, diags *diag.Diagnostics) {
 	client, err := r.rt.asker()
 	if err != nil || r.rt.Applying.Load() || len(want.Arguments) == 0 && slices.Contains(builtInTypes, want.Type) {
@@ -160,47 +194,32 @@ func (r *exchangeResource) tryExchange(ctx context.Context, want rabbitmqadmin.L
 	}
 }
 
-// builtInTypes are those that every broker has.
+// builtInTypes need no plugin.
 var builtInTypes = []string{"direct", "fanout", "headers", "topic"}
 
-// checkUse says what still uses an exchange that is to be deleted. When everything is destroyed Terraform plans what refers to the
-// exchange before it, so that whatever is left belongs to others, and stays. It reports whether Delete may leave the exchange in place.
-func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, fate string, diags *diag.Diagnostics) (leave bool) {
-	view, err := r.rt.view()
-	if err != nil || r.rt.Applying.Load() {
-		return false
-	}
+// checkUse reports what still uses an exchange that the plan destroys. In a full destroy Terraform plans the resources
+// that refer to the exchange first, so any others belong to another configuration. It returns whether Delete may leave
+// the exchange in place.
+func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags *diag.Diagnostics) (leave bool) {
 	vhost, name := m.VHost.ValueString(), m.Name.ValueString()
-	users, err := view.ExchangeUsers(ctx, vhost, name)
-	if err != nil {
-		r.rt.sayUnchecked(diags, err)
-		return false
-	}
+	users := r.users(ctx, vhost, name, diags)
 	used := func() bool {
 		users = slices.DeleteFunc(users, func(user rabbitmqadmin.ExchangeUser) bool { return r.rt.goes(vhost, name, user) })
 		return len(users) > 0
 	}
-	blocked := fate == destroysThem && r.rt.blocksDestroy(ctx, used)
+	blocked := r.rt.blocksDestroy(ctx, used)
 	if !used() {
-		return fate == renamesThem
-	}
-	var texts []string
-	for _, user := range users {
-		texts = append(texts, "  "+user.String())
+		return r.rt.keepsAny.Load() // a binding that a resource gives up is removed only by that resource's update
 	}
 	summary := fmt.Sprintf("Exchange %q is still used", name)
-	detail := fmt.Sprintf("This plan %s exchange %q in vhost %q, which is used by:\n%s\n", fate, name, vhost, strings.Join(texts, "\n"))
-	switch {
-	case blocked:
+	detail := fmt.Sprintf("This plan destroys exchange %q in vhost %q, which is used by:\n%s\n", name, vhost, listUsers(users))
+	if blocked {
 		diags.AddError(summary, detail+"Remove these first, or apply delete_in_use = true before the destroy. "+
 			"Messages published to the exchange are then lost."+destroyThemFirst)
-	case fate == replacesThem:
-		diags.AddWarning(summary, detail+"Apply refuses unless this plan deletes these too, or delete_in_use is true.")
-	default:
+	} else {
 		diags.AddWarning(summary, detail+leavesIt+"To delete it, remove them first or set delete_in_use = true.")
-		return true
 	}
-	return false
+	return !blocked
 }
 
 // goes reports whether the plan destroys or renames what uses an exchange.
@@ -213,7 +232,7 @@ func (rt *Runtime) goes(vhost, exchange string, user rabbitmqadmin.ExchangeUser)
 		return rt.claims.destroysQueue(vhost, user.Queue) || destroyed("exchange", user.Exchange)
 	}
 	if migratedFrom(b.Destination) != b.Destination && rt.claims.destroysQueue(vhost, b.Destination) {
-		return true // a queue's binding, which an interrupted migration has led elsewhere
+		return true // an interrupted migration has moved the binding to its switch
 	}
 	return destroyed("binding", bindingID(vhost, *b)) || b.Source != exchange && destroyed("exchange", b.Source) ||
 		(b.Source == exchange && destroyed(b.DestinationType, b.Destination))

@@ -13,8 +13,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
-// guardImport refuses a replacement in the very run that imports: a configuration of another convention, say, would delete the queue
-// where it is empty.
+// guardImport refuses to recreate a queue in the run that imports it. The difference is usually a mistake, such as the
+// wrong convention.
 func guardImport(ctx context.Context, vhost, queue string, adopt types.Bool, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if tfutil.WasImported(ctx, req.Private) && !adopt.ValueBool() {
 		resp.Diagnostics.AddAttributeError(path.Root("arguments"), fmt.Sprintf("Queue %q is imported and would be replaced", queue),

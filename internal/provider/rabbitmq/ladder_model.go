@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -16,16 +15,16 @@ import (
 type holdLadderModel struct {
 	partModel
 	sideQueueModel
-	AcknowledgeWarnings types.Set      `tfsdk:"acknowledge_warnings"`
-	AllowMessageLoss    types.Bool     `tfsdk:"allow_message_loss"`
-	Delays              types.List     `tfsdk:"delays"`
-	JitterShards        types.Int64    `tfsdk:"jitter_shards"`
-	JitterFactor        types.Float64  `tfsdk:"jitter_factor"`
-	SequenceShards      types.Int64    `tfsdk:"sequence_shards"`
-	Queues              types.List     `tfsdk:"queues"`
-	Arguments           types.Map      `tfsdk:"arguments"`
-	Policies            types.Map      `tfsdk:"policies"`
-	Timeouts            timeouts.Value `tfsdk:"timeouts"`
+	changeModel
+	AcknowledgeWarnings types.Set     `tfsdk:"acknowledge_warnings"`
+	AllowMessageLoss    types.Bool    `tfsdk:"allow_message_loss"`
+	Delays              types.List    `tfsdk:"delays"`
+	JitterShards        types.Int64   `tfsdk:"jitter_shards"`
+	JitterFactor        types.Float64 `tfsdk:"jitter_factor"`
+	SequenceShards      types.Int64   `tfsdk:"sequence_shards"`
+	Queues              types.List    `tfsdk:"queues"`
+	Arguments           types.Map     `tfsdk:"arguments"`
+	Policies            types.Map     `tfsdk:"policies"`
 }
 
 var holdRefType = types.ObjectType{AttrTypes: map[string]attr.Type{

@@ -9,9 +9,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
-// Terraform deletes the dependents of an exchange or dead-letter queue first, and recreates them only if its Delete succeeds. A plan
-// cannot tell whether the remaining users belong to resources that are planned later. So if the old name is not needed again, the
-// plan lets Delete leave an object that is still used.
+// Terraform deletes a removed resource before it updates the resources that use it, and a plan cannot tell whether the
+// remaining users belong to resources that are planned later. So the plan lets Delete leave an object that is still
+// used, and each later update of the run tries again.
 
 // leaveKey is the key of that permission in the private state.
 const leaveKey = "leave_if_used"
@@ -35,6 +35,30 @@ func mayLeave(ctx context.Context, private tfutil.PrivateState) bool {
 
 // leftInPlace is the detail of the warning about an object that Delete has left.
 func leftInPlace(o object, users string) string {
-	return fmt.Sprintf("The %s %q in vhost %q was not deleted, because it is still used by:\n  %s\nTerraform no longer manages it. Delete it by hand when nothing uses it.",
+	return fmt.Sprintf("The %s %q in vhost %q was not deleted, because it is still used by:\n  %s\nIt is deleted if this "+
+		"apply changes those. Otherwise Terraform no longer manages it: delete it by hand when nothing uses it.",
 		o.kind, o.name, o.vhost, users)
+}
+
+// deleteLater retries a delete after each later update in the vhost.
+func (rt *Runtime) deleteLater(vhost string, retry func(context.Context) (gone bool)) {
+	c := rt.changesOf(vhost)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.left = append(c.left, retry)
+}
+
+func (rt *Runtime) deleteLeft(ctx context.Context, vhost string) {
+	c := rt.changesOf(vhost)
+	c.retrying.Lock()
+	defer c.retrying.Unlock()
+	c.mu.Lock()
+	retries := c.left
+	c.left = nil
+	c.mu.Unlock()
+	for _, retry := range retries {
+		if !retry(ctx) {
+			rt.deleteLater(vhost, retry)
+		}
+	}
 }

@@ -16,33 +16,24 @@ import (
 const (
 	destroysThem  = "destroys"
 	replacesThem  = "replaces"
-	renamesThem   = "renames"
-	recreatesThem = "deletes and recreates"
+	recreatesThem = "recreates or renames"
 )
 
-// replacement is the fate of a replaced object. after is empty while the new name is unknown.
-func replacement(before, after []object) string {
-	if len(after) > 0 && !slices.Equal(before, after) {
-		return renamesThem
-	}
-	return replacesThem
-}
-
-// queuePlan is what a plan does to the queues of one resource.
+// queuePlan lists the queues of one resource, for a plan that may destroy or replace it.
 type queuePlan struct {
-	// before are those that the state has, and after those that the plan has, if it is known.
+	// before has the state's queues, and after the plan's if they are known.
 	before, after []object
-	// destroyed: the resource goes.
+	// destroyed is true if the resource is removed.
 	destroyed bool
-	// alsoEmpty are other queues that must be empty before these are deleted.
+	// alsoEmpty lists other queues that must be empty before these are deleted.
 	alsoEmpty []string
-	// replaced: the plan deletes those before. second: this is the second plan of a replacement, which sees no state.
+	// replaced is true if the resource moves to another vhost. second marks the create half of a replacement.
 	replaced, second bool
-	// deleteNonEmpty and adopts are as configured. migratable: on_argument_change could keep the messages.
-	deleteNonEmpty, adopts, migratable bool
+	// deleteNonEmpty and adopts are as configured.
+	deleteNonEmpty, adopts bool
 }
 
-// checkQueues refuses to plan what an apply would refuse once resources that come first are deleted.
+// checkQueues refuses a destroy or a replacement that apply would refuse, by when other resources are already deleted.
 func (rt *Runtime) checkQueues(ctx context.Context, p queuePlan, diags *diag.Diagnostics) {
 	if (p.destroyed || len(p.after) > 0) && !p.second && !rt.claim(p.before, p.after, p.adopts, diags) {
 		return
@@ -68,27 +59,29 @@ func (rt *Runtime) checkQueues(ctx context.Context, p queuePlan, diags *diag.Dia
 		stays = stays && rt.claims.Has(o.key(), adoptable)
 	}
 	rt.refuseLoss(ctx, diags, loss{
-		vhost: deleted[0].vhost, queues: slices.Concat(names, p.alsoEmpty), fate: fate, accepted: p.deleteNonEmpty,
-		migrates: p.migratable && p.replaced, stays: stays,
+		vhost: deleted[0].vhost, queues: slices.Concat(names, p.alsoEmpty), fate: fate, accepted: p.deleteNonEmpty, stays: stays,
 	})
 }
 
-// loss is what a plan does to queues whose messages would be lost.
+// loss is a plan that deletes queues.
 type loss struct {
 	vhost  string
 	queues []string
 	fate   string
-	// accepted: delete_non_empty is true. migrates: on_argument_change = "migrate" would keep the messages.
-	accepted, migrates bool
-	// stays: with create_before_destroy, which only an apply sees, the replacement adopts the queue.
+	// accepted is true with delete_non_empty.
+	accepted bool
+	// stays is true if the replacement would adopt the queue under create_before_destroy, which a plan cannot see.
 	stays bool
 }
 
-// refuseLoss refuses to delete queues that hold messages. Counts that the broker does not have are a warning: an apply waits for them.
+// refuseLoss refuses to delete queues that hold messages. A missing count is only a warning, because apply waits for it.
 func (rt *Runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, l loss) {
 	read := (*rabbitmqadmin.View).Held
-	if l.accepted || l.stays || rt.refused.Load() { // late counts will do: the plan does not fail on their word, or fails anyhow
+	switch {
+	case l.accepted || l.stays || rt.refused.Load(): // stale counts will do, because they decide nothing
 		read = (*rabbitmqadmin.View).Depths
+	case l.fate == recreatesThem:
+		read = (*rabbitmqadmin.View).Backlog
 	}
 	held := rt.count(ctx, read, l.vhost, l.queues, diags)
 	does := fmt.Sprintf("This plan %s %s. ", l.fate, plural(len(held), "it", "them"))
@@ -102,7 +95,10 @@ func (rt *Runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, l lo
 		return
 	}
 	known := slices.DeleteFunc(slices.Clone(held), func(d rabbitmqadmin.Depth) bool { return !d.Known })
-	rt.warnOf(diags, l.vhost, slices.DeleteFunc(held, func(d rabbitmqadmin.Depth) bool { return d.Known }), does+"Apply refuses unless they are empty by then.")
+	if l.fate != recreatesThem { // a migration moves whatever it finds
+		unknown := slices.DeleteFunc(held, func(d rabbitmqadmin.Depth) bool { return d.Known })
+		rt.warnOf(diags, l.vhost, unknown, does+"Apply refuses unless they are empty by then.")
+	}
 	if len(known) == 0 {
 		rt.refuseUnprovable(ctx, l.vhost, l.queues, diags)
 		return
@@ -114,14 +110,14 @@ func (rt *Runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, l lo
 	case l.fate == destroysThem:
 		advice = "Drain " + it + " first. If only the resource's address changed, add a moved block instead. To lose the messages, " +
 			"apply delete_non_empty = true before the destroy."
-	case l.migrates:
+	case l.fate == recreatesThem:
 		advice = fmt.Sprintf("Drain it first, or set on_argument_change = %q to keep the messages, or delete_non_empty = true to lose them.", OnChangeMigrate)
 	}
-	advice += "\nredeliver dlq replay or dlq move drains a dead-letter queue. The guide \"Changing arguments on a live queue\" has the steps for a rename."
+	advice += "\nredeliver dlq replay or dlq move drains a dead-letter queue."
 	diags.AddError(fmt.Sprintf("Queue %q holds messages", known[0].Queue), fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.vhost, listDepths(known), l.fate, it, advice))
 }
 
-// refuseUnprovable refuses a deletion for which an apply will have no evidence.
+// refuseUnprovable refuses to delete queues that apply could not prove empty.
 func (rt *Runtime) refuseUnprovable(ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics) {
 	view, err := rt.view()
 	if err != nil || rt.Applying.Load() {
@@ -165,10 +161,10 @@ func (rt *Runtime) blocksDestroy(ctx context.Context, used func() bool) bool {
 	return false
 }
 
-// refusePointing says which queues dead-letter to one that is to be deleted. When everything is destroyed Terraform plans what refers
-// to the queue before it, so that whatever is left belongs to others, and stays. Otherwise they may be replaced by the same plan.
-// It reports whether Delete may leave the queue in place.
-func (rt *Runtime) refusePointing(ctx context.Context, o object, fate, topic string, diags *diag.Diagnostics) (leave bool) {
+// refusePointing reports the queues that dead-letter to one that the plan destroys. In a full destroy Terraform plans
+// the resources that refer to the queue first, so any others belong to another configuration. It returns whether Delete
+// may leave the queue in place.
+func (rt *Runtime) refusePointing(ctx context.Context, o object, topic string, diags *diag.Diagnostics) (leave bool) {
 	view, err := rt.view()
 	if err != nil || rt.Applying.Load() {
 		return false
@@ -182,19 +178,18 @@ func (rt *Runtime) refusePointing(ctx context.Context, o object, fate, topic str
 		by = slices.DeleteFunc(by, func(name string) bool { return rt.claims.destroysQueue(o.vhost, name) })
 		return slices.ContainsFunc(by, func(name string) bool { return migratedFrom(name) != topic }) // its own topic usually goes with it
 	}
-	blocked := fate == destroysThem && rt.blocksDestroy(ctx, used)
+	blocked := rt.blocksDestroy(ctx, used)
 	others := used()
-	summary, detail := fmt.Sprintf("Queue %q is still a dead-letter target", o.name), fmt.Sprintf("In vhost %q this plan %s queue %q, "+
-		"but these queues dead-letter to it: %s. ", o.vhost, fate, o.name, quoted(by))
+	summary, detail := fmt.Sprintf("Queue %q is still a dead-letter target", o.name), fmt.Sprintf("In vhost %q this plan destroys queue %q, "+
+		"but these queues dead-letter to it: %s. ", o.vhost, o.name, quoted(by))
 	switch {
 	case blocked:
 		diags.AddError(summary, detail+"Delete or change them first. To lose their dead letters, apply delete_non_empty = true before the destroy."+destroyThemFirst)
-	case others && fate != replacesThem:
+	case others:
 		diags.AddWarning(summary, detail+leavesIt+"To delete it, delete or change them first.")
-		return true
-	case len(by) > 0 && fate == replacesThem, len(by) > 0 && fate == destroysThem && !rt.Refreshed.Load():
+	case len(by) > 0 && !rt.Refreshed.Load():
 		diags.AddWarning(summary, detail+"Apply fails unless this plan also deletes or replaces all of them (terraform apply -replace=ADDRESS), "+
 			"and topics deleted before the failure stay deleted. To lose their dead letters in the meantime, set delete_non_empty = true.")
 	}
-	return fate == renamesThem
+	return !blocked && (others || rt.Refreshed.Load())
 }

@@ -90,18 +90,8 @@ func mover(from string, target resource.ResourceWithImportState, form tfutil.Ide
 			return
 		}
 		resp.TargetState = imported.State
-		resp.Diagnostics.Append(resp.TargetPrivate.SetKey(ctx, movedKey, []byte("true"))...)
 		form.Identify(ctx, &resp.TargetState, resp.TargetIdentity, &resp.Diagnostics)
 	}}}
-}
-
-// movedKey marks the private state of a resource that a moved block made.
-const movedKey = "moved"
-
-// wasMoved reports whether this run moves the resource from another provider.
-func wasMoved(ctx context.Context, private tfutil.PrivateState) bool {
-	value, _ := private.GetKey(ctx, movedKey)
-	return len(value) > 0 && tfutil.WasImported(ctx, private)
 }
 
 // queueOf guesses a queue's topic and convention from its name and arguments, because a moved block cannot state them.

@@ -36,6 +36,13 @@ type createRequest struct {
 	diags *diag.Diagnostics
 }
 
+func (m *partModel) createRequest(ctx context.Context, resourceType string, objects rmqtopology.Objects, diags *diag.Diagnostics) createRequest {
+	return createRequest{
+		vhost: m.VHost.ValueString(), objects: objects, adopt: m.AdoptExisting.ValueBool(), merge: m.MergePolicy.ValueBool(),
+		ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), resourceType: resourceType, importID: m.ID.ValueString(), diags: diags,
+	}
+}
+
 // create makes every object that is missing: exchanges, the queues' own policies,
 // queues, then bindings. It looks at all queues before it makes any. Where it
 // fails later it removes the objects it made whose queues are still empty, and
@@ -341,6 +348,14 @@ func queueNames(queues []rmqtopology.Queue) []string {
 		names[i] = q.Name
 	}
 	return names
+}
+
+func namedQueues(names []string) []rmqtopology.Queue {
+	queues := make([]rmqtopology.Queue, len(names))
+	for i, name := range names {
+		queues[i].Name = name
+	}
+	return queues
 }
 
 func queueKeys(vhost string, queues []string) []string {

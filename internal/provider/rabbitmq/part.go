@@ -50,35 +50,34 @@ func partAttributes(object, importForm string, own map[string]schema.Attribute) 
 		"convention": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: tfutil.OneOf(topology.ConventionsAndCustom()),
 			MarkdownDescription: "The naming and argument scheme: `redeliver`, `shove`, `acemq`, `rabbitkit`, `queuey`, or `custom`, which implies no names, arguments or exchanges. " +
-				"Defaults to the provider's. Changing it replaces the resource, but a change to or from `custom` keeps a queue whose name and arguments stay.",
+				"Defaults to the provider's. Changing it renames or recreates the queues whose names or arguments differ.",
 		},
 		"consumer_group": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: tfutil.NameOf("consumer group"),
 			MarkdownDescription: "The consumer group, which goes between the topic's name and the suffix of derived names (`shove` only). " +
-				"Defaults to the provider's. Changing it replaces the resource.",
+				"Defaults to the provider's. Changing it renames the queues.",
 		},
 		"extra_arguments": schema.DynamicAttribute{
 			Optional: true,
 			MarkdownDescription: "Additional arguments of " + object + " that the provider does not compute, " +
 				"such as `{ \"x-queue-leader-locator\" = \"balanced\" }` or, under `custom`, the dead-letter exchange. Values keep their types, " +
-				"and limits such as `x-max-length` or `x-message-ttl` can make the broker drop messages. Changing one replaces the queue, " +
-				"or migrates it with `on_argument_change = \"migrate\"` if the resource supports that.",
+				"and limits such as `x-max-length` or `x-message-ttl` can make the broker drop messages. Changing one recreates the queue.",
 		},
 		"ignore_arguments": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,
-			MarkdownDescription: "The names of arguments whose drift is ignored and does not replace the queue. " +
-				"A queue that is replaced for another reason keeps their values.",
+			MarkdownDescription: "The names of arguments whose drift is ignored and does not recreate the queue. " +
+				"A queue that is recreated for another reason keeps their values.",
 		},
 		"delete_non_empty": schema.BoolAttribute{
 			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-			MarkdownDescription: "Allow deleting or replacing " + object + " despite remaining messages or queues that dead-letter there, " +
+			MarkdownDescription: "Allow deleting or recreating " + object + " despite remaining messages or queues that dead-letter there, " +
 				"and allow a length limit below the queue's depth. The affected messages are lost. Defaults to `false`; before a destroy, " +
 				"apply the setting first.",
 		},
 		"adopt_existing": schema.BoolAttribute{
 			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
 			MarkdownDescription: "On create, adopt " + object + " instead of failing if the name exists with the same arguments. During import, " +
-				"allow replacing a queue whose arguments differ. Defaults to `false`.",
+				"allow recreating a queue whose arguments differ. Defaults to `false`.",
 		},
 		"exchanges": schema.SetAttribute{
 			Computed: true, ElementType: types.StringType,
@@ -94,7 +93,7 @@ func argumentsAttribute(of string) schema.Attribute {
 	return schema.MapAttribute{
 		Computed: true, ElementType: types.StringType,
 		MarkdownDescription: "All arguments of " + of + " as canonical JSON, by name. " +
-			"A difference between the broker and the configuration replaces the queue. With `settings_via = \"policy\"`, " +
+			"A difference between the broker and the configuration recreates the queue. With `settings_via = \"policy\"`, " +
 			"it has only the arguments that a policy cannot set.",
 	}
 }

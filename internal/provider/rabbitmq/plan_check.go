@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
@@ -53,6 +54,14 @@ type planned struct {
 	merge bool
 	// resourceType and importID make up the import block that a diagnostic shows.
 	resourceType, importID string
+}
+
+// describe fills in the settings that all queue resources share.
+func (p *planned) describe(ctx context.Context, m *partModel, acknowledged types.Set, resourceType string) {
+	p.vhost, p.convention = m.VHost.ValueString(), topology.Convention(m.Convention.ValueString())
+	p.adopt, p.merge = m.AdoptExisting.ValueBool(), m.MergePolicy.ValueBool()
+	p.ignore, p.acknowledged = tfutil.StringsOf(ctx, m.IgnoreArguments), tfutil.StringsOf(ctx, acknowledged)
+	p.resourceType, p.importID = resourceType, m.ID.ValueString()
 }
 
 // checkPlan holds what is planned against the live broker, and adds what is wrong: with errors what the broker cannot

@@ -14,7 +14,9 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 const exchangeTypeName = tfutil.TypeName + "_rabbitmq_exchange"
@@ -43,15 +45,18 @@ type exchangeModel struct {
 	Arguments      types.Map     `tfsdk:"arguments"`
 	DeleteInUse    types.Bool    `tfsdk:"delete_in_use"`
 	AdoptExisting  types.Bool    `tfsdk:"adopt_existing"`
+	Migrating      types.Bool    `tfsdk:"migrating"`
 }
 
 func (*exchangeResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = exchangeTypeName
+	resp.TypeName, resp.ResourceBehavior.MutableIdentity = exchangeTypeName, true // a rename is an update
 }
 
 func (*exchangeResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "An exchange that applications publish to. The exchanges of a retry topology are declared by the resources that need them.",
+		MarkdownDescription: "An exchange that applications publish to. The exchanges of a retry topology are declared by the resources that need them. " +
+			"RabbitMQ cannot change an exchange, so one that is in use gets new settings only together with a new name; " +
+			"see [Changing a live queue](../guides/changing_arguments#exchanges-and-bindings).",
 		Attributes: map[string]schema.Attribute{
 			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The import id: `VHOST/NAME`, percent-encoded."},
 			"vhost": schema.StringAttribute{
@@ -60,40 +65,42 @@ func (*exchangeResource) Schema(_ context.Context, _ resource.SchemaRequest, res
 			},
 			"name": schema.StringAttribute{
 				Required: true, Validators: tfutil.NameOf("exchange"),
-				MarkdownDescription: "The exchange's name. Changing it replaces the exchange.",
+				MarkdownDescription: "The exchange's name. After a rename, the new exchange has all of the old one's bindings, " +
+					"and the old one keeps working until nothing else refers to it.",
 			},
 			"type": schema.StringAttribute{
 				Required: true,
 				MarkdownDescription: "The exchange's type: `direct`, `topic`, `fanout`, `headers`, or a type from a plugin. " +
-					"Changing it replaces the exchange.",
+					"Changing it recreates the exchange.",
 			},
 			"durable": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(true),
-				MarkdownDescription: "Whether the exchange survives a restart of the broker. Defaults to `true`. Changing it replaces the exchange.",
+				MarkdownDescription: "Whether the exchange survives a restart of the broker. Defaults to `true`. Changing it recreates the exchange.",
 			},
 			"auto_delete": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
 				MarkdownDescription: "Whether the broker deletes the exchange when its last binding is removed. Defaults to `false`. " +
-					"Changing it replaces the exchange.",
+					"Changing it recreates the exchange.",
 			},
 			"internal": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "Whether only other exchanges may publish to it. Defaults to `false`. Changing it replaces the exchange.",
+				MarkdownDescription: "Whether only other exchanges may publish to it. Defaults to `false`. Changing it recreates the exchange.",
 			},
 			"extra_arguments": schema.DynamicAttribute{
 				Optional:            true,
-				MarkdownDescription: "Arguments, such as `{ \"alternate-exchange\" = \"unrouted\" }`; types are kept. Changing one replaces the exchange.",
+				MarkdownDescription: "Arguments, such as `{ \"alternate-exchange\" = \"unrouted\" }`; types are kept. Changing one recreates the exchange.",
 			},
 			"arguments": schema.MapAttribute{
 				Computed: true, ElementType: types.StringType,
 				MarkdownDescription: "All arguments of the exchange as canonical JSON, by name. " +
-					"A difference between the broker and the configuration replaces the exchange.",
+					"A difference between the broker and the configuration recreates the exchange.",
 			},
 			"delete_in_use": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "Allow deleting or replacing the exchange while bindings or dead-letter arguments refer to it; " +
-					"messages published to it are then lost. A replacement restores the bindings. Defaults to `false`.",
+				MarkdownDescription: "Allow deleting or recreating the exchange while bindings or dead-letter arguments refer to it; " +
+					"messages published to it are then lost. A recreated exchange gets its bindings back. Defaults to `false`.",
 			},
+			"migrating": migratingAttribute(),
 			"adopt_existing": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
 				MarkdownDescription: "On create, adopt the exchange instead of failing if it exists with the same settings. Defaults to `false`.",
@@ -131,26 +138,56 @@ func (r *exchangeResource) Create(ctx context.Context, req resource.CreateReques
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 }
 
-func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) error {
-	admin, err := r.rt.Admin()
-	if err != nil {
-		return err
-	}
+// finish computes the attributes that the plan left unknown, and returns the exchange.
+func (r *exchangeResource) finish(plan *exchangeModel) (rabbitmqadmin.LiveExchange, error) {
 	if plan.VHost.IsUnknown() {
 		plan.VHost = r.rt.vhost
 	}
 	plan.ID = types.StringValue(plan.importID())
 	args, _, err := tfutil.DynamicArguments(plan.ExtraArguments)
-	if err != nil {
-		return err
-	}
 	if plan.Arguments.IsUnknown() {
 		plan.Arguments = tfutil.StringMap(args.Canonical())
 	}
-	vhost, name := plan.VHost.ValueString(), plan.Name.ValueString()
+	return plan.live(args), err
+}
+
+// refuseAdoption refuses an exchange that exists and is not the resource's, unless it may be adopted.
+func refuseAdoption(plan *exchangeModel, live, want rabbitmqadmin.LiveExchange) error {
+	switch {
+	case !plan.AdoptExisting.ValueBool():
+		return fmt.Errorf("exchange %q in vhost %q already exists as %s, so it was not created.\nAn operator, "+
+			"an application or another resource may have created it. create_before_destroy, even if inherited, also causes this error.\n"+
+			"To manage it, import it:\n%s\nor set adopt_existing = true",
+			want.Name, want.VHost, describeExchange(live), tfutil.ImportBlock(exchangeTypeName, plan.importID()))
+	case describeExchange(live) != describeExchange(want):
+		return fmt.Errorf("exchange %q in vhost %q exists and cannot be adopted: it is %s and the configuration says %s; RabbitMQ cannot change an exchange",
+			want.Name, want.VHost, describeExchange(live), describeExchange(want))
+	default:
+		return nil
+	}
+}
+
+// differsFrom reports whether a live exchange must be recreated.
+func differsFrom(live, want rabbitmqadmin.LiveExchange) bool {
+	return live.Type != want.Type || live.Durable != want.Durable || live.AutoDelete != want.AutoDelete ||
+		live.Internal != want.Internal || len(rmqtopology.DiffArguments(want.Arguments, live.Arguments)) > 0
+}
+
+func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) error {
+	admin, err := r.rt.Admin()
+	if err != nil {
+		return err
+	}
+	want, err := r.finish(plan)
+	if err != nil {
+		return err
+	}
+	// An interruption would leave the exchange out of the state.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
+	defer cancel()
+	vhost, name := want.VHost, want.Name
 	key := tfutil.ObjectKey("exchange", vhost, name)
 	defer r.rt.Locks.Lock(key)()
-	want := plan.live(args)
 	live, err := admin.Exchange(ctx, vhost, name)
 	switch {
 	case errors.Is(err, rabbitmqadmin.ErrNotFound):
@@ -160,16 +197,17 @@ func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) erro
 		r.rt.NoteCreated(key)
 	case err != nil:
 		return err
-	case !plan.AdoptExisting.ValueBool():
-		return fmt.Errorf("exchange %q in vhost %q already exists as %s, so it was not created.\nAn operator, "+
-			"an application or another resource may have created it. create_before_destroy, even if inherited, also causes this error.\n"+
-			"To manage it, import it:\n%s\nor set adopt_existing = true",
-			name, vhost, describeExchange(live), tfutil.ImportBlock(exchangeTypeName, plan.importID()))
-	case describeExchange(live) != describeExchange(want):
-		return fmt.Errorf("exchange %q in vhost %q exists and cannot be adopted: it is %s and the configuration says %s; RabbitMQ cannot change an exchange",
-			name, vhost, describeExchange(live), describeExchange(want))
 	default:
+		if err := refuseAdoption(plan, live, want); err != nil {
+			return err
+		}
 		r.rt.NoteAdopted(key)
+		if j, err := r.rt.journal(ctx, vhost); err == nil {
+			j.Cancel(func(s journal.Step) bool { return s.Kind == journal.Rename && s.From == name })
+			if err := j.Save(ctx); err != nil {
+				return err
+			}
+		}
 	}
 	for _, b := range r.rt.takeCarried(key) {
 		if err := admin.Bind(ctx, vhost, b); err != nil {
@@ -205,7 +243,15 @@ func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, r
 	if !ok {
 		return
 	}
-	r.rt.See(tfutil.ObjectKey("exchange", state.VHost.ValueString(), state.Name.ValueString()))
+	r.rt.See(state.objects()[0].key())
+	unfinished, err := r.readProgress(ctx, state.VHost.ValueString(), state.Name.ValueString(), &resp.Diagnostics)
+	if AddBrokerError(&resp.Diagnostics, "Could not read the exchange", err); err != nil {
+		return
+	}
+	if state.Migrating = migrating(unfinished); unfinished && !state.Arguments.IsNull() { // it may be gone already
+		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+		return
+	}
 	live, err := admin.Exchange(ctx, state.VHost.ValueString(), state.Name.ValueString())
 	if errors.Is(err, rabbitmqadmin.ErrNotFound) {
 		resp.State.RemoveResource(ctx)
@@ -223,15 +269,6 @@ func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, r
 	}
 	state.Arguments = tfutil.StringMap(live.Arguments.Canonical())
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
-}
-
-func (r *exchangeResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer exchangeForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	var plan exchangeModel
-	// What can change in place concerns later applies only.
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); !resp.Diagnostics.HasError() {
-		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-	}
 }
 
 func (r *exchangeResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
@@ -254,10 +291,13 @@ func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inU
 	}
 	vhost, name := state.VHost.ValueString(), state.Name.ValueString()
 	key := tfutil.ObjectKey("exchange", vhost, name)
-	defer r.rt.Locks.Lock(key)()
 	if r.rt.WasAdopted(key) {
 		return nil
 	}
+	if err := r.forget(ctx, vhost, name, diags); err != nil {
+		return err
+	}
+	defer r.rt.Locks.Lock(key)()
 	if inUse {
 		source, destination, err := admin.ExchangeBindings(ctx, vhost, name)
 		if err != nil && !errors.Is(err, rabbitmqadmin.ErrNotFound) {
@@ -276,6 +316,10 @@ func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inU
 	if !deleted && len(usedBy) > 0 {
 		if leave {
 			diags.AddWarning(fmt.Sprintf("Exchange %q was left in place", name), leftInPlace(state.objects()[0], strings.Join(usedBy, "\n  ")))
+			r.rt.deleteLater(vhost, func(ctx context.Context) bool {
+				deleted, _, _ := admin.DeleteExchangeIfUnused(ctx, vhost, name)
+				return deleted
+			})
 			return nil
 		}
 		return fmt.Errorf("exchange %q in vhost %q is still used, so it was not deleted:\n  %s\nRemove these first, or set delete_in_use = true; "+

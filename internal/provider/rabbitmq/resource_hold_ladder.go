@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
 	"github.com/hashicorp/terraform-plugin-framework-validators/float64validator"
@@ -14,7 +12,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
@@ -28,9 +25,6 @@ import (
 
 const ladderTypeName = tfutil.TypeName + "_rabbitmq_hold_ladder"
 
-// defaultLadderTimeout bounds a change of a ladder beyond the delays it has to wait out.
-const defaultLadderTimeout = 10 * time.Minute
-
 type holdLadderResource struct{ configured }
 
 var (
@@ -42,14 +36,14 @@ var (
 func newHoldLadderResource() resource.Resource { return &holdLadderResource{} }
 
 func (*holdLadderResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName, resp.ResourceBehavior.MutableIdentity = ladderTypeName, true // see [partModel.relabels]
+	resp.TypeName, resp.ResourceBehavior.MutableIdentity = ladderTypeName, true // a rename is an update
 }
 
 func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "The hold queues of a topic, shortest delay first. They have no consumers: " +
-			"a message returns to the work queue after the queue's delay. A ladder is updated in place, tier by tier, " +
-			"and a removed tier is deleted after it drains. Under `custom`, a ladder is one named hold queue.",
+			"a message returns to the work queue after the queue's delay. A ladder is updated in place, and its " +
+			"waiting messages move to the new queues. Under `custom`, a ladder is one named hold queue.",
 		Attributes: partAttributes("the hold queues", "VHOST/TOPIC?convention=...&consumer_group=...", sideQueueAttributes(map[string]schema.Attribute{
 			"name": schema.StringAttribute{
 				Optional: true, Validators: tfutil.NameOf("hold queue"),
@@ -94,18 +88,20 @@ func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 			"arguments": schema.MapAttribute{
 				Computed: true, ElementType: queueArgumentsType,
 				MarkdownDescription: "All arguments of each hold queue as canonical JSON, by queue and name. " +
-					"A hold queue that differs is recreated if it is empty. A queue that is missing on the broker is omitted.",
+					"A hold queue that differs is recreated with its messages. A queue that is missing on the broker is omitted.",
 			},
-			"policies": policiesAttribute("hold queue"),
-			"timeouts": ladderTimeouts(ctx),
+			"policies":                    policiesAttribute("hold queue"),
+			"allow_default_exchange_loss": defaultExchangeLossAttribute("a hold queue"),
+			"migrating":                   migratingAttribute(),
+			"timeouts":                    ladderTimeouts(ctx),
 		})),
 	}
 }
 
 func ladderTimeouts(ctx context.Context) schema.Attribute {
 	return tfutil.TimeoutsAttribute(ctx, timeouts.Opts{
-		Update: true, UpdateDescription: "The time limit for an update, including the wait for removed tiers to drain. " +
-			"Defaults to the longest removed delay plus ten minutes.",
+		Update: true, UpdateDescription: "The time limit for an update. Defaults to an hour plus the longest old delay, " +
+			"because without AMQP a removed tier drains by itself.",
 	})
 }
 
@@ -138,145 +134,6 @@ func (r *holdLadderResource) importID(m *holdLadderModel) string {
 	return tfutil.ImportID{Segments: []string{m.VHost.ValueString(), m.subject(&m.partModel)}, Params: m.params()}.String()
 }
 
-func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	config, plan, state := tfutil.PlanModels[holdLadderModel](ctx, req, &resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	if plan == nil {
-		r.rt.checkQueues(ctx, state.queuePlan(state, nil), &resp.Diagnostics)
-		if state.custom() {
-			r.rt.planTargetDestroy(ctx, &state.partModel, &state.sideQueueModel, resp)
-		}
-		return
-	}
-	plan.VHost, plan.Convention, plan.ConsumerGroup, plan.Bindings = config.VHost, config.Convention, config.ConsumerGroup, config.Bindings
-	var before *partModel
-	replacing := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
-	if state != nil {
-		before = &state.partModel
-	}
-	plan.planVia(&config.partModel, before, defaultVia(), resp)
-	known := r.rt.planIdentity(ctx, &plan.partModel, before, resp)
-	if state != nil {
-		plan.planTopic(&state.sideQueueModel, plan.relabels(ctx, before, resp), resp)
-	}
-	plan.refuseMisplaced(&plan.partModel, map[string]attr.Value{"name": plan.Name},
-		map[string]attr.Value{"jitter_shards": plan.JitterShards, "jitter_factor": plan.JitterFactor, "sequence_shards": plan.SequenceShards}, &resp.Diagnostics)
-	extra, extraKnown := plan.extra(&resp.Diagnostics)
-	_, delaysKnown, _ := tfutil.Durations(ctx, plan.Delays)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	if !known || !extraKnown || !delaysKnown || !plan.known() || !tfutil.AllKnown([]attr.Value{plan.JitterShards, plan.JitterFactor, plan.SequenceShards, plan.SettingsVia, plan.MergePolicy}) {
-		plan.ID, plan.Exchanges = types.StringUnknown(), types.SetUnknown(types.StringType)
-		plan.Queues, plan.Arguments = types.ListUnknown(holdRefType), types.MapUnknown(queueArgumentsType)
-		plan.unknown()
-		plan.Policies = plan.policyUnknown(queueArgumentsType)
-	} else {
-		objects, err := r.objects(ctx, plan, extra)
-		if err != nil {
-			AddBrokerError(&resp.Diagnostics, "Invalid hold ladder", err)
-			return
-		}
-		r.fill(plan, objects, &resp.Diagnostics)
-		if state != nil && !tfutil.WasImported(ctx, req.Private) {
-			r.rt.unbinds(state.VHost.ValueString(), state.dropped(before, objects), leaves)
-		}
-		acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
-		objects, unmerged := r.rt.withPolicies(ctx, &plan.partModel, acknowledged, objects, &resp.Diagnostics)
-		shown := map[string]map[string]string{}
-		if state != nil {
-			shown = ladderArguments(state)
-		}
-		if !r.rt.checkPlan(ctx, planned{
-			vhost: plan.VHost.ValueString(), convention: topology.Convention(plan.Convention.ValueString()), objects: objects, exists: state != nil, replacing: replacing,
-			adopt: plan.AdoptExisting.ValueBool(), ignore: tfutil.StringsOf(ctx, plan.IgnoreArguments), acknowledged: acknowledged, merge: plan.MergePolicy.ValueBool(),
-			extra: extra, have: shown, resourceType: ladderTypeName, importID: plan.ID.ValueString(),
-		}, &resp.Diagnostics) {
-			return
-		}
-		have, havePolicies := map[string]map[string]string{}, map[string]map[string]string(nil)
-		if state != nil && len(resp.RequiresReplace) == 0 {
-			have, havePolicies = ladderArguments(state), argumentsByQueue(ctx, state.Policies)
-		}
-		kept := objects
-		if state == nil {
-			kept.Queues = r.rt.keepLive(ctx, plan.VHost.ValueString(), objects.Queues, tfutil.StringsOf(ctx, plan.IgnoreArguments))
-		}
-		plan.Arguments = r.planTiers(ctx, plan, kept, have, state != nil && state.custom(), &resp.Diagnostics)
-		if !plan.AllowMessageLoss.ValueBool() {
-			r.rt.checkRoutes(ctx, plan.VHost.ValueString(), "", objects.Queues, ladderArguments(plan), acknowledged, &resp.Diagnostics)
-		}
-		if plan.Policies = plan.policyUnknown(queueArgumentsType); unmerged == nil {
-			plan.Policies = plan.policiesOf(r.rt.planPolicies(ctx, &plan.partModel, objects.Queues, havePolicies, &resp.Diagnostics))
-		} else {
-			r.rt.sayUnchecked(&resp.Diagnostics, unmerged)
-		}
-	}
-	queues := plan.queuePlan(state, plan)
-	queues.replaced, queues.second = len(resp.RequiresReplace) > 0, replacing
-	r.rt.checkQueues(ctx, queues, &resp.Diagnostics)
-	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
-	if plan.mergesLater(ctx, req, resp) {
-		plan.Policies = plan.policyUnknown(queueArgumentsType)
-		resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
-	}
-}
-
-// queuePlan is what a plan does to the hold queues. The receiver has what is configured; before and after are nil where there is no ladder.
-func (plan *holdLadderModel) queuePlan(before, after *holdLadderModel) queuePlan {
-	p := queuePlan{destroyed: after == nil, deleteNonEmpty: plan.DeleteNonEmpty.ValueBool(), adopts: plan.AdoptExisting.ValueBool()}
-	if before != nil {
-		p.before = queueObjects(before.VHost.ValueString(), ownedQueues(before))
-	}
-	if after != nil && tfutil.AllKnown([]attr.Value{after.VHost, after.Queues}) {
-		p.after = queueObjects(after.VHost.ValueString(), ownedQueues(after))
-	}
-	return p
-}
-
-// planTiers plans the arguments of every hold queue, and says what happens to those that differ and to those of tiers
-// that are removed. have is what the state has of them, and custom says that it is a custom queue.
-func (r *holdLadderResource) planTiers(ctx context.Context, plan *holdLadderModel, objects rmqtopology.Objects, have map[string]map[string]string, custom bool, diags *diag.Diagnostics) types.Map {
-	vhost, lose := plan.VHost.ValueString(), plan.DeleteNonEmpty.ValueBool()
-	planned := map[string]map[string]string{}
-	var replaced, removed, differ []string
-	for _, q := range objects.Queues {
-		differences := queueDifferences(q, have[q.Name], tfutil.StringsOf(ctx, plan.IgnoreArguments))
-		planned[q.Name] = plannedArguments(q.Arguments, have[q.Name], differences)
-		if len(differences) > 0 {
-			replaced = append(replaced, q.Name)
-			differ = append(differ, fmt.Sprintf("%q:\n%s", q.Name, describeQueue(q, differences)))
-		}
-	}
-	if len(differ) > 0 {
-		diags.AddAttributeWarning(path.Root("arguments"), fmt.Sprintf("Hold queues of topic %q differ from the configuration", plan.subject(&plan.partModel)),
-			"RabbitMQ cannot change a queue's arguments, so apply recreates these queues if they are empty:\n"+strings.Join(differ, "\n"))
-	}
-	for name := range have {
-		if _, kept := planned[name]; !kept {
-			removed = append(removed, name)
-		}
-	}
-	slices.Sort(removed)
-	if !r.rt.AsksLive(true) {
-		return argumentsMap(planned)
-	}
-	r.rt.refuseLoss(ctx, diags, loss{vhost: vhost, queues: replaced, fate: recreatesThem, accepted: lose})
-	if lose {
-		r.rt.refuseLoss(ctx, diags, loss{vhost: vhost, queues: removed, fate: destroysThem, accepted: true})
-	} else {
-		if custom {
-			r.rt.refuseLoopGap(ctx, vhost, slices.Concat(replaced, removed), diags)
-		}
-		r.rt.warnOf(diags, vhost, r.rt.count(ctx, (*rabbitmqadmin.View).Depths, vhost, removed, diags),
-			"This plan removes their tiers. Apply waits up to the tier's delay for each queue to drain, then deletes it.")
-		r.rt.refuseUnprovable(ctx, vhost, removed, diags)
-	}
-	return argumentsMap(planned)
-}
-
 // fill sets the computed attributes that follow from the configuration alone.
 func (r *holdLadderResource) fill(m *holdLadderModel, objects rmqtopology.Objects, diags *diag.Diagnostics) {
 	m.ID = types.StringValue(r.importID(m))
@@ -285,7 +142,7 @@ func (r *holdLadderResource) fill(m *holdLadderModel, objects rmqtopology.Object
 	m.Queues = holdRefList(objects.HoldRefs())
 }
 
-// finish computes, with everything known, what a plan may have left unknown.
+// finish computes the attributes that the plan left unknown.
 func (r *holdLadderResource) finish(ctx context.Context, plan *holdLadderModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
 	plan.settleVia(defaultVia())
 	if !plan.settle(r.rt) {
@@ -314,13 +171,6 @@ func (r *holdLadderResource) finish(ctx context.Context, plan *holdLadderModel, 
 	return objects, true
 }
 
-func (r *holdLadderResource) createRequest(ctx context.Context, plan *holdLadderModel, objects rmqtopology.Objects, diags *diag.Diagnostics) createRequest {
-	return createRequest{
-		vhost: plan.VHost.ValueString(), objects: objects, adopt: plan.AdoptExisting.ValueBool(), merge: plan.MergePolicy.ValueBool(), ignore: tfutil.StringsOf(ctx, plan.IgnoreArguments),
-		resourceType: ladderTypeName, importID: plan.ID.ValueString(), diags: diags,
-	}
-}
-
 func (r *holdLadderResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer ladderForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan holdLadderModel
@@ -331,21 +181,47 @@ func (r *holdLadderResource) Create(ctx context.Context, req resource.CreateRequ
 	if !ok {
 		return
 	}
-	left, err := r.rt.create(ctx, r.createRequest(ctx, &plan, objects, &resp.Diagnostics))
+	err := r.rt.createResource(ctx, plan.createRequest(ctx, ladderTypeName, objects, &resp.Diagnostics), nil, func(left []string) {
+		if len(left) > 0 {
+			plan.keepOnly(ctx, objects, left)
+		}
+		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+	})
 	r.rt.addFailure(&resp.Diagnostics, "Could not create the hold ladder", err)
+}
+
+// keepOnly reduces the state of a failed create to the queues that it left on the broker.
+func (m *holdLadderModel) keepOnly(ctx context.Context, objects rmqtopology.Objects, left []string) {
+	notLeft := func(name string, _ map[string]string) bool { return !slices.Contains(left, name) }
+	owned, policies := ladderArguments(m), argumentsByQueue(ctx, m.Policies)
+	maps.DeleteFunc(owned, notLeft)
+	maps.DeleteFunc(policies, notLeft)
+	refs := slices.DeleteFunc(objects.HoldRefs(), func(ref rmqtopology.HoldRef) bool { return notLeft(ref.Name, nil) })
+	m.Arguments, m.Policies, m.Queues = argumentsMap(owned), m.policiesOf(policies), holdRefList(refs)
+}
+
+func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	defer ladderForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan, state holdLadderModel
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	objects, ok := r.finish(ctx, &plan, &resp.Diagnostics)
+	if !ok {
+		return
+	}
+	c := r.change(ctx, &plan, &state, objects, req.Private)
+	limit := defaultChangeTimeout + c.before.Queues[len(c.before.Queues)-1].Delay
+	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.Timeouts, "update", limit))
+	defer cancel()
+	err := r.rt.applyChange(ctx, c, plan.createRequest(ctx, ladderTypeName, objects, &resp.Diagnostics))
 	if err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-	} else if len(left) > 0 {
-		// Nothing but what is left is the resource's own: not what it was to adopt, nor what it did not get to make.
-		notLeft := func(name string, _ map[string]string) bool { return !slices.Contains(left, name) }
-		owned, policies := ladderArguments(&plan), argumentsByQueue(ctx, plan.Policies)
-		maps.DeleteFunc(owned, notLeft)
-		maps.DeleteFunc(policies, notLeft)
-		plan.Policies = plan.policiesOf(policies)
-		refs := slices.DeleteFunc(objects.HoldRefs(), func(ref rmqtopology.HoldRef) bool { return !slices.Contains(left, ref.Name) })
-		plan.Arguments, plan.Queues = argumentsMap(owned), holdRefList(refs)
-		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+		err = r.rt.finishChange(ctx, c, &resp.Diagnostics)
 	}
+	r.rt.addFailure(&resp.Diagnostics, "Could not update the hold ladder", err)
 }
 
 func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
@@ -370,7 +246,17 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 			return
 		}
 	}
-	r.rt.See(queueKeys(vhost, ownedQueues(&state))...)
+	owned, _ := r.objects(ctx, &state, nil) // an error is reported below
+	owned.Queues = namedQueues(ownedQueues(&state))
+	unfinished, err := r.rt.readQueueProgress(ctx, vhost, owned, &resp.Diagnostics)
+	if AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
+		return
+	}
+	// During a change a queue may be missing and its bindings elsewhere, so the state stays as it is.
+	if state.Migrating = migrating(unfinished); unfinished && !imported {
+		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+		return
+	}
 	live, err := readArguments(ctx, admin, vhost, ownedQueues(&state))
 	if AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
 		return
@@ -451,11 +337,13 @@ func (r *holdLadderResource) Delete(ctx context.Context, req resource.DeleteRequ
 	}
 	queues := ownedQueues(&state)
 	r.rt.carryArguments(state.VHost.ValueString(), ladderArguments(&state))
-	err = r.rt.remove(ctx, rabbitmqadmin.SafeDelete{
-		VHost: state.VHost.ValueString(), Queues: queues, OwnBindings: ladderRoutes(objects, queues), NotPointedAt: state.custom(),
-		DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
-	}, objects.Exchanges)
-	r.rt.reportDelete(ctx, "hold ladder", err, req, resp)
+	request := rabbitmqadmin.SafeDelete{
+		VHost: state.VHost.ValueString(), Queues: queues, OwnBindings: bindingsTo(objects.Bindings, queues...),
+		NotPointedAt: state.custom(), DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
+	}
+	r.rt.deleteTarget(ctx, "hold ladder", func(ctx context.Context, diags *diag.Diagnostics) error {
+		return r.rt.deleteQueues(ctx, &migrateModel{changeModel: state.changeModel}, request, objects.Exchanges, diags)
+	}, req, resp)
 }
 
 func (r *holdLadderResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
@@ -466,7 +354,7 @@ func (r *holdLadderResource) ImportState(ctx context.Context, req resource.Impor
 	m := holdLadderModel{
 		partModel: nullPart(), Delays: types.ListNull(types.StringType), Queues: types.ListNull(holdRefType),
 		Arguments: types.MapNull(queueArgumentsType), Policies: types.MapNull(queueArgumentsType), AcknowledgeWarnings: types.SetNull(types.StringType),
-		Timeouts: timeouts.Value{Object: types.ObjectNull(map[string]attr.Type{"update": types.StringType})},
+		changeModel: nullChange("update"),
 	}
 	id, topic, err := m.importPart(ladderForm.ImportText(ctx, req, &resp.Diagnostics), "delays")
 	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {

@@ -2,10 +2,7 @@ package rabbitmq
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -13,9 +10,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
@@ -45,14 +39,14 @@ var (
 func newTopicResource() resource.Resource { return &topicResource{} }
 
 func (*topicResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName, resp.ResourceBehavior.MutableIdentity = TopicTypeName, true // see [partModel.relabels]
+	resp.TypeName, resp.ResourceBehavior.MutableIdentity = TopicTypeName, true // a rename is an update
 }
 
 func (r *topicResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
 	r.configure(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
-// ValidateConfig refuses what is wrong whatever the provider's defaults are.
+// ValidateConfig checks what does not depend on the provider's defaults.
 func (r *topicResource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
 	var config topicModel
 	if resp.Diagnostics.Append(req.Config.Get(ctx, &config)...); !resp.Diagnostics.HasError() {
@@ -60,7 +54,7 @@ func (r *topicResource) ValidateConfig(ctx context.Context, req resource.Validat
 	}
 }
 
-// topicQueues are the queues whose messages a destroyed topic strands: its own and its ladder's.
+// topicQueues returns the topic's work queues, and then its hold queues.
 func topicQueues(ctx context.Context, m *topicModel) []string {
 	queues := m.workQueues()
 	for _, ref := range m.holdRefs(ctx) {
@@ -96,7 +90,7 @@ func (r *topicResource) fill(ctx context.Context, m *topicModel, spec rmqtopolog
 	return objects, !diags.HasError()
 }
 
-// finish computes, with everything known, what a plan may have left unknown.
+// finish computes the attributes that the plan left unknown.
 func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
 	arguments, shards, planned := plan.Arguments, plan.ShardArguments, plan.shown(ctx)
 	plan.takeConfigured(config)
@@ -134,8 +128,7 @@ func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, di
 	return objects, true
 }
 
-// check refuses what the broker cannot carry. A plan can do without its answer; an apply, which asks again before
-// anything is made, must have it.
+// check refuses a topic that the broker does not support. must makes an unreachable broker an error.
 func check(ctx context.Context, admin *rabbitmqadmin.Client, spec rmqtopology.Spec, must bool, diags *diag.Diagnostics) bool {
 	broker, err := admin.Ping(ctx)
 	if err != nil {
@@ -163,97 +156,17 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 	if !ok {
 		return
 	}
-	if err := r.checkFailureQueues(ctx, plan.Manifest.ValueString()); err != nil {
+	shared, err := r.missingFailureRoutes(ctx, plan.Manifest.ValueString())
+	if err != nil {
 		r.rt.addFailure(&resp.Diagnostics, "Could not create the topic", err)
 		return
 	}
-	left, err := r.rt.create(ctx, r.createRequest(ctx, &plan, objects, &resp.Diagnostics))
-	r.rt.addFailure(&resp.Diagnostics, "Could not create the topic", err)
-	if err == nil || len(left) > 0 {
+	objects = withRoutes(objects, shared)
+	err = r.rt.createResource(ctx, plan.createRequest(ctx, TopicTypeName, objects, &resp.Diagnostics), plan.uses(ctx), func([]string) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-	}
-}
-
-func (r *topicResource) createRequest(ctx context.Context, plan *topicModel, objects rmqtopology.Objects, diags *diag.Diagnostics) createRequest {
-	return createRequest{
-		vhost: plan.VHost.ValueString(), objects: objects, adopt: plan.AdoptExisting.ValueBool(), merge: plan.MergePolicy.ValueBool(), ignore: tfutil.StringsOf(ctx, plan.IgnoreArguments),
-		resourceType: TopicTypeName, importID: plan.ID.ValueString(), diags: diags,
-	}
-}
-
-// checkFailureQueues refuses a topic whose dead-letter or parked queue cannot be reached by the topic's own route: what is
-// sent there would wait unseen in the work queue. A queue's own resource binds it to the exchange of its topic.
-func (r *topicResource) checkFailureQueues(ctx context.Context, manifest string) error {
-	admin, err := r.rt.Admin()
-	if err != nil {
-		return err
-	}
-	return eachFailureQueue(manifest, func(vhost string, route rmqtopology.Binding) (bool, error) {
-		if r.rt.wasRouted(vhost, route) {
-			return true, nil
-		}
-		return awaitRoute(ctx, admin, vhost, route)
+		setSharedRoutes(ctx, resp.Private, shared, &resp.Diagnostics)
 	})
-}
-
-// planFailureQueues is checkFailureQueues before a replacement, which would find out after the old work queue is deleted. What the plan creates
-// it believes to be bound.
-func (r *topicResource) planFailureQueues(ctx context.Context, manifest string) error {
-	view, err := r.rt.view()
-	if err != nil || r.rt.Applying.Load() {
-		return nil //nolint:nilerr // an apply asks again
-	}
-	return eachFailureQueue(manifest, func(vhost string, route rmqtopology.Binding) (bool, error) {
-		if r.rt.claims.Has(tfutil.ObjectKey("queue", vhost, route.Destination), provides) {
-			return true, nil
-		}
-		found, err := view.QueueBindings(ctx, vhost, route.Destination)
-		return err != nil || len(present([]rmqtopology.Binding{route}, found)) > 0, nil //nolint:nilerr // an apply asks again
-	})
-}
-
-// eachFailureQueue refuses the first dead-letter or parked queue of a topic that is not reached by its route.
-func eachFailureQueue(manifest string, reached func(vhost string, route rmqtopology.Binding) (bool, error)) error {
-	m, err := brokers.All.Decode([]byte(manifest))
-	if err != nil {
-		return err
-	}
-	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
-		if target == nil || target.Exchange == "" {
-			continue
-		}
-		route := rmqtopology.Binding{Source: target.Exchange, Destination: target.Name, DestinationType: rmqtopology.BindingToQueue, RoutingKey: target.RoutingKey}
-		ok, err := reached(m.VHost, route)
-		if err != nil {
-			return err
-		}
-		if !ok {
-			return fmt.Errorf("queue %q in vhost %q does not exist or is not bound to exchange %q with its name as the key, "+
-				"so messages from topic %q would not reach it. Set dead_letter_queue or parked_queue to the name attribute of the queue resource of topic %q, "+
-				"or bind another topic's queue with a redeliver_rabbitmq_binding. Topics with convention = \"custom\" can share a queue",
-				target.Name, m.VHost, target.Exchange, m.Topic, m.Topic)
-		}
-	}
-	return nil
-}
-
-// awaitRoute reports whether a dead end is bound to where the topic sends to it.
-func awaitRoute(ctx context.Context, admin *rabbitmqadmin.Client, vhost string, route rmqtopology.Binding) (bool, error) {
-	for deadline := time.Now().Add(tfutil.RouteWait); ; {
-		found, err := admin.QueueBindings(ctx, vhost, route.Destination)
-		if err != nil && !errors.Is(err, rabbitmqadmin.ErrNotFound) {
-			return false, err
-		}
-		if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{route}, found); len(missing) == 0 {
-			return true, nil
-		}
-		if time.Now().After(deadline) {
-			return false, nil
-		}
-		if err := sleep.For(ctx, 250*time.Millisecond); err != nil {
-			return false, err
-		}
-	}
+	r.rt.addFailure(&resp.Diagnostics, "Could not create the topic", err)
 }
 
 func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
@@ -279,14 +192,14 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if AddBrokerError(&resp.Diagnostics, "Could not read the topic", err); err != nil {
 		return
 	}
-	migrating := false
-	if state.SequenceShards.ValueInt64() == 0 { // shards are never migrated
-		migrating, err = rabbitmqadmin.IsMigrating(ctx, admin, vhost, state.Name.ValueString())
-		if AddBrokerError(&resp.Diagnostics, "Could not read the topic", err); err != nil {
-			return
-		}
+	owned, _ := state.routes(ctx) // an import may not have enough yet, and an error is reported below
+	owned.Queues = namedQueues(state.workQueues())
+	unfinished, err := r.rt.readQueueProgress(ctx, vhost, owned, &resp.Diagnostics)
+	if AddBrokerError(&resp.Diagnostics, "Could not read the topic", err); err != nil {
+		return
 	}
-	if state.keepWhileMigrating(migrating, state.Arguments) {
+	// During a change the queue may be missing and its bindings elsewhere, so the state stays as it is.
+	if state.Migrating = migrating(unfinished); unfinished && !imported {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 		return
 	}
@@ -325,6 +238,10 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if AddBrokerError(&resp.Diagnostics, "Invalid topic", err); err != nil {
 		return
 	}
+	exchanges, err = markLostRoutes(ctx, admin, vhost, sharedRoutes(ctx, req.Private), exchanges)
+	if AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err); err != nil {
+		return
+	}
 	state.Exchanges, state.HomeBindings = tfutil.StringSet(exchanges), homeBindings(home, found)
 	if !state.Bindings.IsNull() {
 		state.Bindings = bindingSet(present(state.bindings(), found))
@@ -345,67 +262,41 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	if !ok {
 		return
 	}
-	vhost := plan.VHost.ValueString()
-	var err error
-	redirected := !plan.DeadLetterQueue.Equal(state.DeadLetterQueue) // which a policy can do in place
-	if redirected {
-		err = r.checkFailureQueues(ctx, plan.Manifest.ValueString())
+	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.Timeouts, "update", defaultChangeTimeout))
+	defer cancel()
+	c := plan.change(ctx, &state, objects, req.Private)
+	shared, err := r.bindFailureQueues(ctx, plan.Manifest.ValueString(), &c, resp)
+	if err == nil {
+		err = r.rt.applyChange(ctx, c, plan.createRequest(ctx, TopicTypeName, objects, &resp.Diagnostics))
 	}
 	if err == nil {
-		err = r.rt.migrate(ctx, plan.migration(ctx, &state, objects), &resp.Diagnostics)
+		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+		setSharedRoutes(ctx, resp.Private, shared, &resp.Diagnostics)
+		err = r.rt.finishChange(ctx, c, &resp.Diagnostics)
 	}
-	if err == nil {
-		err = r.makeMissing(ctx, &plan, objects, state.shown(ctx), &resp.Diagnostics)
-	}
-	if err == nil {
-		err = r.rt.repairRoutes(ctx, vhost, objects)
-	}
-	if err == nil {
-		err = r.rt.repairPolicies(ctx, vhost, plan.MergePolicy.ValueBool(), plan.DeleteNonEmpty.ValueBool(), objects.Queues)
-	}
-	if err == nil && !tfutil.WasImported(ctx, req.Private) { // see warnOfKeptBindings
-		// Bindings are not authoritative: only those that this resource made and makes no more are removed.
-		err = r.rt.unbind(ctx, vhost, without(state.bindings(), objects.Bindings))
-	}
-	if err == nil && redirected {
-		err = r.dropExchanges(ctx, &state, objects)
-	}
-	if err != nil {
-		r.rt.addFailure(&resp.Diagnostics, "Could not update the topic", err)
-		return
-	}
-	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+	r.rt.addFailure(&resp.Diagnostics, "Could not update the topic", err)
 }
 
-// makeMissing makes shards anew that the broker lacks while it has others. A work queue that is missing is a topic that is.
-func (r *topicResource) makeMissing(ctx context.Context, plan *topicModel, objects rmqtopology.Objects, shown map[string]map[string]string, diags *diag.Diagnostics) error {
-	objects.Queues = slices.DeleteFunc(slices.Clone(objects.Queues), func(q rmqtopology.Queue) bool { return shown[q.Name] != nil })
-	if len(objects.Queues) == 0 {
-		return nil
+// change returns the change from state to the planned objects.
+func (m *topicModel) change(ctx context.Context, state *topicModel, after rmqtopology.Objects, private tfutil.PrivateState) change {
+	c := newChange(ctx, &m.partModel, &m.changeModel, &state.changeModel, m.migrates())
+	c.after, c.have, c.uses = after, state.shown(ctx), slices.Concat(m.uses(ctx), state.uses(ctx))
+	if c.before, _ = state.routes(ctx); len(c.before.Queues) == 0 { // Read reports an invalid state
+		c.before.Queues = namedQueues(state.workQueues())
 	}
-	_, err := r.rt.create(ctx, r.createRequest(ctx, plan, objects, diags))
-	return err
+	if tfutil.WasImported(ctx, private) || m.custom() && !state.custom() { // see warnOfKeptBindings
+		c.before.Exchanges, c.before.Bindings = nil, state.bindings()
+		if tfutil.WasImported(ctx, private) {
+			c.keepRoutes()
+		}
+	}
+	c.options.Ordered = m.Sequenced.ValueBool() || state.Sequenced.ValueBool()
+	return c
 }
 
-// dropExchanges deletes the exchanges that the topic needed and needs no more, where nothing else uses them.
-func (r *topicResource) dropExchanges(ctx context.Context, state *topicModel, objects rmqtopology.Objects) error {
-	old, err := state.routes(ctx)
-	if err != nil {
-		return err
-	}
-	admin, err := r.rt.Admin()
-	if err != nil {
-		return err
-	}
-	for _, e := range old.Exchanges {
-		if slices.Contains(objects.Exchanges, e) {
-			continue
-		}
-		if err := r.rt.deleteExchange(ctx, admin, state.VHost.ValueString(), e); err != nil {
-			return err
-		}
-	}
-	return nil
+// uses returns the topic's dead-letter, parked and hold queues.
+func (m *topicModel) uses(ctx context.Context) []string {
+	return append(topicQueues(ctx, m), m.DeadLetterQueue.ValueString(), m.ParkedQueue.ValueString())
 }
 
 func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
@@ -420,10 +311,13 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	r.rt.carryArguments(state.VHost.ValueString(), state.shown(ctx))
 	sources, err := r.rt.sourcesOf(ctx, &state)
 	if err == nil {
-		err = r.rt.removeMigrated(ctx, &state.migrateModel, rabbitmqadmin.SafeDelete{
+		err = r.rt.deleteQueues(ctx, &state.migrateModel, rabbitmqadmin.SafeDelete{
 			VHost: state.VHost.ValueString(), Queues: state.workQueues(), AlsoEmpty: append(topicQueues(ctx, &state)[len(state.workQueues()):], sources...),
 			OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
-		}, objects.Exchanges)
+		}, objects.Exchanges, &resp.Diagnostics)
+	}
+	if err == nil {
+		err = r.unbindFailureQueues(ctx, &state, sharedRoutes(ctx, req.Private), &resp.Diagnostics)
 	}
 	if err != nil {
 		r.rt.addRefusal(&resp.Diagnostics, "Could not delete the topic", err)

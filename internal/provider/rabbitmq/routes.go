@@ -120,16 +120,3 @@ func (rt *Runtime) deleteExchange(ctx context.Context, admin *rabbitmqadmin.Clie
 	_, _, err := admin.DeleteExchangeIfUnused(ctx, vhost, e.Name)
 	return err
 }
-
-func (rt *Runtime) unbind(ctx context.Context, vhost string, bindings []rmqtopology.Binding) error {
-	admin, err := rt.Admin()
-	if err != nil {
-		return err
-	}
-	for _, b := range bindings {
-		if err := admin.Unbind(ctx, vhost, b); err != nil {
-			return err
-		}
-	}
-	return nil
-}

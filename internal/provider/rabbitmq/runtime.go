@@ -44,6 +44,8 @@ type Runtime struct {
 	circles map[string]bool
 	// routing is where messages go, by vhost.
 	routing map[string]*routing
+	// changes are the pending steps and their locks, by vhost.
+	changes map[string]*vhostChanges
 	// adoption reads a vhost for imports under the custom convention, by vhost.
 	adoption map[string]func() (*adopt.VHost, error)
 	// claims are what this run plans to do to objects.
@@ -67,7 +69,7 @@ func NewRuntime(defaults *tfutil.Run) *Runtime {
 	return &Runtime{
 		Run: defaults, vhost: types.StringValue(rmqtopology.DefaultVHost),
 		claims: newClaims(), circles: map[string]bool{}, routing: map[string]*routing{}, carried: map[string][]rmqtopology.Binding{}, arguments: map[string]map[string]string{},
-		adoption: map[string]func() (*adopt.VHost, error){},
+		changes: map[string]*vhostChanges{}, adoption: map[string]func() (*adopt.VHost, error){},
 	}
 }
 

@@ -29,7 +29,7 @@ func settingsViaAttributes(object string) map[string]schema.Attribute {
 			MarkdownDescription: "Where to store the settings of " + object + " that a policy can set: in `arguments`, which are immutable, " +
 				"or in a `policy` per queue, which is updated in place and needs the user tag `policymaker`. Defaults to `arguments`, " +
 				"to `policy` with the strategy `broker_delayed`, and to the current value for an existing queue. " +
-				"Changing it replaces or migrates the queue; see [Changing arguments on a live queue](../guides/changing_arguments).",
+				"Changing it recreates the queue; see [Changing a live queue](../guides/changing_arguments).",
 		},
 		"merge_policy": schema.BoolAttribute{
 			Optional: true,
@@ -63,21 +63,15 @@ func (m *partModel) viaPolicy() bool {
 	return m.SettingsVia.ValueString() == string(rmqtopology.ViaPolicy)
 }
 
-// planVia fills in settings_via: what is configured, or what the state has, or else the default. Another way than that
-// of the state replaces the resource: a queue would keep the arguments that it was declared with.
-func (m *partModel) planVia(config *partModel, state *partModel, fallback types.String, resp *resource.ModifyPlanResponse) {
-	m.SettingsVia = config.SettingsVia
-	if state == nil {
-		if m.SettingsVia.IsNull() {
-			m.SettingsVia = fallback
-		}
-		return
-	}
-	if m.SettingsVia.IsNull() {
-		m.SettingsVia = state.SettingsVia // null is what was made before there was a choice: arguments
-	}
-	if m.SettingsVia.IsUnknown() || m.viaPolicy() != state.viaPolicy() {
-		resp.RequiresReplace = append(resp.RequiresReplace, path.Root("settings_via"))
+// planVia fills in settings_via from the configuration, or else the state, or else the default.
+func (m *partModel) planVia(config, state *partModel, fallback types.String) {
+	switch {
+	case !config.SettingsVia.IsNull():
+		m.SettingsVia = config.SettingsVia
+	case state != nil:
+		m.SettingsVia = state.SettingsVia // null in an old state, where it means arguments
+	default:
+		m.SettingsVia = fallback
 	}
 }
 

@@ -25,19 +25,18 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 		Attributes: partAttributes("the work queue", "VHOST/TOPIC?convention=...&consumer_group=...", map[string]schema.Attribute{
 			"name": schema.StringAttribute{
 				Required: true, Validators: tfutil.NameOf("topic"),
-				MarkdownDescription: "The topic's name, which is also its work queue's. Changing it replaces the queue.",
+				MarkdownDescription: "The topic's name, which is also its work queue's. Changing it moves the bindings and messages to a new queue.",
 			},
 			"queue_type": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.OneOf([]topology.QueueType{rmqtopology.Quorum, rmqtopology.Classic}),
 				MarkdownDescription: "The work queue's type, `quorum` or `classic`, which you can choose under `custom`, `acemq` and `rabbitkit`. " +
-					"Defaults to the convention's type, and to `classic` under `custom`. Changing it replaces the queue, " +
-					"unless `on_argument_change = \"migrate\"`.",
+					"Defaults to the convention's type, and to `classic` under `custom`. Changing it recreates the queue.",
 			},
 			"dead_letter_queue": schema.StringAttribute{
 				Optional: true, Validators: tfutil.NameOf("dead-letter queue"),
 				MarkdownDescription: "The queue for messages that failed permanently: the `name` of a `redeliver_rabbitmq_dead_letter_queue`. " +
-					"Required unless `allow_message_loss` is true. Changing it replaces the work queue, " +
-					"unless `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`.",
+					"Required unless `allow_message_loss` is true. Changing it recreates the work queue, " +
+					"unless `settings_via = \"policy\"`.",
 			},
 			"parked_queue": schema.StringAttribute{
 				Optional: true, Validators: tfutil.NameOf("parked queue"),
@@ -69,8 +68,8 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 						Optional: true, Computed: true, Validators: tfutil.OneOf(topology.Strategies()),
 						MarkdownDescription: "Where a retry waits: `in_place` (in the consumer; the default), `broker_delayed` (in the work queue; RabbitMQ " + rmqtopology.BrokerDelayedSince + " or later), " +
 							"`republish` (in a hold queue), `hybrid` (in a hold queue from `hold_from`, otherwise in place) or, under `custom`, " +
-							"`dead_letter_loop` (rejected into one hold queue). Changing to or from `broker_delayed` replaces the queue, " +
-							"unless `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`. " +
+							"`dead_letter_loop` (rejected into one hold queue). Changing to or from `broker_delayed` recreates the queue, " +
+							"unless `settings_via = \"policy\"`. " +
 							"See [Retry strategies](../guides/strategies) for the permissions and limits of each.",
 					},
 					"max_retries": schema.Int64Attribute{
@@ -87,13 +86,13 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 					"delay_min": schema.StringAttribute{
 						Optional: true, Validators: tfutil.DurationText(),
 						MarkdownDescription: "The delay step for `broker_delayed`, instead of `delays`: " +
-							"a message waits `delay_min` times its retry count, up to `delay_max`. Changing it replaces the queue, " +
-							"unless `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`.",
+							"a message waits `delay_min` times its retry count, up to `delay_max`. Changing it recreates the queue, " +
+							"unless `settings_via = \"policy\"`.",
 					},
 					"delay_max": schema.StringAttribute{
 						Optional: true, Validators: tfutil.DurationText(),
-						MarkdownDescription: "The longest delay for `broker_delayed`. Changing it replaces the queue, " +
-							"unless `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`.",
+						MarkdownDescription: "The longest delay for `broker_delayed`. Changing it recreates the queue, " +
+							"unless `settings_via = \"policy\"`.",
 					},
 					"last_delay_repeats": schema.BoolAttribute{
 						Optional: true,
@@ -120,14 +119,14 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				MarkdownDescription: "Keep messages with the same key in order, even during retries; " +
 					"this sets `x-single-active-consumer` and requires the strategy `in_place`. `queuey` does not support it, " +
 					"and under `acemq` and `rabbitkit` an application that declares the queue must declare that argument too. Defaults to `false`; " +
-					"changing it replaces the queue.",
+					"changing it recreates the queue, which must not be in use.",
 			},
 			"sequence_shards": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{int64validator.Between(1, rmqtopology.MaxSequenceShards)},
 				MarkdownDescription: "The number of shards of a sequenced topic, required under `shove`, " +
 					"where it must match the applications' `routing_shards` (8 by default). The queues `orders-seq-0` and so on replace `orders`, " +
 					"and the exchange `orders-seq-hash` picks one by routing key, which needs the plugin `" + rmqtopology.ConsistentHashPlugin + "`. " +
-					"Changing it replaces the queues.",
+					"Changing it needs a topic without consumers or messages.",
 			},
 			"dead_letter_via": schema.StringAttribute{
 				Optional: true, Validators: tfutil.OneOf([]rmqtopology.DeadLetterVia{rmqtopology.ViaReject, rmqtopology.ViaPublish}),
@@ -145,12 +144,12 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				Optional: true, Validators: []validator.Int64{int64validator.AtLeast(1)},
 				MarkdownDescription: "The work queue's `x-delivery-limit`, which stops crash loops and is not the retry limit. " +
 					"Under the `redeliver` convention it defaults to the smallest of 50, 100, 200, 500 and 1000 that is at least `max_retries` + 10. " +
-					"Changing it replaces the queue, unless `settings_via = \"policy\"` or `on_argument_change = \"migrate\"`.",
+					"Changing it recreates the queue, unless `settings_via = \"policy\"`.",
 			},
 			"max_priority": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{int64validator.Between(0, 255)},
 				MarkdownDescription: "The `x-max-priority` of a classic work queue; `0` disables priorities. Defaults to 10 under `queuey`, " +
-					"and to none otherwise. Changing it replaces the queue, unless `on_argument_change = \"migrate\"`.",
+					"and to none otherwise. Changing it recreates the queue.",
 			},
 			"allow_message_loss": schema.BoolAttribute{
 				Optional: true, Computed: true, Default: booldefault.StaticBool(false),

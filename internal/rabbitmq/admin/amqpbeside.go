@@ -56,6 +56,8 @@ type foundAMQP struct {
 	verify func(ctx context.Context, conn *amqp091.Connection, vhost, queue string) error
 	// failed: they are not used any more.
 	failed atomic.Bool
+	// verified is the last endpoint that passed verify.
+	verified atomic.Pointer[url.URL]
 }
 
 var errFoundFailed = errors.New("the last attempt failed")
@@ -77,7 +79,20 @@ func (f *foundAMQP) dial(ctx context.Context, a *amqpDepths, endpoint *url.URL, 
 		_ = conn.CloseDeadline(time.Now().Add(closeTimeout))
 		return nil, nil, err
 	}
+	f.verified.Store(endpoint)
 	return conn, raw, nil
+}
+
+// AMQPEndpoints returns the configured AMQP endpoints, or else the verified listener on the management API's host. It
+// returns none if AMQP is not available. The verification needs the permissions of queue.
+func (c *Client) AMQPEndpoints(ctx context.Context, vhost, queue string) ([]*url.URL, error) {
+	if c.amqp != nil {
+		return c.amqp.endpoints, nil
+	}
+	if exact, err := c.exactDepths(ctx, vhost, []string{queue}); exact == nil {
+		return nil, err
+	}
+	return []*url.URL{c.beside.depths.found.verified.Load()}, nil
 }
 
 // noLogin is a SASL mechanism that no broker offers, so the handshake ends after connection.start.

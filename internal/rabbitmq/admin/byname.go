@@ -3,25 +3,33 @@ package admin
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
-// DeadLetteringByName are the queues that dead-letter to a queue through the default exchange, by its name, and do not keep
-// what finds no target: what they send while there is no such queue is lost. They are in alphabetical order. Who publishes
-// in that way no broker tells.
-func (c *Client) DeadLetteringByName(ctx context.Context, vhost, queue string) ([]string, error) {
+// NameSource is a queue that dead-letters to another through the default exchange, by that queue's name.
+type NameSource struct {
+	Queue string
+	// AtLeastOnce is true if it keeps a dead letter whose target is missing. Other queues drop it.
+	AtLeastOnce bool
+	// Expires is true if it has a message TTL.
+	Expires bool
+}
+
+// DeadLetteringByName returns the queues that dead-letter to a queue by its name, sorted. RabbitMQ does not report
+// clients that publish that way.
+func (c *Client) DeadLetteringByName(ctx context.Context, vhost, queue string) ([]NameSource, error) {
 	return deadLetteringByName(ctx, fresh{c}, vhost, queue)
 }
 
-// DeadLetteringByName is [Client.DeadLetteringByName] as the view knows it.
-func (v *View) DeadLetteringByName(ctx context.Context, vhost, queue string) ([]string, error) {
+// DeadLetteringByName is [Client.DeadLetteringByName] from the view.
+func (v *View) DeadLetteringByName(ctx context.Context, vhost, queue string) ([]NameSource, error) {
 	return deadLetteringByName(ctx, v, vhost, queue)
 }
 
-func deadLetteringByName(ctx context.Context, at reader, vhost, queue string) ([]string, error) {
-	var out []string
+func deadLetteringByName(ctx context.Context, at reader, vhost, queue string) ([]NameSource, error) {
 	all, err := at.Queues(ctx, vhost)
 	if err != nil {
 		return nil, err
@@ -34,20 +42,21 @@ func deadLetteringByName(ctx context.Context, at reader, vhost, queue string) ([
 	if err != nil {
 		return nil, err
 	}
+	var out []NameSource
 	for _, q := range all {
-		route, dead := routes[q.Name]
-		points := dead && route.Exchange == "" && q.Name != queue && (route.KeepsKey || route.Key == queue) && !keepsUntilRouted(q, policies)
+		route, routed := routes[q.Name]
+		points := routed && route.Exchange == "" && q.Name != queue && (route.KeepsKey || route.Key == queue)
 		if points && route.KeepsKey {
-			points, err = boundWithKey(ctx, at, vhost, q.Name, queue)
-		}
-		if err != nil {
-			return nil, err
+			if points, err = boundWithKey(ctx, at, vhost, q.Name, queue); err != nil {
+				return nil, err
+			}
 		}
 		if points {
-			out = append(out, q.Name)
+			_, expires := effective(q, policies)[rmqtopology.ArgMessageTTL]
+			out = append(out, NameSource{Queue: q.Name, AtLeastOnce: keepsUntilRouted(q, policies), Expires: expires})
 		}
 	}
-	slices.Sort(out)
+	slices.SortFunc(out, func(a, b NameSource) int { return strings.Compare(a.Queue, b.Queue) })
 	return out, nil
 }
 

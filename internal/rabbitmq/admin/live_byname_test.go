@@ -2,6 +2,7 @@ package admin
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -24,7 +25,7 @@ func TestLiveDeadLetteringByName(t *testing.T) {
 		return args
 	}
 	const strategy, overflow = "dead-letter-strategy", "overflow"
-	var want []string
+	var want []NameSource
 	for name, test := range map[string]struct {
 		kind              topology.QueueType
 		arguments, policy topology.Arguments
@@ -47,16 +48,14 @@ func TestLiveDeadLetteringByName(t *testing.T) {
 		if test.policy != nil {
 			must(t, c.PutPolicy(t.Context(), vhost, rmqtopology.Policy{Name: name, Pattern: "^" + name + "$", ApplyTo: "queues", Definition: test.policy}))
 		}
-		if test.loses {
-			want = append(want, name)
-		}
+		want = append(want, NameSource{Queue: name, AtLeastOnce: !test.loses})
 	}
-	slices.Sort(want)
+	slices.SortFunc(want, func(a, b NameSource) int { return strings.Compare(a.Queue, b.Queue) })
 
 	if got, err := c.DeadLetteringByName(t.Context(), vhost, "orders"); err != nil || !slices.Equal(got, want) {
-		t.Errorf("%q, %v, want %q", got, err, want)
+		t.Errorf("%v, %v, want %v", got, err, want)
 	}
 	if got, err := c.DeadLetteringByName(t.Context(), vhost, "none"); err != nil || len(got) != 0 {
-		t.Errorf("a queue that does not exist: %q, %v", got, err)
+		t.Errorf("a queue that does not exist: %v, %v", got, err)
 	}
 }

@@ -44,6 +44,19 @@ func (c *Client) TryExchange(ctx context.Context, vhost string, e LiveExchange) 
 	return outcomeOfTrial(ctx, err, trial.Name, e.Name, func(ctx context.Context) error { return c.DeleteExchange(ctx, vhost, trial.Name) })
 }
 
+// CheckPermissions returns [ErrUnauthorized] unless the user has the configure, write and read permissions on a name. It
+// creates nothing: it declares a queue with an invalid TTL, and RabbitMQ checks the permissions first.
+func (c *Client) CheckPermissions(ctx context.Context, vhost, name string) error {
+	_, err := c.DeclareQueue(ctx, vhost, rmqtopology.Queue{Name: name, Arguments: topology.Arguments{
+		rmqtopology.ArgQueueType: string(rmqtopology.Classic), rmqtopology.ArgDeadLetterExchange: name,
+		rmqtopology.ArgMessageTTL: int64(-1),
+	}})
+	if errors.Is(err, ErrUnauthorized) {
+		return err
+	}
+	return ctx.Err()
+}
+
 // trialName begins like the name that it stands for, so that the same permissions apply as far as possible. It is ASCII:
 // RabbitMQ 4.0 answers 500 instead of 400 if its refusal names a queue that is not.
 func trialName(name string) string {

@@ -66,6 +66,9 @@ func newView(c *Client) *View {
 // View is the client's: one for the run.
 func (c *Client) View() *View { return c.view }
 
+// FreshView returns a view that has read nothing yet. The client's later writes do not update it.
+func (c *Client) FreshView() *View { return newView(c) }
+
 func (v *View) ofVHost(vhost string) *vhostView {
 	c := v.c
 	at := &vhostView{

@@ -37,11 +37,16 @@ type Subscription struct {
 // message: see wire. The channel's Cancel ends it; the connection keeps its tag,
 // and what was not received, until Next has returned nil.
 func (c *Conn) Consume(ch *amqp091.Channel, queue, tag string) (*Subscription, error) {
+	return c.ConsumeWith(ch, queue, tag, nil)
+}
+
+// ConsumeWith is [Conn.Consume] with consumer arguments.
+func (c *Conn) ConsumeWith(ch *amqp091.Channel, queue, tag string, args amqp091.Table) (*Subscription, error) {
 	s, err := c.in.subscriptions.add(ch, tag) // first: deliveries follow the broker's answer at once
 	if err != nil {
 		return nil, err
 	}
-	if s.ended, err = ch.Consume(queue, tag, false, false, false, false, nil); err != nil {
+	if s.ended, err = ch.Consume(queue, tag, false, false, false, false, args); err != nil {
 		s.end()
 		return nil, err
 	}

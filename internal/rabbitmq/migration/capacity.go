@@ -14,16 +14,16 @@ import (
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
-// roomWithin is how long a full queue is waited for: consumers that were cancelled are back by then.
-const roomWithin = time.Minute
+// capacityWait is how long a run waits for a full queue. Cancelled consumers have resubscribed by then.
+const capacityWait = time.Minute
 
-// checkLength refuses a queue that has no room for the messages that are there, in the queue or in the migrating queue.
+// checkLength refuses a new length limit that the stored messages exceed.
 func (m *run) checkLength(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
 	policies, err := m.Client.View().Policies(ctx, m.VHost)
 	if err != nil {
 		return err
 	}
-	before, after := m.before(argumentsOf(live)).Capacity(policies), m.Queue.PlannedCapacity(policies)
+	before, after := m.oldQueue(argumentsOf(live)).Capacity(policies), m.Queue.PlannedCapacity(policies)
 	if !after.Below(before) {
 		return nil
 	}
@@ -34,14 +34,14 @@ func (m *run) checkLength(ctx context.Context, live rabbitmqadmin.LiveQueue) err
 	return err
 }
 
-// checkFull refuses to begin with a queue that will be full: one message more, and the migration could not end.
+// checkFull refuses a full queue: one more message would keep the migration from ending.
 func (m *run) checkFull(ctx context.Context) error {
 	policies, err := m.Client.View().Policies(ctx, m.VHost)
 	capacity := m.Queue.PlannedCapacity(policies)
-	if err != nil || !m.waitsFor(capacity) {
+	if err != nil || m.Discard || !m.waitsFor(capacity) {
 		return err
 	}
-	depths, err := m.reader.Depths(ctx, m.VHost, []string{m.Queue.Name})
+	depths, err := m.reader.Depths(ctx, m.VHost, []string{m.old()})
 	if err == nil && depths[0].Ready >= capacity.Messages {
 		return refusef("with %s = %d it is full and cannot take messages published during the migration: remove messages from it first, "+
 			"or set a higher limit%s",
@@ -50,20 +50,26 @@ func (m *run) checkFull(ctx context.Context) error {
 	return err
 }
 
-// checkBytes refuses a queue that may drop messages at a limit in bytes: to count those takes seconds, in which publishers
-// may fill it.
+// checkBytes refuses a backlog if the new queue drops messages at a limit in bytes. Counting bytes takes seconds, in
+// which publishers can fill the queue.
 func (m *run) checkBytes(ctx context.Context) error {
 	policies, err := m.Client.View().Policies(ctx, m.VHost)
-	if c := m.Queue.PlannedCapacity(policies); err == nil && c.Bytes != rmqtopology.Unlimited && !c.Refuses && !m.AllowOverflow {
-		return refusef("with %s = %d%s %w: set %s = \"reject-publish\"", rmqtopology.ArgMaxLengthBytes, c.Bytes, m.limitedBy(policies), ErrMayOverflow, rmqtopology.ArgOverflow)
+	c := m.Queue.PlannedCapacity(policies)
+	if err != nil || c.Bytes == rmqtopology.Unlimited || c.Refuses || m.AllowOverflow {
+		return err
 	}
-	return err
+	held, err := m.Client.View().Backlog(ctx, m.VHost, []string{m.old()})
+	if len(held) == 0 {
+		return err
+	}
+	return refusef("with %s = %d%s %w: drain it first, or set %s = \"reject-publish\"",
+		rmqtopology.ArgMaxLengthBytes, c.Bytes, m.limitedBy(policies), ErrMayOverflow, rmqtopology.ArgOverflow)
 }
 
 // ErrMayOverflow is a refusal that [Options.AllowOverflow] lifts.
 var ErrMayOverflow = errors.New("the queue drops its oldest messages if it exceeds that limit during the migration")
 
-// limitedBy names the policies that set limits, which no argument raises; "" where none does.
+// limitedBy names the policies that set limits, or returns "".
 func (m *run) limitedBy(policies []rmqtopology.Policy) (text string) {
 	for _, e := range m.Queue.PlannedLimits(policies) {
 		text += fmt.Sprintf(" (%s = %s comes from %s)", e.Key, e.Effective, e.Policy)
@@ -71,21 +77,21 @@ func (m *run) limitedBy(policies []rmqtopology.Policy) (text string) {
 	return text
 }
 
-// waitsFor reports whether messages wait for room in a queue of this capacity.
+// waitsFor reports whether moved messages must wait for free capacity.
 func (m *run) waitsFor(c rmqtopology.Capacity) bool {
 	return c.Messages != rmqtopology.Unlimited && (c.Refuses || !m.AllowOverflow)
 }
 
-// limitTo notes how many messages the queue takes that they return to.
-func (m *run) limitTo(ctx context.Context, q rmqtopology.Queue) error {
+// readCapacity notes the limits of the queue that messages move to.
+func (m *run) readCapacity(ctx context.Context, q rmqtopology.Queue) error {
 	policies, err := m.Client.View().Policies(ctx, m.VHost)
 	m.capacity = q.Capacity(policies)
 	return err
 }
 
-// room waits until there is room for the messages of a queue, and says for how many; 0 is for all. The migrating queue has no
-// limit and has taken what consumers would have, and a full queue that drops its oldest messages confirms what pushes them out.
-func (m *run) room(ctx context.Context, from string) (int, error) {
+// freeMessages waits until the target has capacity, and returns how many messages fit; 0 means all. A full queue that
+// drops its oldest messages still confirms new ones, so it must be counted.
+func (m *run) freeMessages(ctx context.Context, from string) (int, error) {
 	if from == m.Queue.Name || !m.waitsFor(m.capacity) {
 		return 0, nil
 	}
@@ -98,15 +104,15 @@ func (m *run) room(ctx context.Context, from string) (int, error) {
 		if err != nil || left == 0 {
 			return 1, err
 		}
-		if err := m.waitForRoom(ctx, left, begun); err != nil {
+		if err := m.waitForCapacity(ctx, left, begun); err != nil {
 			return 0, err
 		}
 	}
 }
 
-// roomInBytes waits until there is room for the bytes of messages that return, and says for how many: half of it, since
-// others publish too and the next count takes some seconds; 0 is for all. A queue that refuses what is too much needs none.
-func (m *run) roomInBytes(ctx context.Context, from string) (int64, error) {
+// freeBytes waits until the target has capacity, and returns how many bytes to move; 0 means all. It returns half of
+// what is free, because publishers use it too and the next count takes seconds.
+func (m *run) freeBytes(ctx context.Context, from string) (int64, error) {
 	c := m.capacity
 	if from == m.Queue.Name || c.Bytes == rmqtopology.Unlimited || c.Refuses || m.AllowOverflow {
 		return 0, nil
@@ -129,23 +135,23 @@ func (m *run) roomInBytes(ctx context.Context, from string) (int64, error) {
 		if err != nil || left == 0 {
 			return 1, err
 		}
-		if err := m.waitForRoom(ctx, left, begun); err != nil {
+		if err := m.waitForCapacity(ctx, left, begun); err != nil {
 			return 0, err
 		}
 	}
 }
 
-// waitForRoom tells that messages wait, for a moment or until they have waited long enough.
-func (m *run) waitForRoom(ctx context.Context, left int64, begun time.Time) error {
+// waitForCapacity pauses once. It fails if the queue has been full for too long.
+func (m *run) waitForCapacity(ctx context.Context, left int64, begun time.Time) error {
 	full := &FullError{Queue: m.Queue.Name, Migrating: m.names.Queue.Name, Capacity: m.capacity, Left: left}
 	m.progress(Progress{Left: int(left), Waiting: full.Error()})
-	if err := sleep.For(ctx, movePause); err != nil || time.Since(begun) > roomWithin {
+	if err := sleep.For(ctx, movePause); err != nil || time.Since(begun) > capacityWait {
 		return errors.Join(full, err)
 	}
 	return nil
 }
 
-// FullError says that Left messages wait in the migrating queue, because the queue has no room for them.
+// FullError says that Left messages wait in the queue Migrating, because Queue is full.
 type FullError struct {
 	Queue, Migrating string
 	Capacity         rmqtopology.Capacity
@@ -164,7 +170,7 @@ func (e *FullError) Error() string {
 		e.Queue, strings.Join(limits, ", "), e.Left, e.Migrating)
 }
 
-// depths says what the queue and the migrating queue hold.
+// depths counts the messages on both sides of the switch.
 func (m *run) depths(ctx context.Context) (text string, total int64, err error) {
 	names := []string{m.Queue.Name, m.names.Queue.Name}
 	depths, err := m.reader.Depths(ctx, m.VHost, names)
@@ -186,7 +192,7 @@ func (m *run) depths(ctx context.Context) (text string, total int64, err error) 
 	return strings.Join(texts, ", "), total, nil
 }
 
-// ready counts the messages of a queue that nobody holds.
+// ready counts a queue's ready messages.
 func (m *run) ready(ctx context.Context, queue string) (int64, error) {
 	conn, err := m.broker.Dial(ctx, "")
 	if err != nil {

@@ -9,70 +9,75 @@ import (
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/routes"
 )
 
-// ByNameError says that queues dead-letter to a queue by its name, through the default exchange, and keep no message that
-// comes while there is no such queue. Without By it is a work queue that applications can reach in no other way.
+// ByNameError says that a queue receives messages through the default exchange, which a migration cannot reroute.
 type ByNameError struct {
 	Queue string
-	By    []string
+	// Senders says who sends them, and Fix how to stop that.
+	Senders, Fix string
 }
 
 func (e *ByNameError) Error() string {
-	if len(e.By) == 0 {
-		return fmt.Sprintf("queue %q has no bindings for publishers, so they use the default exchange. "+
-			"Messages sent that way are lost while the queue is recreated (about a second). Bind the queue and publish to that exchange, "+
-			"or stop the publishers and accept the risk", e.Queue)
-	}
-	return fmt.Sprintf("queue %q receives dead letters through the default exchange from %q. "+
-		"They are lost while the queue is recreated (about a second). Dead-letter to an exchange that the queue is bound to, "+
-		"or drain those queues and accept the risk", e.Queue, e.By)
+	return fmt.Sprintf("queue %q receives messages through the default exchange: %s. "+
+		"They would be lost while the queue does not exist. %s", e.Queue, e.Senders, e.Fix)
 }
 
-// refusal is a reason not to change a queue, in contrast to a broker that cannot be asked.
+// refusal is a reason not to migrate, as opposed to a failed request.
 type refusal struct{ error }
 
 func (r refusal) Unwrap() error { return r.error }
 
 func refusef(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
 
-// reader is where checks read: a run asks the broker anew, and a plan the view that it shares with all other resources.
+// reader is what the checks read from: the plan's shared view, or the broker.
 type reader interface {
 	QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtopology.Binding, error)
-	DeadLetteringByName(ctx context.Context, vhost, queue string) ([]string, error)
+	DeadLetteringByName(ctx context.Context, vhost, queue string) ([]rabbitmqadmin.NameSource, error)
 	Depths(ctx context.Context, vhost string, queues []string) ([]rabbitmqadmin.Depth, error)
 }
 
-// exact is the reader of a run. It counts over AMQP too, because the counts of a quorum queue are some seconds old.
+// exact reads from the broker. It also counts over AMQP, because a quorum queue's counts are some seconds old.
 type exact struct{ *rabbitmqadmin.Client }
 
 func (e exact) Depths(ctx context.Context, vhost string, queues []string) ([]rabbitmqadmin.Depth, error) {
 	return e.ExactDepths(ctx, vhost, queues)
 }
 
-// Check refuses what [Run] would refuse before it changes anything, as far as that can be told by reading. live is the
-// queue as it is. What passes is read in the client's view alone.
+// Check returns the refusal that [Run] would return for a recreate. A redirect is checked only here, before its
+// successor is created. live is the old queue.
 func Check(ctx context.Context, o Options, live rabbitmqadmin.LiveQueue) error {
-	m := &run{Options: o, names: o.Queue.Migrating(), reader: o.Client.View()}
-	if _, err := Broker(o.Client, o.VHost); err != nil {
+	m := newRun(o, o.Client.View())
+	if err := m.connect(ctx); err != nil {
 		return err
 	}
-	m.keepIgnored(argumentsOf(live))
-	check := m.checkBeginning
-	if begun, err := rabbitmqadmin.IsMigrating(ctx, o.Client.View(), o.VHost, o.Queue.Name); err != nil {
+	if o.From == "" {
+		m.keepIgnored(argumentsOf(live))
+	}
+	begun, err := rabbitmqadmin.IsMigrating(ctx, o.Client.View(), o.VHost, o.old())
+	if err != nil {
 		return err
-	} else if begun {
+	}
+	check := m.checkStart
+	if begun {
 		check = m.check
 	}
 	if check(ctx, live) == nil {
 		return nil
 	}
-	m.reader = exact{o.Client} // a queue that was drained a moment ago is not refused for what the view has of it
+	m.reader = exact{o.Client} // the view may be stale
 	return check(ctx, live)
 }
 
-// checkBeginning is check for a run that goes on with no other.
-func (m *run) checkBeginning(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
+// checkStart is check for a run that resumes no other.
+func (m *run) checkStart(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
+	for _, name := range []string{m.names.Switch, m.names.Branch} {
+		if err := m.Client.CheckPermissions(ctx, m.VHost, name); err != nil {
+			return fmt.Errorf("the migration needs the configure, write and read permissions on %q and %q: %w",
+				m.names.Switch, m.names.Branch, err)
+		}
+	}
 	if err := m.check(ctx, live); err != nil {
 		return err
 	}
@@ -82,32 +87,13 @@ func (m *run) checkBeginning(ctx context.Context, live rabbitmqadmin.LiveQueue) 
 	return m.checkBound(ctx)
 }
 
-// checkBound refuses a work queue whose publishers have to use the default exchange. Of one with bindings no broker tells
-// whether some do.
-func (m *run) checkBound(ctx context.Context) error {
-	if m.AllowDefaultExchangeLoss || m.Queue.Role != topology.RoleWork {
-		return nil
-	}
-	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.Queue.Name)
-	if err == nil && !slices.ContainsFunc(bindings, func(b rmqtopology.Binding) bool { return !b.LeadsHome() }) {
-		err = refusal{&ByNameError{Queue: m.Queue.Name}}
-	}
-	return err
-}
-
-// check refuses, by a [refusal], what would lose messages, in every run that is to replace the queue: what is wanted may
-// be something else than when an interrupted run began.
+// check returns a [refusal] if the migration could lose, reorder or misroute messages.
 func (m *run) check(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
-	if err := m.names.Validate(m.Queue.Name); err != nil {
-		return refusal{err}
-	}
-	for _, args := range []topology.Arguments{live.Arguments, m.Queue.Arguments} {
-		if args[rmqtopology.ArgSingleActiveConsumer] == true {
-			return refusef("queue %q uses a single active consumer, and a migration would break the message order: replace it while it is empty", m.Queue.Name)
-		}
-	}
 	if live.Exclusive {
-		return refusef("queue %q is exclusive: it is deleted when its connection closes", m.Queue.Name)
+		return refusef("queue %q is exclusive: it is deleted when its connection closes", live.Name)
+	}
+	if m.Discard {
+		return nil
 	}
 	if err := m.checkLength(ctx, live); err != nil {
 		return err
@@ -115,80 +101,156 @@ func (m *run) check(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
 	if err := m.checkBytes(ctx); err != nil {
 		return err
 	}
-	if err := m.checkSources(ctx); err != nil {
+	if err := m.checkIdle(ctx, live); err != nil {
 		return err
 	}
-	if err := m.checkPolicies(ctx); err != nil {
-		return err
-	}
-	if m.AllowDefaultExchangeLoss {
-		return nil
-	}
-	by, err := m.reader.DeadLetteringByName(ctx, m.VHost, m.Queue.Name)
-	if err == nil && len(by) > 0 {
-		err = refusal{&ByNameError{Queue: m.Queue.Name, By: by}}
-	}
-	return err
+	return m.checkSources(ctx)
 }
 
-// checkSources refuses exchanges that do more than route to each binding by itself: what they do for others would
-// change, or what they have sent before would come again.
-func (m *run) checkSources(ctx context.Context) error {
-	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.Queue.Name)
-	if err != nil {
+// checkIdle refuses a queue that is in use, if it can be migrated safely only while no messages flow.
+func (m *run) checkIdle(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
+	why, fix, err := m.needsIdle(ctx, live)
+	if why == "" || err != nil {
 		return err
+	}
+	use, err := m.inUse(ctx, m.old(), true)
+	if use == "" && err == nil {
+		use, err = m.feederInUse(ctx)
+	}
+	if use == "" || err != nil {
+		return err
+	}
+	return refusef("%s, and %s. Stop its publishers and consumers and drain it, or %s", use, why, fix)
+}
+
+// needsIdle returns why a queue must be idle and the alternative, or "".
+func (m *run) needsIdle(ctx context.Context, live rabbitmqadmin.LiveQueue) (why, fix string, err error) {
+	const usePolicy = `change its settings in a policy (settings_via = "policy")`
+	single := rmqtopology.ArgSingleActiveConsumer
+	switch {
+	case m.Ordered, live.Arguments[single] == true, m.Queue.Arguments[single] == true:
+		return "a migration would break its message order", usePolicy, nil
+	case m.broker == nil && (m.From == "" || m.Queue.Role != topology.RoleHold): // an old hold queue drains itself
+		return "moving messages needs AMQP", "set the provider's rabbitmq.amqp_endpoints", nil
+	}
+	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.old())
+	if err != nil {
+		return "", "", err
 	}
 	for _, b := range bindings {
 		source, err := m.Client.View().Exchange(ctx, m.VHost, b.Source)
-		if errors.Is(err, rabbitmqadmin.ErrNotFound) {
-			continue
+		switch {
+		case errors.Is(err, rabbitmqadmin.ErrNotFound):
+		case err != nil:
+			return "", "", err
+		case !slices.Contains([]string{"direct", fanout, "topic", "headers"}, source.Type):
+			return fmt.Sprintf("it cannot be rebound to exchange %q of type %q without changing its routing",
+				b.Source, source.Type), usePolicy, nil
+		}
+	}
+	if m.From != "" {
+		return "", "", nil
+	}
+	policies, err := m.Client.View().Policies(ctx, m.VHost)
+	for _, hazard := range m.names.Queue.Hazards(policies) {
+		return fmt.Sprintf("the migration keeps its messages in queue %q, where %s", m.names.Queue.Name, hazard),
+			"exclude that name from the policy, for example with a $ at the end of its pattern", nil
+	}
+	return "", "", err
+}
+
+// checkSources refuses to recreate a queue while other queues can dead-letter to it by name. A redirect needs no such
+// check, because its caller keeps the old queue for them.
+func (m *run) checkSources(ctx context.Context) error {
+	if m.AllowDefaultExchangeLoss || m.From != "" {
+		return nil
+	}
+	sources, err := m.reader.DeadLetteringByName(ctx, m.VHost, m.Queue.Name)
+	if err != nil {
+		return err
+	}
+	work := m.Queue.Role == topology.RoleWork
+	for _, source := range slices.Concat(sources, m.PlannedSources) {
+		use, err := m.inUse(ctx, source.Queue, !source.AtLeastOnce && (work || source.Expires))
+		if use == "" && err == nil && work && !source.AtLeastOnce { // the queue's consumers can fill the source
+			use, err = m.inUse(ctx, m.Queue.Name, false)
 		}
 		if err != nil {
 			return err
 		}
-		if !slices.Contains([]string{"direct", fanout, "topic", "headers"}, source.Type) {
-			return refusef("queue %q is bound to exchange %q of type %q, and cannot be rebound without changing its routing: "+
-				"replace the queue while it is empty",
-				m.Queue.Name, b.Source, source.Type)
+		if use != "" {
+			return refusal{&ByNameError{
+				Queue: m.Queue.Name, Senders: fmt.Sprintf("queue %q dead-letters to it, and %s", source.Queue, use),
+				Fix: "Stop the consumers and let the hold queues drain, or dead-letter through an exchange",
+			}}
 		}
 	}
 	return nil
 }
 
-// checkPolicies refuses policies by which the migrating queue would lose messages.
-func (m *run) checkPolicies(ctx context.Context) error {
-	policies, err := m.Client.View().Policies(ctx, m.VHost)
-	if err != nil {
+// checkBound refuses a queue that is in use and has no binding, because its publishers must be using its name. RabbitMQ
+// does not report whether a bound queue has such publishers too.
+func (m *run) checkBound(ctx context.Context) error {
+	work := m.Queue.Role == topology.RoleWork
+	if m.AllowDefaultExchangeLoss || m.From != "" && !work { // consumers get the new name with their manifest
+		return nil
+	}
+	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.old())
+	if err != nil || slices.ContainsFunc(bindings, func(b rmqtopology.Binding) bool { return !b.LeadsHome() }) {
 		return err
 	}
-	temp := m.names.Queue
-	for _, e := range temp.Hazards(policies) {
-		return refusef("the migration keeps messages in queue %q, but %s: exclude that name from the policy, "+
-			"for example with a $ at the end of its pattern", temp.Name, e)
+	var use string
+	fix := "Stop those consumers, which publish to it"
+	if work {
+		use, err = m.inUse(ctx, m.old(), true)
+		fix = "Bind the queue and publish to that exchange, or stop its publishers and consumers and drain it"
+	} else {
+		use, err = m.feederInUse(ctx)
 	}
-	return nil
+	if use == "" || err != nil {
+		return err
+	}
+	return refusal{&ByNameError{Queue: m.old(), Senders: "it has no bindings for publishers, and " + use, Fix: fix}}
 }
 
-// checkName refuses a migrating queue that somebody else has made, empty or not: without the switch it is none of a migration.
-func (m *run) checkName(ctx context.Context) error {
-	temp, err := m.find(ctx, m.names.Queue.Name)
-	if err == nil && temp != nil {
-		err = fmt.Errorf("queue %q already exists, and the migration needs that name: delete the queue", m.names.Queue.Name)
+// feederInUse describes the consumers that may publish to the queue. Those of a hold queue are where it returns to.
+func (m *run) feederInUse(ctx context.Context) (string, error) {
+	feeders := m.Feeders
+	if m.Queue.Role == topology.RoleHold {
+		routing, settings, err := m.Client.View().Follow(ctx, m.VHost)
+		if err != nil {
+			return "", err
+		}
+		if route, routed := routes.RouteOf(settings(m.old())); routed {
+			reached := routing.DeadLetters(m.old(), route)
+			feeders = slices.Concat(reached.Certain, reached.Possible)
+		}
 	}
-	return err
+	for _, queue := range feeders {
+		if use, err := m.inUse(ctx, queue, false); use != "" || err != nil {
+			return use, err
+		}
+	}
+	return "", nil
 }
 
-// probe finds out whether the broker takes the new arguments, by a queue that nothing leads to.
-func (m *run) probe(ctx context.Context) error {
-	q := m.Queue
-	q.Name = m.names.Queue.Name
-	err := m.Client.CreateQueue(ctx, m.VHost, q)
-	if err == nil {
-		return m.Client.DeleteQueue(ctx, m.VHost, q.Name)
+func (m *run) inUse(ctx context.Context, queue string, orMessages bool) (string, error) {
+	return InUse(ctx, m.Client, m.VHost, queue, orMessages)
+}
+
+// InUse describes a queue's consumers or, if orMessages is set, its messages. It returns "" if there are none. A queue
+// with neither has no active publisher.
+func InUse(ctx context.Context, client *rabbitmqadmin.Client, vhost, queue string, orMessages bool) (string, error) {
+	consumers, err := client.ConsumerCount(ctx, vhost, queue)
+	if consumers > 0 {
+		return fmt.Sprintf("queue %q has consumers", queue), nil
 	}
-	if refusesArguments(err) {
-		err = fmt.Errorf("nothing was changed, because the broker refuses the new arguments: %w", err)
-		return errors.Join(err, m.restore(ctx))
+	if err != nil || !orMessages {
+		return "", err
 	}
-	return err
+	held, err := client.View().Held(ctx, vhost, []string{queue})
+	if len(held) > 0 && held[0].Known {
+		return held[0].String(), nil
+	}
+	return "", err
 }

@@ -1,7 +1,9 @@
 package migration
 
 import (
+	"context"
 	"errors"
+	"net/url"
 	"strconv"
 	"time"
 
@@ -9,30 +11,44 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 )
 
-// ErrNoAMQP says that messages cannot be moved, because the client knows no AMQP address.
-var ErrNoAMQP = errors.New("a migration needs AMQP, but no amqp_endpoints are configured: set the provider's rabbitmq.amqp_endpoints")
+// ErrNoAMQP says that messages cannot be moved, because the client has no AMQP address.
+var ErrNoAMQP = errors.New("moving messages needs AMQP, but no amqp_endpoints are configured: " +
+	"set the provider's rabbitmq.amqp_endpoints")
 
-// heartbeat is short, so that the connections of a run whose machine or network is gone are soon gone too, and with them its
-// lock and what it held of the queue. The client gives a silent connection up after one and a half of it, and the broker
-// after two to three: where the network is gone in both directions, a run has stopped before another one can begin.
+// heartbeat is short, so that the broker soon releases the lock of a run whose machine is gone. The client closes a
+// silent connection after 1.5 heartbeats and the broker after 2 to 3, so a run stops before another can start.
 const heartbeat = 8 * time.Second
 
-// Broker is how to reach the client's broker over AMQP, as the same user. It connects to nothing.
+// Broker returns the client's broker at its configured AMQP endpoints. It does not connect.
 func Broker(client *rabbitmqadmin.Client, vhost string) (*amqp.Broker, error) {
-	endpoints, secure, sasl := client.AMQP()
+	endpoints, _, _ := client.AMQP()
+	return brokerAt(client, vhost, endpoints)
+}
+
+// connect sets m.broker if AMQP is configured or found on the management API's host.
+func (m *run) connect(ctx context.Context) error {
+	endpoints, err := m.Client.AMQPEndpoints(ctx, m.VHost, m.old())
+	if len(endpoints) > 0 {
+		m.broker, err = brokerAt(m.Client, m.VHost, endpoints)
+	}
+	return err
+}
+
+func brokerAt(client *rabbitmqadmin.Client, vhost string, endpoints []*url.URL) (*amqp.Broker, error) {
 	if len(endpoints) == 0 {
 		return nil, ErrNoAMQP
 	}
+	_, secure, sasl := client.AMQP()
 	at := *endpoints[0]
 	query := at.Query()
 	query.Set("heartbeat", strconv.Itoa(int(heartbeat/time.Second)))
 	at.RawQuery = query.Encode()
 	cfg := amqp.Config{URL: at.String(), SASL: sasl, VHost: vhost, Name: "redeliver"}
-	if endpoints[0].Scheme == "amqps" {
+	if at.Scheme == "amqps" {
 		cfg.TLS = secure
 	}
 	for _, other := range endpoints[1:] {
-		if other.Scheme == endpoints[0].Scheme {
+		if other.Scheme == at.Scheme {
 			cfg.Addresses = append(cfg.Addresses, other.Host)
 		}
 	}

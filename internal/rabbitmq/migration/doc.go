@@ -1,96 +1,73 @@
-// Package migration changes the arguments of a queue that is in use. RabbitMQ cannot do that: the queue is deleted and
-// made again, and meanwhile another one, the migrating queue, holds its messages and takes what is published. It knows
-// neither Terraform nor conventions.
+// Package migration changes a queue that is in use. RabbitMQ cannot change a queue's arguments or name, so a migration
+// routes new messages elsewhere first, moves the stored ones, and only then deletes the queue. It knows neither
+// Terraform nor conventions.
 //
-//	migration.go  one run, from what is to what is to be, and what happens where the broker refuses
-//	state.go      how far a migration is: what the broker has, and nothing else
-//	routes.go     where messages are led: the switch and its branch
-//	move.go       moving messages, waiting for what cannot be moved, deleting what is empty
-//	lock.go       one run at a time
-//	rebound.go    bindings of the migration's that somebody else has changed
-//	check.go      what is refused before anything is changed
-//	capacity.go   length limits: messages that would not fit are refused, and returning ones wait
-//	dial.go       the client's broker over AMQP
+//	migration.go         options, and one run from the lock to the report
+//	recreate.go          new arguments: out to a temporary queue, and back
+//	redirect.go          a new name: on to a successor
+//	check.go             refusals, shared by plan and apply
+//	state.go             progress, read from the broker
+//	switch.go            the switch and its branch
+//	move.go              moving messages, and deleting a queue once it is empty
+//	pin.go               keeping hold queues from expiring into a missing queue
+//	capacity.go          length limits
+//	lock.go              one run at a time
+//	bindings_changed.go  other clients' changes to the switch
 //
 // # The switch
 //
-// A queue's bindings cannot be led to another queue in one step, and neither order of two will do: where the new binding
-// is made first, a message between the two is delivered to both queues, and where the old one is removed first, to none. So
-// two exchanges are put between. The switch is a fanout whose alternate exchange is another fanout, the branch: what the
-// switch has a binding for goes there, and everything else to the branch.
+// Two requests cannot move a binding to another queue. If the new binding comes first, a message in between reaches
+// both queues. If the old one goes first, it reaches neither. So two fanout exchanges are inserted: the switch, and
+// its alternate exchange, the branch.
 //
-//	publishers -> exchanges =(the bindings of the queue)=> switch -> queue
-//	                                                         \
-//	                                                          +- - - branch -> migrating queue
+//	publishers -> exchanges =(the queue's bindings)=> switch -> queue
+//	                                                    \
+//	                                                     +- - - branch -> other queue
 //
-// Putting the switch in is invisible, because a message that reaches a queue by several ways is delivered once. And then one
-// request, which removes the switch's binding to the queue, has everything go to the migrating queue: the broker routes
-// each message either before or after it. The way back is the same: once the switch is bound to the migrating queue, the
-// branch is free to be bound to the new queue, and to remove the switch's binding throws it.
+// Inserting the switch changes nothing, because a queue gets one copy of a message that reaches it by several routes.
+// One request then removes the switch's binding, and the broker routes each message either before or after it. Stored
+// messages move through the branch, so they keep their routing keys.
 //
-// The branch is also what messages are moved through, so that they keep their routing keys.
+// # Resuming
 //
-// # Steps
+// A run keeps no state of its own. The switch records the queue's old arguments and its successor. The table shows
+// what an interrupted recreate can leave, and what the next run does.
 //
-// What a run does depends on what the broker has. Each line is what an interrupted run may have left, and what the next run
-// does. "Undo" is the way back from where it is, with the old queue; it is taken where the queue is as wanted (a
-// configuration that was taken back), the queue is not empty in time, the broker refuses the new one, or what is wanted by now
-// would lose messages: a run that goes on with another checks as if it were the first.
+//	switch  switch to    branch to   queue  | next
+//	no                               new    | nothing
+//	no                               old    | check, and declare the switch
+//	yes     any          none        any    | restore the bindings, and start again
+//	yes     none, queue  none, temp  old    | divert, move out and delete; or roll back
+//	yes     none         temp        none   | declare the queue, with its old arguments if the new ones are refused
+//	yes     none         temp        new    | bind the switch to temp, and the branch to the queue
+//	yes     temp         none, queue any    | move most messages back, and unbind the switch
+//	yes     none         queue       any    | move the rest, delete temp, and restore the bindings
 //
-//	switch  its binding  branch's    queue     | next
-//	no                               as wanted | nothing
-//	no                               other     | check, make the switch, which keeps the old arguments
-//	yes     any          none        any       | without temp, or with an empty one, which was a probe: give the bindings back,
-//	                                           | delete branch and switch, and begin anew
-//	yes     none, queue  none, temp  old       | lead the bindings through the switch, move most messages, throw the switch,
-//	                                           | move the rest and wait until the queue is empty, delete it; or undo
-//	yes     none         temp        none      | make the queue; where that is refused, as it was
-//	yes     none         temp        as wanted | bind the switch to temp, and the branch to the queue instead of temp
-//	yes     temp         any         any       | the same; then move most messages back, throw the switch
-//	yes     none         queue       any       | move the rest back, delete temp, give the bindings back, delete branch and switch
+// A run rolls back if the configuration was reverted, the queue does not drain in time, the broker refuses the new
+// arguments, or the checks no longer pass. An interrupted redirect is always finished, but it keeps the old queue.
 //
 // # One run at a time
 //
-// Two runs at once would lead the branch to both queues, and each message that is moved would be two. So a run holds the lock, a
-// queue that is exclusive to a connection of its own, from before it looks until it ends; the broker lets no other connection
-// have it, on no node. What ends the connection ends the lock: a process that is killed at once, a machine or a network that is
-// gone after two to three heartbeats. A run that learns that its lock is gone stops, which takes one and a half. Where the broker
-// gives a connection up and the run does not know yet (a process that was suspended, a cluster that is split) two may be at
-// it all the same: so no run moves messages unless the branch leads to the one queue that it is to lead to, which is looked at
-// before each round and a few times in a second.
+// Two runs would bind the branch to both queues and duplicate each moved message. So a run holds a lock: a queue that
+// is exclusive to its connection. A killed process releases it at once, and a lost machine after two or three
+// heartbeats. A run that loses its lock stops. A suspended process may notice that late, so a run also checks the
+// branch's binding before each move and a few times a second. Without AMQP there is no lock, and nothing is moved.
 //
-// # What it promises
+// # Guarantees
 //
-// Nothing that is published through an exchange is lost or delivered twice, confirmed or not, whenever the run is killed. Of
-// what is moved, a message may be there twice that was on its way when a run was killed or a connection was lost: at most
-// [transfer.DefaultPrefetch] each time, and Report.Doubtful counts those of the run itself. The other messages that can be
-// doubled are those that a binding and the switch both have, where an application makes the binding again while the switch
-// leads to the migrating queue: until the run sees it, which looks before each move and, on the way back, a few times in a
-// second. Nobody counts those.
+// A message that is published through an exchange is neither lost nor duplicated, wherever a run is killed. A kill or a
+// lost connection can duplicate up to [transfer.DefaultPrefetch] messages that were being moved. A client that rebinds
+// the queue during a run causes duplicates until the run sees the binding.
 //
-// Messages keep their order where nobody takes any meanwhile and nothing is published. What is published while the switch
-// is thrown, twice, overtakes the messages that are still to be moved then, a few as long as moving is faster than
-// publishing. A message that a consumer gives back goes behind those that were moved before it. A run that was killed and is
-// finished keeps the order too, of the first where a message is there twice; but what was on its way then, and not copied, may come
-// behind as many others, where the next run begins before the broker has put it back. One that is undone, killed or not, does not: what
-// it had moved comes back behind what it had not.
+// Messages keep their order if there are no publishers or consumers. A message published while the switch changes can
+// overtake the last moved ones. After a rollback, moved messages return behind the others.
 //
-// A message keeps its body, properties, headers and routing key. It loses how often it was delivered (x-delivery-count,
-// and with it the retries in place), which no publisher can set; its time to live begins again; the exchange it came
-// through becomes the branch's name; and user_id becomes a header.
+// A moved message keeps its body, properties, headers and routing key. Its delivery count and TTL restart, its exchange
+// becomes the branch, and user_id becomes a header.
 //
-// # What it does not cover
+// # The default exchange
 //
-// What is published to the queue by its name, through the default exchange, is lost between the deletion of the queue and
-// its creation: about a second, so that its consumers are told (see rabbitmqadmin/recreate.go). A run refuses a queue that others
-// dead-letter to in this way, and a work queue without bindings; that takes [Options.AllowDefaultExchangeLoss]. A queue that dead-letters at least once is no
-// such publisher: it keeps what finds no target and tries again, after three minutes. No broker tells which applications
-// publish by name; [transfer.Replay] is one of them, and loses what arrives between the last look and the deletion.
-//
-// A queue that is to drop its oldest messages at a limit in bytes takes [Options.AllowOverflow]: to count its bytes takes
-// seconds each time, and statistics. One that was like that before, and gets its messages back, is counted all the same.
-// Messages return into half of the room that is there before it is counted again. What publishers add beyond the limit pushes
-// the oldest messages out, as the queue is configured to.
-//
-// A binding that somebody makes in the moment of the deletion is made again after it, at the switch.
+// The default exchange cannot be rerouted. A message sent to the queue by name is lost during the second in which the
+// queue does not exist. [Check] refuses a queue that shows signs of such traffic, but RabbitMQ does not report every
+// publisher. [transfer.Replay] is one of them.
 package migration

@@ -15,8 +15,7 @@ import (
 )
 
 const (
-	// lockPatience is how long a lock is waited for that somebody has: as long as a broker may take to give up the connection of
-	// a run that is no more.
+	// lockPatience is how long a run waits for the lock. The broker closes the connection of a dead run by then.
 	lockPatience = 4 * heartbeat
 	lockPause    = 500 * time.Millisecond
 )
@@ -24,7 +23,7 @@ const (
 // LockedError says that another run works on the queue.
 type LockedError struct {
 	Queue, Lock string
-	// Holder is who does, as it says itself, and From the connection, as the broker names it; "" where that is not known.
+	// Holder is the host and process, and From the connection. Each is "" if it is unknown.
 	Holder, From string
 }
 
@@ -52,25 +51,24 @@ func (e *LockLostError) Error() string {
 	return fmt.Sprintf("the migration's lock queue %q was lost: %v. The run has stopped. Apply again to resume", e.Lock, e.Err)
 }
 
-// Unwrap returns what became of the lock.
+// Unwrap returns the cause.
 func (e *LockLostError) Unwrap() error { return e.Err }
 
-// lock has this be the only run that works on the queue, wherever others are: a queue that is exclusive to a connection goes
-// with it, and the broker lets nobody else have it. The context that is returned ends when the lock is lost, because of a
-// [LockLostError]. release gives it up.
+// lock declares a queue that is exclusive to a new connection. The returned context ends with a [LockLostError] if the
+// lock is lost.
 func (m *run) lock(ctx context.Context) (held context.Context, release func(), err error) {
-	conn, err := m.broker.Dial(ctx, " (migration of "+m.Queue.Name+")")
+	conn, err := m.broker.Dial(ctx, " (migration of "+m.old()+")")
 	if err != nil {
 		return nil, nil, err
 	}
 	shut := func() { _ = conn.Close(context.WithoutCancel(ctx)) }
-	ch, err := m.take(ctx, conn)
+	ch, err := m.declareLock(ctx, conn)
 	if err != nil {
 		shut()
 		return nil, nil, err
 	}
 	closed := ch.NotifyClose(make(chan *amqp091.Error, 1))
-	// Who consumes is told when the queue is deleted, too.
+	// A consumer is also told if the queue is deleted.
 	deliveries, err := conn.Consume(ch, m.names.Lock, "lock")
 	if err != nil {
 		shut()
@@ -78,8 +76,8 @@ func (m *run) lock(ctx context.Context) (held context.Context, release func(), e
 	}
 	held, lose := context.WithCancelCause(ctx)
 	go func() {
-		for d := range deliveries.Chan() { // somebody else's, if any
-			_ = d.Ack(false) // where it fails, they end
+		for d := range deliveries.Chan() { // discard whatever another client publishes here
+			_ = d.Ack(false) // a failure ends the deliveries
 		}
 		reason := errors.New("it was deleted")
 		select {
@@ -97,8 +95,8 @@ func (m *run) lock(ctx context.Context) (held context.Context, release func(), e
 	}, nil
 }
 
-// take declares the lock. Somebody else's is waited for, in case that only the connection is left of them.
-func (m *run) take(ctx context.Context, conn *amqp.Conn) (*amqp091.Channel, error) {
+// declareLock declares the lock. It waits for another holder, whose process may be dead.
+func (m *run) declareLock(ctx context.Context, conn *amqp.Conn) (*amqp091.Channel, error) {
 	args := amqp091.Table{}
 	for key, value := range m.names.LockArguments(holder()) {
 		args[key] = value
@@ -127,16 +125,16 @@ func (m *run) take(ctx context.Context, conn *amqp.Conn) (*amqp091.Channel, erro
 	}
 }
 
-// locked says who has the lock, as far as that can be found out.
+// locked identifies the holder of the lock.
 func (m *run) locked(ctx context.Context) *LockedError {
-	e := &LockedError{Queue: m.Queue.Name, Lock: m.names.Lock}
-	if live, err := m.find(ctx, m.names.Lock); err == nil && live != nil {
+	e := &LockedError{Queue: m.old(), Lock: m.names.Lock}
+	if live, err := m.findQueue(ctx, m.names.Lock); err == nil && live != nil {
 		e.Holder, e.From = rmqtopology.Holder(live.Arguments), live.Owner
 	}
 	return e
 }
 
-// holder is what others are told of this run.
+// holder identifies this process to other runs.
 func holder() string {
 	host, err := os.Hostname()
 	if err != nil {

@@ -158,7 +158,7 @@ func TestLockOfADeadPeer(t *testing.T) {
 	o.Client = y.client(y.b.ManagementURL(), r.address)
 	ctx, crash := context.WithCancel(t.Context())
 	t.Cleanup(crash)
-	m := &run{Options: o, names: o.Queue.Migrating()}
+	m := newRun(o, exact{o.Client})
 	var err error
 	m.broker, err = Broker(o.Client, o.VHost)
 	must(t, err)

@@ -1,139 +1,148 @@
 package migration
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"net/http"
 
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
-// Options say what becomes of which queue.
+// Options describe one migration.
 type Options struct {
-	// Client is the broker's. It needs AMQP endpoints.
-	//
-	// Required.
+	// Client and VHost are required.
 	Client *rabbitmqadmin.Client
-	// VHost is the queue's.
-	//
-	// Required.
-	VHost string
-	// Queue is the queue as it is to be: its name, its type and all of its arguments.
-	//
-	// Required.
+	VHost  string
+	// Queue is the queue that results: its name, its type and all of its arguments.
 	Queue rmqtopology.Queue
-	// Ignore are arguments that may be what they are: the new queue has them as the old one had.
+	// Ignore lists arguments that keep their old values.
 	Ignore []string
-	// Keep changes nothing: it finishes or undoes what is under way, and Queue need have no more than a name.
+	// Keep only finishes or rolls back an interrupted run. Queue then needs only a name.
 	Keep bool
-	// AllowDefaultExchangeLoss accepts that what others publish or dead-letter to the queue by its name, through the default exchange,
-	// is lost while there is no such queue: about a second.
+	// Hurry routes new messages to Queue before it moves stored ones there, at the cost of their order.
+	Hurry bool
+
+	// From is the queue that Queue succeeds. Queue must exist. It gets From's bindings and messages, and From is
+	// deleted. If From is "", Queue is recreated under its own name.
+	From string
+	// KeepOld leaves From on the broker.
+	KeepOld bool
+	// Returning lists queues that dead-letter to From by name and are about to be deleted. From is deleted only while
+	// they are empty. Drain, if set, is called before each attempt.
+	Returning []string
+	Drain     func(context.Context) error
+
+	// Ordered refuses a queue that is in use, because a migration can reorder its messages.
+	Ordered bool
+	// Feeders lists work queues whose consumers publish to the queue. Without a binding, they use its name.
+	Feeders []string
+	// PlannedSources lists queues that will dead-letter to the queue by name once the plan's earlier steps are applied.
+	PlannedSources []rabbitmqadmin.NameSource
+	// AllowDefaultExchangeLoss accepts the loss of messages that are sent by name while the queue does not exist.
 	AllowDefaultExchangeLoss bool
-	// AllowOverflow accepts that a full queue drops its oldest messages for those that return. Without it they wait for room.
+	// AllowOverflow lets a full queue drop its oldest messages for moved ones. Otherwise those wait for capacity.
 	AllowOverflow bool
-	// Replaced, where it is set, is called when the queue is as it is to be and before messages return to it, by every run that
-	// gets there. That is when its policy is written: the old queue, which may stay, is not to be under it. made says that this
-	// run has made the queue; any other may hold messages that nobody has counted.
-	Replaced func(ctx context.Context, made bool) error
-	// Progress, where it is set, is told a few times in a second how far the run is. The run waits for it.
+	// Discard deletes the old queue with its messages, and accepts every other loss.
+	Discard bool
+
+	// Replaced, if set, is called once the new queue exists and before messages return, to write its policy. created is
+	// false if an earlier run created the queue, which may then hold messages.
+	Replaced func(ctx context.Context, created bool) error
+	// Progress, if set, is called a few times a second. The run waits for it.
 	Progress func(Progress)
 }
+
+// old returns the name of the queue that is deleted.
+func (o Options) old() string { return cmp.Or(o.From, o.Queue.Name) }
 
 // Step is what a run is doing.
 type Step string
 
-// The steps, in their order.
+// The steps, in order. A redirect has StepForward in place of the four before it.
 const (
 	StepLock    Step = "waiting for another run"
 	StepDivert  Step = "routing new messages to the migrating queue"
 	StepEmpty   Step = "moving messages to the migrating queue"
 	StepReplace Step = "replacing the queue"
 	StepReturn  Step = "moving messages back"
+	StepForward Step = "moving bindings and messages to the new queue"
 	StepRestore Step = "restoring bindings"
 )
 
 // Progress says how far a run is.
 type Progress struct {
 	Step Step
-	// Moved is how many messages were moved out of the queue or, from StepReturn on, back into it, by this run. Left is how many
-	// are still to be moved in this step, as far as that is known.
+	// Moved counts the messages that this run has moved in the step's direction. Left counts those that remain.
 	Moved, Left int
-	// Waiting says what the run is waiting for, "" where it is not.
+	// Waiting says what the run waits for, or is "".
 	Waiting string
 }
 
-// Report says what was done.
+// Report says what a run did.
 type Report struct {
-	// Resumed: the run went on with what an earlier one had left.
+	// Resumed is true if the run continued an earlier one.
 	Resumed bool
-	// Out and Back are how many messages were moved out of the queue and back into it.
+	// Out counts the messages moved out of the old queue, and Back those moved back from the temporary queue.
 	Out, Back int
-	// Doubtful are messages that may be there twice: a connection was lost between the copy and its original's
-	// acknowledgement. Those of earlier runs, which were killed, nobody counted.
-	Doubtful int
+	// Unconfirmed counts messages that may be duplicated, because this run lost a connection while it moved them.
+	Unconfirmed int
 }
 
-// UndoneError says that a queue could not be changed, and is as it was.
-type UndoneError struct {
-	VHost, Queue string
-	// Other: it has other arguments than it had, because somebody else declared it meanwhile.
-	Other bool
-	// Err is why.
-	Err error
-}
-
-func (e *UndoneError) Error() string {
-	arguments := "its old arguments"
-	if e.Other {
-		arguments = "the arguments that another client declared meanwhile"
-	}
-	return fmt.Sprintf("changing the arguments of queue %q in vhost %q: %v. The migration was rolled back: the queue has %s, "+
-		"its bindings and its messages", e.Queue, e.VHost, e.Err, arguments)
-}
-
-// Unwrap returns the cause.
-func (e *UndoneError) Unwrap() error { return e.Err }
-
-// Run brings a queue to what it is to be without losing a message, or goes on with a run that was interrupted. Where the
-// queue is that already and nothing is under way it does nothing. An [*UndoneError] says that everything is as it was;
-// after any other error the next run goes on. A [*LockedError] says that another run works on the queue, a [*BindingsChangedError] that
-// somebody changes the bindings by which messages are moved.
+// Run migrates a queue, or resumes an interrupted run. It does nothing if there is nothing to change. After an
+// [*UndoneError] the queue is as it was. After any other error the next run resumes.
 func Run(ctx context.Context, o Options) (Report, error) {
-	m := &run{Options: o, names: o.Queue.Migrating(), reader: exact{o.Client}}
-	var err error
-	if m.broker, err = Broker(o.Client, o.VHost); err == nil {
-		err = m.runAlone(ctx)
+	m := newRun(o, exact{o.Client})
+	err := m.connect(ctx)
+	if err == nil {
+		err = m.runLocked(ctx)
 	}
 	var undone *UndoneError
 	if err != nil && !errors.As(err, &undone) {
-		err = fmt.Errorf("changing the arguments of queue %q in vhost %q: %w", o.Queue.Name, o.VHost, err)
+		err = fmt.Errorf("migrating queue %q in vhost %q: %w", o.old(), o.VHost, err)
 	}
 	return m.report, err
 }
 
-// run is one run.
+// run is one migration.
 type run struct {
 	Options
-	names  rmqtopology.Migrating
+	// names.Queue is the queue on the other side of the switch: the temporary queue, or From.
+	names rmqtopology.Migrating
+	// broker is nil if AMQP is not available.
 	broker *amqp.Broker
 	reader reader
 	report Report
 	step   Step
-	// made: this run has replaced the queue.
-	made bool
-	// capacity is that of the queue while messages return to it.
+	// created is true if this run declared the new queue.
+	created bool
+	// capacity is that of Queue.
 	capacity rmqtopology.Capacity
-	// late are bindings that the queue had when it was deleted: they were made at that very moment.
+	// late are the bindings that another client added just before the old queue was deleted.
 	late []rmqtopology.Binding
+	// unpin releases the pinned hold queues.
+	unpin func()
 }
 
-// runAlone runs while no other run works on the queue. It stops at once where another one may have begun.
-func (m *run) runAlone(ctx context.Context) error {
+func newRun(o Options, r reader) *run {
+	if o.Discard {
+		o.AllowOverflow, o.AllowDefaultExchangeLoss = true, true
+	}
+	m := &run{Options: o, names: o.Queue.Migrating(), reader: r, unpin: func() {}}
+	if o.From != "" {
+		m.names = rmqtopology.Queue{Name: o.From}.Migrating()
+		m.names.Queue = rmqtopology.Queue{Name: o.From}
+	}
+	return m
+}
+
+// runLocked runs under the lock, and stops at once if the lock is lost.
+func (m *run) runLocked(ctx context.Context) error {
+	if m.broker == nil {
+		return m.run(ctx)
+	}
 	held, release, err := m.lock(ctx)
 	if err != nil {
 		return err
@@ -152,259 +161,59 @@ func (m *run) runAlone(ctx context.Context) error {
 }
 
 func (m *run) run(ctx context.Context) error {
-	s, err := m.look(ctx)
-	if err != nil {
+	if err := m.finishOther(ctx); err != nil {
 		return err
 	}
-	m.report.Resumed = s.begun
-	if s.begun {
-		m.keepIgnored(s.replacing)
-		if s, err = m.resume(ctx, s); err != nil {
-			return err
-		}
+	if m.From != "" {
+		return m.redirect(ctx)
 	}
-	if !s.begun {
-		switch {
-		case s.queue == nil:
-			return errors.New("the queue was deleted outside Terraform; the next apply recreates it")
-		case m.isWanted(*s.queue):
-			return nil
-		}
-		m.keepIgnored(argumentsOf(*s.queue))
-		if err := m.checkBeginning(ctx, *s.queue); err != nil {
-			return err
-		}
-		if err := m.checkName(ctx); err != nil {
-			return err
-		}
-		if err := m.begin(ctx, &s); err != nil {
-			return err
-		}
-		if err := m.probe(ctx); err != nil {
-			return err
-		}
-	}
-	var undone error
-	if s.queue == nil || !m.isWanted(*s.queue) {
-		if undone, err = m.replaceUnlessRefused(ctx, s); err != nil {
-			return err
-		}
-	}
-	replacing := s.replacing
-	if s, err = m.look(ctx); err == nil {
-		err = m.bringBack(ctx, s)
-	}
-	switch {
-	case undone == nil:
+	return m.recreate(ctx)
+}
+
+// finishOther finishes an interrupted run that had another target, so that this one can use the switch.
+func (m *run) finishOther(ctx context.Context) error {
+	s, err := m.readSwitch(ctx)
+	if err != nil || !s.begun || s.successor == m.successor() {
 		return err
-	case err != nil:
-		return fmt.Errorf("%w; the rollback also failed, and the next apply retries it: %w", undone, err)
-	default:
-		return m.undone(ctx, replacing, undone)
 	}
-}
-
-// resume has a run that was interrupted be one that has its messages in the migrating queue, or none at all.
-func (m *run) resume(ctx context.Context, s state) (state, error) {
-	if err := m.dropProbe(ctx, &s); err != nil {
-		return s, err
+	o := Options{
+		Client: m.Client, VHost: m.VHost, Queue: rmqtopology.Queue{Name: m.old()}, Keep: true, Hurry: m.Hurry,
+		AllowOverflow: m.AllowOverflow, Progress: m.Progress,
 	}
-	switch {
-	case s.returning():
-		// An earlier run has replaced the queue. What is wanted now may be something else again: that is a run of its own.
-		if err := m.bringBack(ctx, s); err != nil {
-			return s, err
-		}
-	case !s.temp && s.queue != nil:
-		// It had hardly begun, or was almost at its end: what the switch remembers may be older than the queue.
-		if err := m.restore(ctx); err != nil {
-			return s, err
-		}
-	default:
-		return s, nil
+	if s.successor != "" {
+		o.From, o.Queue.Name, o.KeepOld = m.old(), s.successor, true
 	}
-	return m.look(ctx)
+	other := newRun(o, m.reader)
+	other.broker = m.broker
+	return other.run(ctx)
 }
 
-// replaceUnlessRefused replaces the queue, unless what is wanted by now would lose messages: then the queue is as it was.
-func (m *run) replaceUnlessRefused(ctx context.Context, s state) (undone, err error) {
-	if s.temp && !m.Keep {
-		live := rabbitmqadmin.LiveQueue{Name: m.Queue.Name, Type: m.before(s.replacing).Type, Arguments: s.replacing}
-		if s.queue != nil {
-			live = *s.queue
-		}
-		var no refusal
-		switch err := m.check(ctx, live); {
-		case errors.As(err, &no):
-			if s.queue == nil {
-				return err, m.recreate(ctx, s.replacing, err)
-			}
-			return err, nil
-		case err != nil:
-			return nil, err
-		}
+// successor returns the queue that takes over from another, or "" for a recreate.
+func (m *run) successor() string {
+	if m.From == "" {
+		return ""
 	}
-	return m.replace(ctx, s)
+	return m.Queue.Name
 }
 
-// undone says what became of a queue that could not be replaced.
-func (m *run) undone(ctx context.Context, replacing topology.Arguments, cause error) error {
-	undone := &UndoneError{VHost: m.VHost, Queue: m.Queue.Name, Err: cause}
-	live, err := m.Client.Queue(ctx, m.VHost, m.Queue.Name)
-	switch {
-	case err != nil:
-		return errors.Join(undone, err)
-	case !m.Keep && m.isWanted(live):
-		return nil // the deletion had succeeded, and its answer was lost
-	}
-	undone.Other = topology.Breaking(rmqtopology.DiffQueue(m.before(replacing), compared(live)))
-	return undone
-}
-
-// isWanted reports whether a queue need not be replaced.
-func (m *run) isWanted(live rabbitmqadmin.LiveQueue) bool {
-	return m.Keep || !topology.Breaking(rmqtopology.DiffQueue(m.Queue, compared(live)), m.Ignore...)
-}
-
-func compared(live rabbitmqadmin.LiveQueue) rmqtopology.LiveQueue {
-	return rmqtopology.LiveQueue{
-		Name: live.Name, Type: live.Type, Durable: live.Durable, AutoDelete: live.AutoDelete, Exclusive: live.Exclusive, Arguments: live.Arguments,
-	}
-}
-
-// argumentsOf are those with which a queue is made again as it is.
-func argumentsOf(live rabbitmqadmin.LiveQueue) topology.Arguments {
-	args := topology.Arguments{}
-	maps.Copy(args, live.Arguments)
-	args[rmqtopology.ArgQueueType] = string(live.Type)
-	return args
-}
-
-// keepIgnored has the queue that is to be take over the ignored arguments of the one that was, and lack those that it lacked.
-func (m *run) keepIgnored(was topology.Arguments) {
-	m.Queue.Arguments = maps.Clone(m.Queue.Arguments)
-	for _, key := range m.Ignore {
-		delete(m.Queue.Arguments, key)
-		if value, ok := was[key]; ok {
-			m.Queue.Arguments[key] = value
-		}
-		if key == rmqtopology.ArgQueueType {
-			m.Queue.Type = m.before(was).Type
-		}
-	}
-	m.names = m.Queue.Migrating()
-}
-
-// begin makes the switch, by which later runs know that there is something to go on with.
-func (m *run) begin(ctx context.Context, s *state) error {
-	s.replacing = argumentsOf(*s.queue)
-	return m.Client.CreateExchange(ctx, m.VHost, rabbitmqadmin.LiveExchange{
-		Name: m.names.Switch, Type: fanout, Durable: true, Arguments: m.names.SwitchArguments(s.replacing),
-	})
-}
-
-// replace empties the queue and makes it anew. undone is why that cannot be: then the queue is there, as it was.
-func (m *run) replace(ctx context.Context, s state) (undone, err error) {
-	exists := s.queue != nil
-	for range replaceTries {
-		if exists {
-			if err := m.clear(ctx, s); err != nil {
-				var changed *BindingsChangedError
-				if ctx.Err() != nil || errors.As(err, &changed) {
-					return nil, err
-				}
-				return err, nil
-			}
-		}
-		m.tell(StepReplace)
-		made, err := m.create(ctx, m.wantedOr(s.replacing))
-		switch {
-		case made:
-			m.made = true
-			return nil, m.rebindLate(ctx)
-		case refusesArguments(err):
-			return err, m.recreate(ctx, s.replacing, err)
-		case err != nil:
-			return nil, err
-		}
-		exists, s.temp = true, true // somebody was faster: an application that declares its queue
-	}
-	return fmt.Errorf("another client redeclared the queue with other arguments each time it was deleted: stop the applications that declare queue %q, "+
-		"or make them declare the new arguments",
-		m.Queue.Name), m.rebindLate(ctx)
-}
-
-// replaceTries is how often a queue is deleted again that somebody else declared while it was away.
-const replaceTries = 3
-
-// create makes the queue. made is false where somebody else has made another one of the name.
-func (m *run) create(ctx context.Context, q rmqtopology.Queue) (made bool, err error) {
-	outcome, err := m.Client.DeclareQueue(ctx, m.VHost, q)
-	var other *rabbitmqadmin.InequivalentError
-	switch {
-	case errors.As(err, &other):
-		return false, nil
-	case err != nil || outcome == rabbitmqadmin.Created:
-		return err == nil, err
-	}
-	live, err := m.Client.Queue(ctx, m.VHost, q.Name) // the broker does not compare all that matters
-	return err == nil && m.isWanted(live), err
-}
-
-// recreate makes the queue that was, because the one that is to be is refused.
-func (m *run) recreate(ctx context.Context, replacing topology.Arguments, refusal error) error {
-	if err := m.Client.CreateQueue(ctx, m.VHost, m.before(replacing)); err != nil {
-		return fmt.Errorf("the broker refused the new arguments (%w), and recreating the old queue also failed: %w. Its messages, "+
-			"and newly published ones, are in queue %q",
-			refusal, err, m.names.Queue.Name)
-	}
-	return m.rebindLate(ctx)
-}
-
-// before is the queue as it was.
-func (m *run) before(replacing topology.Arguments) rmqtopology.Queue {
-	kind, _ := replacing[rmqtopology.ArgQueueType].(string)
-	return rmqtopology.Queue{Name: m.Queue.Name, Type: topology.QueueType(kind), Arguments: replacing}
-}
-
-// wantedOr is the queue as it is to be or, where it is to be kept, as it was.
-func (m *run) wantedOr(replacing topology.Arguments) rmqtopology.Queue {
-	if m.Keep {
-		return m.before(replacing)
-	}
-	return m.Queue
-}
-
-// rebindLate makes bindings again that went with the queue: at the switch, since a message that came to the queue and
-// through the switch to the migrating queue would be there twice.
-func (m *run) rebindLate(ctx context.Context) error {
-	for _, b := range m.late {
-		b.Destination, b.DestinationType = m.names.Switch, rmqtopology.BindingToExchange
-		if err := m.Client.Bind(ctx, m.VHost, b); err != nil && !rabbitmqadmin.IsMissingExchange(err) {
-			return err
-		}
-	}
-	m.late = nil
-	return nil
-}
-
-// refusesArguments reports that the broker does not take the arguments of a queue, which is a 400. Anything else, such as a
-// token that has expired, says nothing about them.
-func refusesArguments(err error) bool {
-	var answer *rabbitmqadmin.Error
-	return errors.As(err, &answer) && answer.Status == http.StatusBadRequest
-}
-
-func (m *run) tell(step Step) {
+func (m *run) enter(step Step) {
 	m.step = step
 	m.progress(Progress{})
 }
 
-// progress tells how far the run is. p.Moved is what is on its way, which the run has not counted yet.
+// progress reports p. p.Moved counts messages that are not in the report yet.
 func (m *run) progress(p Progress) {
 	if m.Progress != nil {
 		p.Step = m.step
 		p.Moved += *m.counter()
 		m.Progress(p)
 	}
+}
+
+// counter returns the report's count for the current direction.
+func (m *run) counter() *int {
+	if m.From == "" && (m.step == StepReturn || m.step == StepRestore) {
+		return &m.report.Back
+	}
+	return &m.report.Out
 }

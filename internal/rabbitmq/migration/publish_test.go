@@ -72,7 +72,7 @@ func TestNothingIsLostWhileMessagesArePublished(t *testing.T) {
 					doubled++
 				}
 			}
-			if lost+doubled+r.Doubtful > 0 || len(seen) != p.count() {
+			if lost+doubled+r.Unconfirmed > 0 || len(seen) != p.count() {
 				t.Errorf("of %d messages %d were lost and %d are there twice (%d different ones, %+v)", p.count(), lost, doubled, len(seen), r)
 			}
 		})

@@ -55,7 +55,7 @@ func (l leftover) diverted(messages int) []string {
 // deleted deletes the queue while everything goes to the migrating queue.
 func (l leftover) deleted() {
 	l.t.Helper()
-	must(l.t, errors.Join(l.admin.Bind(l.t.Context(), l.vhost, way(l.names.Branch, l.names.Queue.Name)), l.admin.DeleteQueue(l.t.Context(), l.vhost, "orders")))
+	must(l.t, errors.Join(l.admin.Bind(l.t.Context(), l.vhost, binding(l.names.Branch, l.names.Queue.Name)), l.admin.DeleteQueue(l.t.Context(), l.vhost, "orders")))
 }
 
 // TestResumed is about what was left, and a configuration that is another one by now.
@@ -88,7 +88,7 @@ func TestResumed(t *testing.T) {
 		"bindings half-way, and the queue is to be kept": {func(y *yard, o *Options) []string {
 			l := y.left(y.before())
 			ids := l.diverted(10)
-			must(y.t, errors.Join(l.admin.Bind(y.t.Context(), y.vhost, way(l.names.Branch, l.names.Queue.Name)), l.admin.Bind(y.t.Context(), y.vhost, y.bindings[0])))
+			must(y.t, errors.Join(l.admin.Bind(y.t.Context(), y.vhost, binding(l.names.Branch, l.names.Queue.Name)), l.admin.Bind(y.t.Context(), y.vhost, y.bindings[0])))
 			o.Queue, o.Keep = rmqtopology.Queue{Name: "orders"}, true
 			return ids
 		}, "", (*yard).before},
@@ -104,8 +104,9 @@ func TestResumed(t *testing.T) {
 			ids := l.diverted(20)
 			l.deleted()
 			y.request(http.MethodPut, "queues/%s/hold", map[string]any{"durable": true, "arguments": map[string]any{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders"}})
+			y.subscribe("hold")
 			return ids
-		}, "receives dead letters through the default exchange", (*yard).before},
+		}, "receives messages through the default exchange", (*yard).before},
 		"no queue, and it is to be kept": {func(y *yard, o *Options) []string {
 			l := y.left(y.before())
 			ids := l.diverted(20)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -44,7 +45,8 @@ func TestRefused(t *testing.T) {
 		}, []string{"nothing was changed, because the broker refuses the new arguments", rmqtopology.ArgMessageTTL}},
 		"it receives dead letters through the default exchange": {func(y *yard, _ *Options) {
 			y.request(http.MethodPut, "queues/%s/hold", map[string]any{"durable": true, "arguments": map[string]any{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders"}})
-		}, []string{"receives dead letters through the default exchange", `from ["hold"]`}},
+			y.subscribe("hold")
+		}, []string{"receives messages through the default exchange", `queue "hold" dead-letters to it`}},
 		"it would drop messages": {func(y *yard, o *Options) {
 			y.fill(3)
 			o.Queue.Arguments[rmqtopology.ArgMaxLength] = int64(2)
@@ -61,15 +63,14 @@ func TestRefused(t *testing.T) {
 			y.fill(3)
 			o.Queue.Arguments[rmqtopology.ArgMaxLengthBytes] = int64(1 << 20)
 		}, []string{"holds 3 messages", "x-max-length-bytes = 1048576", "may drop the oldest"}},
-		"it may overflow": {func(_ *yard, o *Options) {
-			o.Queue.Arguments[rmqtopology.ArgMaxLengthBytes] = int64(1 << 20)
-		}, []string{ErrMayOverflow.Error(), "reject-publish"}},
 		"a policy bounds the migrating queue": {func(y *yard, _ *Options) {
 			y.request(http.MethodPut, "policies/%s/short", map[string]any{"pattern": "^orders-", "apply-to": "queues", "definition": map[string]any{"max-length": 10}})
+			y.subscribe("orders")
 		}, []string{`"orders-migrating"`, `policy "short"`, "max-length"}},
-		"it keeps an order": {func(_ *yard, o *Options) {
+		"it keeps an order": {func(y *yard, o *Options) {
+			y.fill(1)
 			o.Queue.Arguments[rmqtopology.ArgSingleActiveConsumer] = true
-		}, []string{"single active consumer", "replace it while it is empty"}},
+		}, []string{"holds 1 message", "would break its message order"}},
 		"the migrating queue is somebody's, and empty": {func(y *yard, _ *Options) {
 			y.request(http.MethodPut, "queues/%s/orders-migrating", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "classic"}})
 		}, []string{`queue "orders-migrating" already exists`, "the migration needs that name"}},
@@ -93,14 +94,38 @@ func TestRefused(t *testing.T) {
 	}
 }
 
+// TestWithoutAMQP: only an idle queue can be recreated if its messages cannot be moved.
 func TestWithoutAMQP(t *testing.T) {
 	t.Parallel()
 	y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
+	g := newGate(t, y.b, 0, func() {})
+	g.answer = func(w http.ResponseWriter, r *http.Request) bool { // the listener beside the API cannot be verified
+		hide := r.Method == http.MethodGet && regexp.MustCompile(`/orders-[a-z2-7]{26}$`).MatchString(r.URL.Path)
+		if hide {
+			w.WriteHeader(http.StatusForbidden)
+		}
+		return hide
+	}
+	o := y.options()
+	o.Client = y.client(g.management, "")
+	y.fill(1)
+	y.refused(o, "holds 1 message", "moving messages needs AMQP", "amqp_endpoints")
+	y.deliveries()
+	o.Client = y.client(g.management, "")
+	y.runTo(o)
+	y.settled(y.after())
+}
+
+// TestAMQPBesideTheAPI: a migration needs no amqp_endpoints if the broker listens on the management API's host.
+func TestAMQPBesideTheAPI(t *testing.T) {
+	t.Parallel()
+	y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
+	ids := y.fill(10)
 	o := y.options()
 	o.Client = y.client(y.b.ManagementURL(), "")
-	if _, err := Run(t.Context(), o); !errors.Is(err, ErrNoAMQP) {
-		t.Errorf("%v", err)
-	}
+	y.runTo(o)
+	y.settled(y.after())
+	y.exactly(y.deliveries(), ids, 0)
 }
 
 // TestProgress: at the end of each step all that was moved in it is told.

@@ -171,6 +171,13 @@ func (y *yard) deliveries() []amqp091.Delivery {
 	return got
 }
 
+// subscribe gives a queue a consumer that settles nothing.
+func (y *yard) subscribe(queue string) {
+	y.t.Helper()
+	_, err := brokertest.Channel(y.t, y.b, y.vhost).Consume(queue, "", false, false, false, false, nil)
+	must(y.t, err)
+}
+
 // givenBack waits until the broker has put back what a run held that is no more: with its consumers goes what they had.
 func (y *yard) givenBack() {
 	y.t.Helper()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -111,6 +112,9 @@ func (m *mover) prepare(ctx context.Context) error {
 		return err
 	}
 	m.most = m.report.Found
+	if m.o.Follow {
+		m.most = math.MaxInt32
+	}
 	if m.o.Limit > 0 && m.o.Filter == nil { // it grows by one for each that is another topic's
 		m.most = min(m.most, m.o.Limit)
 	}
@@ -206,7 +210,7 @@ func (m *mover) look(ctx context.Context) error {
 				return err
 			}
 		case now := <-timer.C:
-			if deliveries == nil || m.flying > 0 {
+			if deliveries == nil || m.flying > 0 || m.o.Follow {
 				continue
 			}
 			if silent.IsZero() {
@@ -233,6 +237,9 @@ func (m *mover) look(ctx context.Context) error {
 // allotment is the prefetch of the next consumer. The first one gets one message:
 // where the target takes nothing, no other is touched.
 func (m *mover) allotment() int {
+	if m.o.Follow { // another consumer would get what arrives while this one is full or renewed
+		return m.o.Prefetch
+	}
 	return min(1<<min(m.source.consumers, 16), m.o.Prefetch, m.most-m.source.total())
 }
 

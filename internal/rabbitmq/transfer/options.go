@@ -54,6 +54,10 @@ type Options struct {
 	// Defaults to 0: as many as there are.
 	Limit int
 
+	// Follow keeps the run going until its context ends, as the queue's consumer of highest priority. Messages that
+	// other consumers requeue are then moved instead of redelivered.
+	Follow bool
+
 	// Own, where it is set, says which messages are the topic's: see [Own]. The others stay, and no other function sees them.
 	Own func(*amqp091.Delivery) bool
 

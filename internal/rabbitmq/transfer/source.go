@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 const (
@@ -36,6 +38,8 @@ type source struct {
 	queue string
 	conn  *amqp.Conn
 	ch    *amqp091.Channel
+	// args are the consumer's arguments.
+	args amqp091.Table
 	// asks is another channel, for questions: their answers may close it.
 	asks    *amqp091.Channel
 	closes  <-chan *amqp091.Error
@@ -64,6 +68,9 @@ func openSource(ctx context.Context, o Options) (*source, error) {
 		return nil, err
 	}
 	s := &source{queue: o.Source, conn: conn, name: "transfer-" + rand.Text()}
+	if o.Follow {
+		s.args = amqp091.Table{rmqtopology.ArgConsumerPriority: int32(math.MaxInt32)}
+	}
 	err = s.ask(func() error {
 		if s.ch, err = conn.Channel(); err != nil {
 			return err
@@ -132,7 +139,7 @@ func (s *source) consume(allot int) error {
 		if err := s.ch.Qos(allot, 0, false); err != nil {
 			return err
 		}
-		subscription, err := s.conn.Consume(s.ch, s.queue, s.tag())
+		subscription, err := s.conn.ConsumeWith(s.ch, s.queue, s.tag(), s.args)
 		if err == nil {
 			s.deliveries = subscription.Chan()
 		}

@@ -1,40 +1,44 @@
 package rabbitmq
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
-	"fmt"
+	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// ArgAlternateExchange is the argument of an exchange that names where what it cannot route goes.
+// ArgAlternateExchange names the exchange that receives what an exchange cannot route.
 const ArgAlternateExchange = "alternate-exchange"
 
-// argReplacing keeps, on the exchange that is there as long as a migration lasts, what the queue was before. RabbitMQ
-// takes arguments of exchanges that it does not know and gives them no meaning.
-const argReplacing = "x-redeliver-replacing"
+// ArgConsumerPriority is the consumer argument that decides which of a queue's consumers is served first.
+const ArgConsumerPriority = "x-priority"
 
-// argHolder says, on the queue that locks a migration, who holds it. The same goes for arguments of queues.
-const argHolder = "x-redeliver-holder"
+// RabbitMQ stores unknown arguments and ignores them. These keep the progress of a change on the broker.
+const (
+	argReplacing = "x-redeliver-replacing" // on a switch: the queue's old arguments
+	argSuccessor = "x-redeliver-successor" // on a switch: the queue that takes over
+	argHolder    = "x-redeliver-holder"    // on a lock: its owner
+	argStep      = "x-redeliver-step"      // on a record: the step that is pending
+)
 
-// Migrating are the objects that exist while a queue's arguments change. Their names end in what is reserved under every
-// convention.
+// Migrating are the objects that exist while a queue is migrated. Their names are reserved under every convention.
 type Migrating struct {
-	// Queue holds the messages. Queues and exchanges may have one name.
+	// Queue stores the messages while the real queue is recreated.
 	Queue Queue
-	// Switch is the exchange that everything published to the queue goes through, and Branch its alternate exchange: what
-	// the switch has no binding for goes there. Both are durable fanouts.
+	// Switch is the exchange that the queue's bindings route through, and Branch is its alternate exchange. Both are
+	// durable fanouts.
 	Switch, Branch string
-	// Lock is a queue that never has a message, exclusive to the connection of the one run that may work. It has the branch's
-	// name, for which a user needs the same permissions.
+	// Lock is an empty queue that is exclusive to the running migration. It has the branch's name, so it needs no
+	// other permissions.
 	Lock string
 }
 
-// Migrating are the objects that exist while a queue becomes q. The queue among them takes what q would: it is of q's
-// type, and dead-letters to where q does what expires because a publisher said so. Nothing that bounds a queue is in its
-// arguments.
+// Migrating returns the objects for a migration to q. The temporary queue has q's type and dead-letter route, and none
+// of its limits.
 func (q Queue) Migrating() Migrating {
-	name, settings := q.Name+topology.MigratingSuffix, q.Settings()
+	settings := q.Settings()
 	args := topology.Arguments{ArgQueueType: string(q.Type)}
 	for _, key := range []string{ArgDeadLetterExchange, ArgDeadLetterKey, ArgDeadLetterStrategy, ArgQuorumGroupSize} {
 		if value, ok := settings[key]; ok {
@@ -45,41 +49,65 @@ func (q Queue) Migrating() Migrating {
 		args[ArgDeliveryLimit] = int64(failureQueueDeliveryLimit)
 	}
 	if _, ok := args[ArgDeadLetterStrategy]; ok {
-		args[ArgOverflow] = "reject-publish" // which at-least-once takes
+		args[ArgOverflow] = "reject-publish" // at-least-once requires it
+	}
+	name := q.Name + topology.MigratingSuffix
+	if len(name+topology.MigratingSuffix) > MaxNameBytes {
+		name = hashedName(q.Name, q.Name)
 	}
 	branch := name + topology.MigratingSuffix
 	return Migrating{Queue: Queue{Name: name, Type: q.Type, Arguments: args}, Switch: name, Branch: branch, Lock: branch}
 }
 
-// Validate refuses names that RabbitMQ cannot have.
-func (m Migrating) Validate(queue string) error {
-	if len(m.Branch) > MaxNameBytes {
-		return fmt.Errorf("queue %q: the migration's exchange name %q has %d bytes and RabbitMQ allows %d; replace the queue while it is empty",
-			queue, m.Branch, len(m.Branch), MaxNameBytes)
+// hashedName returns a reserved name that starts like prefix and is unique to content. A second suffix still fits.
+func hashedName(prefix, content string) string {
+	sum := sha256.Sum256([]byte(content))
+	suffix := "-" + hex.EncodeToString(sum[:5]) + topology.MigratingSuffix
+	limit := MaxNameBytes - len(suffix) - len(topology.MigratingSuffix)
+	return strings.ToValidUTF8(prefix[:min(len(prefix), limit)], "") + suffix
+}
+
+// SwitchArguments returns the switch's arguments. They record the queue's old arguments and its successor, which is ""
+// if the queue keeps its name.
+func (m Migrating) SwitchArguments(replacing topology.Arguments, successor string) topology.Arguments {
+	args := topology.Arguments{ArgAlternateExchange: m.Branch, argReplacing: topology.CanonicalJSON(replacing)}
+	if successor != "" {
+		args[argSuccessor] = successor
 	}
-	return nil
+	return args
 }
 
-// SwitchArguments are the arguments of the switch, which also say what the queue was before.
-func (m Migrating) SwitchArguments(replacing topology.Arguments) topology.Arguments {
-	return topology.Arguments{ArgAlternateExchange: m.Branch, argReplacing: topology.CanonicalJSON(replacing)}
-}
-
-// Replacing are the arguments of the queue from before a migration, as a switch's arguments tell; false where they are
-// not those of a switch.
+// Replacing returns the old arguments that a switch records. It returns false for any other exchange.
 func Replacing(switchArguments topology.Arguments) (topology.Arguments, bool) {
 	text, ok := switchArguments[argReplacing].(string)
 	var args topology.Arguments
 	return args, ok && json.Unmarshal([]byte(text), &args) == nil
 }
 
-// LockArguments are the arguments of the lock, which also say who holds it.
+// Successor returns the successor that a switch records, or "".
+func Successor(switchArguments topology.Arguments) string {
+	name, _ := switchArguments[argSuccessor].(string)
+	return name
+}
+
+// LockArguments returns the lock's arguments, which name its holder.
 func (m Migrating) LockArguments(holder string) topology.Arguments {
 	return topology.Arguments{ArgQueueType: string(Classic), argHolder: holder}
 }
 
-// Holder is who holds a lock, as its arguments tell; "" where they do not.
+// Holder returns the holder that a lock's arguments name, or "".
 func Holder(lockArguments topology.Arguments) string {
 	holder, _ := lockArguments[argHolder].(string)
 	return holder
+}
+
+// StepRecord returns the name and arguments of the exchange that records a pending step of an object.
+func StepRecord(object, step string) (name string, arguments topology.Arguments) {
+	return hashedName(strings.TrimPrefix(object, "amq."), step), topology.Arguments{argStep: step}
+}
+
+// RecordedStep returns the step that an exchange records, or "".
+func RecordedStep(arguments topology.Arguments) string {
+	step, _ := arguments[argStep].(string)
+	return step
 }

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 func TestMigrating(t *testing.T) {
@@ -34,7 +33,7 @@ func TestMigrating(t *testing.T) {
 			if got := topology.CanonicalJSON(m.Queue.Arguments); got != tc.want {
 				t.Errorf("arguments %s, want %s", got, tc.want)
 			}
-			if m.Queue.Name != (Identity{Topic: "orders"}).MigratingQueueName() || m.Switch == m.Branch || m.Validate("orders") != nil {
+			if m.Queue.Name != (Identity{Topic: "orders"}).MigratingQueueName() || m.Switch == m.Branch {
 				t.Errorf("names %q %q %q", m.Queue.Name, m.Switch, m.Branch)
 			}
 			for _, name := range []string{m.Queue.Name, m.Switch, m.Branch} {
@@ -48,7 +47,7 @@ func TestMigrating(t *testing.T) {
 				t.Errorf("the lock %q is held by %q", m.Lock, got)
 			}
 			before := topology.Arguments{ArgMessageTTL: int64(9007199254740993), "x-other": map[string]any{"a": "ü"}}
-			if got, ok := Replacing(m.SwitchArguments(before)); !ok || topology.CanonicalJSON(got) != topology.CanonicalJSON(before) {
+			if got, ok := Replacing(m.SwitchArguments(before, "")); !ok || topology.CanonicalJSON(got) != topology.CanonicalJSON(before) {
 				t.Errorf("the switch says that the queue was %v (%v), not %v", got, ok, before)
 			}
 		})
@@ -56,5 +55,9 @@ func TestMigrating(t *testing.T) {
 	if _, ok := Replacing(topology.Arguments{ArgAlternateExchange: "x"}); ok {
 		t.Error("any exchange is a switch")
 	}
-	topologytest.Refused(t, Queue{Name: strings.Repeat("q", 240)}.Migrating().Validate("q"), "260 bytes", "allows 255")
+	long := strings.Repeat("ü", 120)
+	one, other := Queue{Name: long + "a"}.Migrating(), Queue{Name: long + "b"}.Migrating()
+	if err := ValidateName("exchange", one.Branch); err != nil || one.Switch == other.Switch {
+		t.Errorf("long names give the switches %q and %q: %v", one.Switch, other.Switch, err)
+	}
 }

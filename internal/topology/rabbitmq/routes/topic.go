@@ -108,18 +108,6 @@ func ownNameLast(messages []Message, queue string) []Message {
 	return messages
 }
 
-// Strands reports whether dead letters of a queue that arrive somewhere now would reach no queue in another map.
-func (m *Map) Strands(after *Map, queue string, route Route) bool {
-	keys := []Key{{Text: route.Key}}
-	if route.KeepsKey {
-		keys = append(m.Keys(queue), Key{Text: queue})
-	}
-	return slices.ContainsFunc(keys, func(key Key) bool {
-		message := Message{Key: key.Text, AnyHeaders: true}
-		return !m.Publish(route.Exchange, message).Nowhere() && after.Publish(route.Exchange, message).Nowhere()
-	})
-}
-
 // outcome says why a message is not certain to reach a queue.
 func outcome(route Route, message Message, reached Reached, to string) string {
 	switch {

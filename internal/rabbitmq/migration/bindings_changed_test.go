@@ -62,9 +62,9 @@ func TestBindingsChanged(t *testing.T) {
 				done = true
 				var err error
 				if tc.to != "" {
-					err = c.Bind(t.Context(), y.vhost, way(tc.exchange, tc.to))
+					err = c.Bind(t.Context(), y.vhost, binding(tc.exchange, tc.to))
 				} else {
-					err = c.Unbind(t.Context(), y.vhost, way(tc.exchange, tc.cut))
+					err = c.Unbind(t.Context(), y.vhost, binding(tc.exchange, tc.cut))
 				}
 				if err != nil {
 					t.Error(err)
@@ -85,7 +85,7 @@ func TestBindingsChanged(t *testing.T) {
 				if _, err := Run(t.Context(), y.options()); !errors.As(err, &changed) {
 					t.Errorf("the next run: %v", err)
 				}
-				must(t, c.Unbind(t.Context(), y.vhost, way(tc.exchange, tc.to)))
+				must(t, c.Unbind(t.Context(), y.vhost, binding(tc.exchange, tc.to)))
 			}
 			y.runTo(y.options())
 			y.settled(y.after())

@@ -9,10 +9,10 @@ import (
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
-// BindingsChangedError says that messages would not go where they are to go, because somebody has changed bindings that are the
-// migration's. The run has stopped, and undoes nothing, which would take the same bindings.
+// BindingsChangedError says that another client changed the bindings of the switch or the branch. The run stops without
+// a rollback, which would need the same bindings.
 type BindingsChangedError struct {
-	// Exchange leads to To, by name and kind, and is to lead to Want.
+	// Exchange routes to To, and should route to Want.
 	Exchange string
 	To       []string
 	Want     string
@@ -27,8 +27,8 @@ func (e *BindingsChangedError) Error() string {
 		"so the migration stopped to avoid losing or duplicating messages. Remove the extra bindings, and apply again to resume", e.Exchange, to, e.Want)
 }
 
-// leads tells to which of the two queues the switch or its branch leads. That it leads elsewhere is a [BindingsChangedError].
-func (m *run) leads(ctx context.Context, exchange string) (toQueue, toTemp bool, err error) {
+// routesTo reports which of the two queues an exchange routes to. Any other destination is a [BindingsChangedError].
+func (m *run) routesTo(ctx context.Context, exchange string) (toQueue, toTemp bool, err error) {
 	to, err := m.destinations(ctx, exchange)
 	if err != nil {
 		return false, false, err
@@ -42,22 +42,21 @@ func (m *run) leads(ctx context.Context, exchange string) (toQueue, toTemp bool,
 	return slices.Contains(to, queue), slices.Contains(to, temp), nil
 }
 
-// straight refuses to move messages out of a queue where not all of them, and of what is published, would be in one of the two
-// queues, once. Where the branch leads to the queue that they come from there would be no end to it.
-func (m *run) straight(ctx context.Context, from string) error {
-	toQueue, toTemp, err := m.leads(ctx, m.names.Switch)
+// verifyRoutes refuses a move unless every moved or new message reaches exactly one of the two queues.
+func (m *run) verifyRoutes(ctx context.Context, from string) error {
+	toQueue, toTemp, err := m.routesTo(ctx, m.names.Switch)
 	switch {
 	case err != nil:
 		return err
 	case toQueue && toTemp:
 		return &BindingsChangedError{Exchange: m.names.Switch, To: []string{queueNamed(m.Queue.Name), queueNamed(m.names.Queue.Name)}, Want: "one of them"}
 	default:
-		return m.branchLeads(ctx, from)
+		return m.verifyBranch(ctx, from)
 	}
 }
 
-// branchLeads refuses a branch that does not lead to the other one of the two queues, or not only.
-func (m *run) branchLeads(ctx context.Context, from string) error {
+// verifyBranch refuses a move unless the branch routes only to the other queue.
+func (m *run) verifyBranch(ctx context.Context, from string) error {
 	other := m.names.Queue.Name
 	if from == other {
 		other = m.Queue.Name
@@ -69,7 +68,7 @@ func (m *run) branchLeads(ctx context.Context, from string) error {
 	return err
 }
 
-// destinations are where an exchange leads.
+// destinations describes the destinations of an exchange's bindings.
 func (m *run) destinations(ctx context.Context, exchange string) ([]string, error) {
 	bindings, err := m.Client.BindingsFrom(ctx, m.VHost, exchange)
 	var to []string
