@@ -56,7 +56,7 @@ variable "sequenced" {
 }
 
 variable "on_argument_change" {
-  description = "How the work queue gets new arguments: replace (only if it is empty), or migrate (with its messages)."
+  description = "How the work queue gets new arguments: replace (only without a backlog), or migrate (with its backlog)."
   type        = string
   default     = null
 }
