@@ -49,6 +49,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	plan.takeConfigured(config)
 	plan.Migrating = types.BoolNull()
 	plan.refuseDelaysTwice(ctx, &resp.Diagnostics)
+	queues := topicPlan{plan: plan, state: state, req: req, second: state == nil && tfutil.IsSecondPlan(ctx, req.Private)}
 	var before *partModel
 	if state != nil {
 		before = &state.partModel
@@ -59,7 +60,6 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	queues := topicPlan{plan: plan, state: state, req: req, second: state == nil && tfutil.IsSecondPlan(ctx, req.Private)}
 	replaced := len(resp.RequiresReplace) > 0
 	if replaced {
 		queues.state = nil
