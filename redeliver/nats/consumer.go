@@ -25,7 +25,8 @@ type Config struct {
 	// Required.
 	URL string
 
-	// Manifest is the topic's manifest: see redeliver.LoadManifest. It names the JetStream domain, if the provider has one.
+	// Manifest is the topic's manifest: see redeliver.LoadManifest. It names the JetStream domain, if the provider has
+	// one.
 	//
 	// Required.
 	Manifest redeliver.Manifest

@@ -16,12 +16,15 @@ func TestDomainThroughALeafNode(t *testing.T) {
 	spec := orders()
 	spec.Domain = "hub"
 	o := newTopicOn(t, leaf, spec)
-	o.consume(redeliver.Config{}, func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Retry(errBoom) })
+	o.consume(redeliver.Config{}, func(context.Context, *redeliver.Message) redeliver.Outcome {
+		return redeliver.Retry(errBoom)
+	})
 	dead := make(chan struct{}, 1)
-	o.run(nats.HandleDead(t.Context(), o.config(topology.AccessOperator), func(context.Context, *redeliver.DeadMessage) error {
-		dead <- struct{}{}
-		return nil
-	}))
+	o.run(nats.HandleDead(t.Context(), o.config(topology.AccessOperator),
+		func(context.Context, *redeliver.DeadMessage) error {
+			dead <- struct{}{}
+			return nil
+		}))
 	publisher, err := nats.OpenPublisher(t.Context(), o.config(topology.AccessPublisher))
 	must(t, err)
 	defer publisher.Close()

@@ -40,7 +40,9 @@ func TestStatusNamesHiddenFaults(t *testing.T) {
 	config.MaxDeliver = 1
 	_, err = f.js.UpdateConsumer(ctx, "orders", config)
 	f.Must(err)
-	for _, settle := range []func(jetstream.Msg) error{jetstream.Msg.Nak, func(m jetstream.Msg) error { return m.DoubleAck(ctx) }} {
+	for _, settle := range []func(jetstream.Msg) error{jetstream.Msg.Nak, func(m jetstream.Msg) error {
+		return m.DoubleAck(ctx)
+	}} {
 		_, err = f.js.Publish(ctx, "orders.a", nil)
 		f.Must(err)
 		m, err := consumer.Next()

@@ -103,11 +103,13 @@ func (w *configWriter) explain(t discover.Topic, s natstopology.Spec) {
 	}
 	for _, name := range natstopology.RefusedSettings() {
 		if s.Extra[name] != "" {
-			w.Note(t.Name, "the Go library refuses %s: remove it from extra_consumer_settings before the library takes over", name)
+			w.Note(t.Name, "the Go library refuses %s: remove it from extra_consumer_settings before the library "+
+				"takes over", name)
 		}
 	}
 	if n := t.Consumer.Stranded; n > 0 {
-		w.Note(t.Name, "max_deliver has stranded %d of its messages: they are delivered again by an apply without max_deliver", n)
+		w.Note(t.Name, "max_deliver has stranded %d of its messages: "+
+			"they are delivered again by an apply without max_deliver", n)
 	}
 }
 
@@ -119,7 +121,8 @@ func (w *configWriter) topic(t discover.Topic) {
 		return
 	}
 	if s.DeadLetterQueue == "" {
-		s.DeadLetterQueue = w.newDeadLetterQueue(s.Names, natstopology.LimitOf(t.Stream.Settings, natstopology.Replicas))
+		s.DeadLetterQueue = w.newDeadLetterQueue(s.Names,
+			natstopology.LimitOf(t.Stream.Settings, natstopology.Replicas))
 	}
 	w.explain(t, s)
 	existing := ""

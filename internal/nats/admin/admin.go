@@ -120,8 +120,8 @@ func (w *writer) delete(ctx context.Context, q topology.JetStreamQueue, acceptLo
 	return w.retire(ctx, q, func() error { return nil })
 }
 
-// retire deletes a queue's stream if it is empty after drain. NATS has no conditional delete, so the stream first gives up
-// its subjects, and confirms no message after the count. It gets them back if it stays.
+// retire deletes a queue's stream if it is empty after drain. NATS has no conditional delete, so the stream first gives
+// up its subjects, and confirms no message after the count. It gets them back if it stays.
 func (w *writer) retire(ctx context.Context, q topology.JetStreamQueue, drain func() error) error {
 	live, err := w.conn.Stream(ctx, q.Stream)
 	if err != nil {

@@ -78,7 +78,8 @@ func (c *checker) checkFrom(ctx context.Context) error {
 		return c.checkRename(ctx, live)
 	}
 	if live.renamed != nil {
-		add(&c.Repeats, true, "An interrupted rename is undone: the messages of stream %q move back.", live.renamed.Name())
+		add(&c.Repeats, true, "An interrupted rename is undone: the messages of stream %q move back.",
+			live.renamed.Name())
 	}
 	if !c.To.Existing {
 		c.checkLimits(live)
@@ -89,15 +90,20 @@ func (c *checker) checkFrom(ctx context.Context) error {
 			return err
 		}
 		for _, d := range differences {
-			add(&c.Repeats, d.Key == natstopology.Stranded, "Stream %q has messages that reached max_deliver (%s = %s). They are delivered again.",
+			add(&c.Repeats, d.Key == natstopology.Stranded,
+				"Stream %q has messages that reached max_deliver (%s = %s). They are delivered again.",
 				c.To.Stream, d.Key, d.Live)
 		}
-		add(&c.Repeats, c.replacesConsumer, "NATS cannot make this change to consumer %q of stream %q, so a new consumer continues at its "+
-			"first unacked message. Retry counts and delays start again, and messages from there on may be delivered twice.",
+		add(&c.Repeats, c.replacesConsumer,
+			"NATS cannot make this change to consumer %q of stream %q, so a new consumer continues at its "+
+				"first unacked message. Retry counts and delays start again, "+
+				"and messages from there on may be delivered twice.",
 			c.From.Consumer, c.From.Stream)
 		policy := natstopology.DeliverPolicy
-		add(&c.Notes, c.From.ConsumerSettings[policy] != "" && c.From.ConsumerSettings[policy] != c.To.ConsumerSettings[policy],
-			"Consumer %q keeps its position, because deliver_policy applies only when it is created. To start again, use -replace.", c.To.Consumer)
+		add(&c.Notes, c.From.ConsumerSettings[policy] != "" &&
+			c.From.ConsumerSettings[policy] != c.To.ConsumerSettings[policy],
+			"Consumer %q keeps its position, because deliver_policy applies only when it is created. "+
+				"To start again, use -replace.", c.To.Consumer)
 	}
 	return c.checkSubjects(ctx, live)
 }
@@ -108,7 +114,8 @@ func (c *checker) checkStreamDelete(ctx context.Context, live liveQueue) error {
 	add(&c.Losses, held > 0 && natstopology.IsClosed(c.From.Stream, live.stream.Settings()),
 		"It refuses publishes, because an earlier delete was interrupted. To reopen it, keep the resource and apply.")
 	if live.renamed != nil {
-		add(&c.Conflicts, true, "The rename of stream %q to %q was interrupted. Apply either name before you delete the queue.",
+		add(&c.Conflicts, true,
+			"The rename of stream %q to %q was interrupted. Apply either name before you delete the queue.",
 			c.From.Stream, live.renamed.Name())
 	}
 	return c.checkOtherConsumers(ctx)
@@ -126,8 +133,10 @@ const copyOverhead = 160
 
 func (c *checker) checkRename(ctx context.Context, live liveQueue) error {
 	from, to := c.From.Stream, c.To.Stream
-	add(&c.Repeats, true, "Stream %q moves its messages to stream %q, and is deleted. Their retry counts and delays start again, and a "+
-		"message in progress may be delivered twice.", from, to)
+	add(&c.Repeats, true, "Stream %q moves its messages to stream %q, and is deleted. "+
+		"Their retry counts and delays start again, and a message in progress may be delivered twice.", from, to)
+	add(&c.Conflicts, live.stream.Config["sources"] != nil,
+		"Stream %q has sources, which a new stream would read again from the start. Remove them first.", from)
 	held, size := live.stream.State.Msgs, live.stream.State.Bytes
 	size += held * uint64(copyOverhead+len(from)+len(to)+len(c.To.Subjects[0]))
 	if live.renamed != nil {
@@ -135,7 +144,8 @@ func (c *checker) checkRename(ctx context.Context, live liveQueue) error {
 	}
 	for name, need := range map[string]uint64{natstopology.MaxMessages: held, natstopology.MaxBytes: size} {
 		limit := uint64(max(0, natstopology.LimitOf(c.To.StreamSettings, name)))
-		add(&c.Conflicts, limit > 0 && need > limit, "The messages of stream %q do not fit into stream %q. Raise its %s to %d, or drain the queue first.",
+		add(&c.Conflicts, limit > 0 && need > limit,
+			"The messages of stream %q do not fit into stream %q. Raise its %s to %d, or drain the queue first.",
 			from, to, strings.Replace(name, "msgs", "messages", 1), need)
 	}
 	return c.checkOtherConsumers(ctx)
@@ -193,15 +203,17 @@ func (c *checker) checkLimits(live liveQueue) {
 // checkSubjects finds the messages whose subjects the stream or the consumer's filter would no longer have.
 func (c *checker) checkSubjects(ctx context.Context, live liveQueue) error {
 	if !c.To.Existing {
-		n, err := countDropped(ctx, c.conn, c.To.Stream, natstopology.ListOf(live.stream.Settings(), natstopology.Subjects), c.To.Subjects, 0)
-		add(&c.Notes, n > 0, "Stream %q holds %s on subjects that this change removes. They are still delivered; if they fail, "+
-			"replay them with --routing-key.", c.To.Stream, messages(n))
+		n, err := countDropped(ctx, c.conn, c.To.Stream,
+			natstopology.ListOf(live.stream.Settings(), natstopology.Subjects), c.To.Subjects, 0)
+		add(&c.Notes, n > 0, "Stream %q holds %s on subjects that this change removes. They are still delivered; "+
+			"if they fail, replay them with --routing-key.", c.To.Stream, messages(n))
 		return err
 	}
 	if live.consumer == nil || live.consumer.Backlog() == 0 {
 		return nil
 	}
-	n, err := countDropped(ctx, c.conn, c.To.Stream, live.consumer.Filter(), natstopology.FilterOf(c.To.ConsumerSettings),
+	n, err := countDropped(ctx, c.conn, c.To.Stream, live.consumer.Filter(),
+		natstopology.FilterOf(c.To.ConsumerSettings),
 		live.consumer.Position())
 	add(&c.Losses, n > 0, "Consumer %q of stream %q has not acked up to %s on subjects that this change removes from its filter.",
 		c.From.Consumer, c.To.Stream, messages(min(n, live.consumer.Backlog())))

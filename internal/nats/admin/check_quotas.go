@@ -52,21 +52,25 @@ func (c *checker) checkAccount(a *account, before topology.JetStreamSettings) {
 	to, want := *c.To, c.To.StreamSettings
 	name, t, ok := a.tierOf(want)
 	if !ok {
-		add(&c.Conflicts, true, "The account allows no stream with %s replicas. Change replicas of stream %q.", want[natstopology.Replicas], to.Stream)
+		add(&c.Conflicts, true, "The account allows no stream with %s replicas. Change replicas of stream %q.",
+			want[natstopology.Replicas], to.Stream)
 		return
 	}
 	if was, _, _ := a.tierOf(before); t.Limits.Streams > 0 && (before == nil || was != name) {
 		total := c.budget.take("streams "+name, to, t.Streams, 1)
-		add(&c.Conflicts, total > t.Limits.Streams, "The account allows %d streams, and with stream %q the apply needs %d. "+
-			"Raise max_streams, or delete a stream in an earlier apply.", t.Limits.Streams, to.Stream, total)
+		add(&c.Conflicts, total > t.Limits.Streams,
+			"The account allows %d streams, and with stream %q the apply needs %d. "+
+				"Raise max_streams, or delete a stream in an earlier apply.", t.Limits.Streams, to.Stream, total)
 	}
 	size, storage := natstopology.LimitOf(want, natstopology.MaxBytes), want[natstopology.Storage]
 	all, each := t.Limits.Storage, t.Limits.StoragePerStream
 	if storage == natstopology.StorageMemory {
 		all, each = t.Limits.Memory, t.Limits.MemoryPerStream
 	}
-	add(&c.Conflicts, t.Limits.MaxBytesRequired && size == 0, "The account requires max_bytes. Set it on stream %q.", to.Stream)
-	add(&c.Conflicts, each > 0 && size > each, "The account allows at most %d bytes for each stream. Lower max_bytes of stream %q.", each, to.Stream)
+	add(&c.Conflicts, t.Limits.MaxBytesRequired && size == 0, "The account requires max_bytes. Set it on stream %q.",
+		to.Stream)
+	add(&c.Conflicts, each > 0 && size > each,
+		"The account allows at most %d bytes for each stream. Lower max_bytes of stream %q.", each, to.Stream)
 	demand := max(0, a.reservation(want, name, storage)-a.reservation(before, name, storage))
 	if all < 0 || demand == 0 && before != nil {
 		return
@@ -79,8 +83,9 @@ func (c *checker) checkAccount(a *account, before topology.JetStreamSettings) {
 	if demand == 0 {
 		total++ // a stream without max_bytes needs one free byte
 	}
-	add(&c.Conflicts, total > all, "The account allows %d bytes of %s storage, and with stream %q the apply reserves %d. "+
-		"Lower max_bytes or replicas, or raise the account's limit.", all, storage, to.Stream, total)
+	add(&c.Conflicts, total > all,
+		"The account allows %d bytes of %s storage, and with stream %q the apply reserves %d. "+
+			"Lower max_bytes or replicas, or raise the account's limit.", all, storage, to.Stream, total)
 }
 
 // checkConsumerCount compares the consumers of the stream with its own limit and the account's.
@@ -132,9 +137,11 @@ func (c *checker) probeStream(ctx context.Context, before topology.JetStreamSett
 	err := sendStream(ctx, c.conn, create, c.To.Stream, natstopology.Stream.Write(nil, want).WithSubjects(".."))
 	refusal, failure := refusalOf(err)
 	full := (refusal.ErrorCode == codeNoMemory || refusal.ErrorCode == codeNoStorage) && (before == nil || growth > 0)
-	add(&c.Conflicts, full && len(c.Conflicts) == 0, "NATS refuses stream %q: %s. Lower max_bytes, or give the server more storage.",
+	add(&c.Conflicts, full && len(c.Conflicts) == 0,
+		"NATS refuses stream %q: %s. Lower max_bytes, or give the server more storage.",
 		c.To.Stream, refusal.Description)
-	add(&c.Conflicts, exceeded(err, natstopology.DuplicateWindow) > 0, "NATS refuses stream %q: %s. Shorten duplicate_window, or leave it out.",
+	add(&c.Conflicts, exceeded(err, natstopology.DuplicateWindow) > 0,
+		"NATS refuses stream %q: %s. Shorten duplicate_window, or leave it out.",
 		c.To.Stream, refusal.Description)
 	return failure
 }
@@ -145,8 +152,10 @@ func (c *checker) probeConsumer(ctx context.Context, live liveQueue, accountLimi
 	to, stream := *c.To, live.stream
 	if stream != nil {
 		limit := stream.Config.ConsumerLimits().Number(natstopology.InactiveTimeout)
-		add(&c.Conflicts, limit > 0 && int64(natstopology.DurationOf(to.ConsumerSettings, natstopology.InactiveTimeout)) > limit,
-			"Stream %q allows no inactive_threshold as long as that of consumer %q. Shorten it, or leave it out.", to.Stream, to.Consumer)
+		add(&c.Conflicts, limit > 0 &&
+			int64(natstopology.DurationOf(to.ConsumerSettings, natstopology.InactiveTimeout)) > limit,
+			"Stream %q allows no inactive_threshold as long as that of consumer %q. Shorten it, or leave it out.",
+			to.Stream, to.Consumer)
 	}
 	pending := natstopology.LimitOf(to.ConsumerSettings, natstopology.MaxAckPending)
 	if pending == 0 || natstopology.IsDefault(to.ConsumerSettings, natstopology.MaxAckPending) {
@@ -164,19 +173,23 @@ func (c *checker) probeConsumer(ctx context.Context, live liveQueue, accountLimi
 	}
 	if stream != nil {
 		probe := natstopology.Consumer.Write(nil, topology.JetStreamSettings{
-			natstopology.AckPolicy: natstopology.AckExplicit, natstopology.MaxAckPending: strconv.FormatInt(pending, 10),
+			natstopology.AckPolicy:     natstopology.AckExplicit,
+			natstopology.MaxAckPending: strconv.FormatInt(pending, 10),
 			natstopology.DeliverPolicy: "by_start_sequence", // invalid without a sequence
 		})
 		err := sendConsumer(ctx, c.conn, create, stream.Name(), to.Consumer, probe)
 		if _, failure := refusalOf(err); failure != nil {
 			return failure
 		}
-		if limit := exceeded(err, natstopology.MaxAckPending); limit != stream.Config.ConsumerLimits().Number(natstopology.MaxAckPending) {
+		limit := exceeded(err, natstopology.MaxAckPending)
+		if limit != stream.Config.ConsumerLimits().Number(natstopology.MaxAckPending) {
 			limits = append(limits, limit)
 		}
 	}
-	if limits = slices.DeleteFunc(limits, func(limit int64) bool { return limit <= 0 || pending <= limit }); len(limits) > 0 {
-		add(&c.Conflicts, true, "Consumer %q has max_ack_pending = %d, and NATS has a limit of %d. Lower it, or leave it out.",
+	limits = slices.DeleteFunc(limits, func(limit int64) bool { return limit <= 0 || pending <= limit })
+	if len(limits) > 0 {
+		add(&c.Conflicts, true,
+			"Consumer %q has max_ack_pending = %d, and NATS has a limit of %d. Lower it, or leave it out.",
 			to.Consumer, pending, slices.Min(limits))
 	}
 	return nil

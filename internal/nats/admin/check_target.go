@@ -50,26 +50,30 @@ func (c *checker) checkConsumer(ctx context.Context, live liveQueue) error {
 	to := *c.To
 	all := to.ConsumerSettings[natstopology.DeliverPolicy] == natstopology.DeliverAll
 	if held := live.stream.State.Msgs; live.consumer == nil && !c.replacesConsumer {
-		add(&c.Notes, to.Existing && all && held > 0, "Stream %q holds %s, and new consumer %q receives all that match its subjects.",
+		add(&c.Notes, to.Existing && all && held > 0,
+			"Stream %q holds %s, and new consumer %q receives all that match its subjects.",
 			to.Stream, messages(held), to.Consumer)
 	}
 	if stored := natstopology.ListOf(live.stream.Settings(), natstopology.Subjects); to.Existing && len(stored) > 0 {
 		for _, subject := range to.Subjects {
-			add(&c.Notes, !natstopology.OverlapsAny(stored, subject), "Subject %q matches none of the subjects of stream %q: %s.",
+			add(&c.Notes, !natstopology.OverlapsAny(stored, subject),
+				"Subject %q matches none of the subjects of stream %q: %s.",
 				subject, to.Stream, topology.QuotedList(stored))
 		}
 	}
 	if !live.has(natstopology.RetentionWorkQueue) {
 		return nil
 	}
-	add(&c.Conflicts, !all, "Stream %q is a work queue, whose consumers must start at the first message. Remove deliver_policy.", to.Stream)
+	add(&c.Conflicts, !all, "Stream %q is a work queue, whose consumers must start at the first message. "+
+		"Remove deliver_policy.", to.Stream)
 	filter := natstopology.FilterOf(to.ConsumerSettings)
 	others, err := c.otherConsumers(ctx, to.Stream, filter)
 	if len(others) == 0 {
 		others = c.budget.claimFilter(to, filter)
 	}
-	add(&c.Conflicts, len(others) > 0, "Stream %q is a work queue, which allows one consumer for each subject, and already has %s. "+
-		"Import or delete that consumer, or choose other subjects.", to.Stream, topology.QuotedList(others))
+	add(&c.Conflicts, len(others) > 0,
+		"Stream %q is a work queue, which allows one consumer for each subject, and already has %s. "+
+			"Import or delete that consumer, or choose other subjects.", to.Stream, topology.QuotedList(others))
 	return err
 }
 
@@ -79,10 +83,12 @@ func (c *checker) checkStream(ctx context.Context, live liveQueue) error {
 	// In a domain, the connection may end at a server that stores nothing.
 	if c.conn.Domain == "" && (live.stream == nil || replicas > live.stream.Config.Number(natstopology.Replicas)) {
 		add(&c.Conflicts, replicas > 1 && c.conn.ConnectedClusterName() == "",
-			"Stream %q cannot have %d replicas, because the server is not in a cluster. Remove replicas.", to.Stream, replicas)
+			"Stream %q cannot have %d replicas, because the server is not in a cluster. Remove replicas.", to.Stream,
+			replicas)
 		servers := len(c.conn.Servers()) // the whole cluster, if it advertises its servers
 		add(&c.Conflicts, len(c.conn.DiscoveredServers()) > 0 && replicas > int64(servers),
-			"Stream %q cannot have %d replicas, because the cluster has only %d servers. Lower replicas.", to.Stream, replicas, servers)
+			"Stream %q cannot have %d replicas, because the cluster has only %d servers. Lower replicas.", to.Stream,
+			replicas, servers)
 	}
 	for _, subject := range to.Subjects {
 		streams, err := streamsOf(ctx, c.conn, subject)
@@ -93,8 +99,10 @@ func (c *checker) checkStream(ctx context.Context, live liveQueue) error {
 			return name == to.Stream || c.From != nil && !c.From.Existing && name == c.From.Stream ||
 				c.old.renamed != nil && name == c.old.renamed.Name()
 		})
-		add(&c.Conflicts, len(streams) > 0, "Subject %q of stream %q overlaps the subjects of stream %s. Choose another subject, "+
-			"or bind a topic to that stream with existing_stream.", subject, to.Stream, topology.QuotedList(streams))
+		add(&c.Conflicts, len(streams) > 0,
+			"Subject %q of stream %q overlaps the subjects of stream %s. Choose another subject, "+
+				"or bind a topic to that stream with existing_stream.", subject, to.Stream,
+			topology.QuotedList(streams))
 	}
 	return nil
 }

@@ -35,12 +35,15 @@ func (w *writer) updateConsumer(ctx context.Context, from, to topology.JetStream
 		return err
 	}
 	// This also removes the note of a replacement.
-	return w.writeConsumer(ctx, update, to.Stream, to.Consumer, natstopology.Consumer.Write(live.consumer.Config, to.ConsumerSettings))
+	return w.writeConsumer(ctx, update, to.Stream, to.Consumer,
+		natstopology.Consumer.Write(live.consumer.Config, to.ConsumerSettings))
 }
 
 // replaceConsumer returns the new consumer. Until the caller's last write, every consumer involved has a note with the
 // name that the state knows, by which [read] finds it.
-func (w *writer) replaceConsumer(ctx context.Context, live liveQueue, known string, to topology.JetStreamQueue) (api.Consumer, error) {
+func (w *writer) replaceConsumer(
+	ctx context.Context, live liveQueue, known string, to topology.JetStreamQueue,
+) (api.Consumer, error) {
 	old, base := *live.consumer, live.consumer.Config
 	if old.Settings()[natstopology.DeliverSubject] != "" {
 		base = nil // the other fields of a push consumer are invalid too

@@ -10,8 +10,8 @@ import (
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 )
 
-// FindStream reads a queue's stream. If that is missing, it returns the stream that the same owner renamed it to: an apply
-// can be killed after its last write, and before the new name is saved.
+// FindStream reads a queue's stream. If that is missing, it returns the stream that the same owner renamed it to: an
+// apply can be killed after its last write, and before the new name is saved.
 func FindStream(ctx context.Context, conn *api.Conn, name, owner string) (api.Stream, error) {
 	stream, missing := conn.Stream(ctx, name)
 	if !api.IsMissing(missing) || owner == "" {

@@ -47,7 +47,8 @@ func (l *liveQueue) readConsumers(ctx context.Context, c *api.Conn, q topology.J
 	if err == nil {
 		l.consumer = &consumer
 	}
-	if unlessMissing(err) != nil || err == nil && consumer.Config.Note(natstopology.Replacing) == "" || l.stream.State.Consumers == 0 {
+	if unlessMissing(err) != nil || err == nil && consumer.Config.Note(natstopology.Replacing) == "" ||
+		l.stream.State.Consumers == 0 {
 		return unlessMissing(err)
 	}
 	all, err := c.Consumers(ctx, q.Stream)
@@ -57,7 +58,7 @@ func (l *liveQueue) readConsumers(ctx context.Context, c *api.Conn, q topology.J
 	if l.consumer == nil && len(l.spare) > 0 {
 		l.consumer, l.spare = &l.spare[0], l.spare[1:]
 	}
-	if api.IsDenied(err) && l.consumer == nil { // a user may be allowed to create a consumer, and not to list the others
+	if api.IsDenied(err) && l.consumer == nil { // creating a consumer needs no permission to list the others
 		return nil
 	}
 	return err
@@ -66,7 +67,9 @@ func (l *liveQueue) readConsumers(ctx context.Context, c *api.Conn, q topology.J
 // owns reports whether a consumer belongs to the queue.
 func (l liveQueue) owns(stream, consumer string) bool {
 	return l.consumer != nil && l.consumer.Stream == stream &&
-		(l.consumer.Name == consumer || slices.ContainsFunc(l.spare, func(c api.Consumer) bool { return c.Name == consumer }))
+		(l.consumer.Name == consumer || slices.ContainsFunc(l.spare, func(c api.Consumer) bool {
+			return c.Name == consumer
+		}))
 }
 
 func (l liveQueue) has(retention string) bool {
@@ -75,26 +78,29 @@ func (l liveQueue) has(retention string) bool {
 
 func (l liveQueue) unacked() uint64 { return uint64(max(0, l.consumer.NumAckPending)) }
 
-// compareConsumer lists how the live consumer differs from that of to, and reports whether an update cannot change that.
-// An update keeps the consumer's position, so a work queue would keep forever its stranded messages, and the earlier
-// messages of a subject that is added to the filter.
+// compareConsumer lists how the live consumer differs from that of to, and reports whether an update cannot change
+// that. An update keeps the consumer's position, so a work queue would keep forever its stranded messages, and the
+// earlier messages of a subject that is added to the filter.
 func (l liveQueue) compareConsumer(
 	ctx context.Context, c *api.Conn, to topology.JetStreamQueue,
 ) (differences []topology.Difference, replace bool, err error) {
 	settings, err := c.Observe(ctx, *l.stream, *l.consumer, to.ConsumerSettings)
 	differences = natstopology.Consumer.Diff(to.ConsumerSettings, settings)
-	return differences, l.consumer.Name != to.Consumer || slices.ContainsFunc(differences, func(d topology.Difference) bool {
-		return natstopology.Consumer.Fixed(d.Key) || d.Key == natstopology.Stranded ||
-			d.Key == natstopology.FilterSubjects && l.has(natstopology.RetentionWorkQueue)
-	}), err
+	return differences, l.consumer.Name != to.Consumer ||
+		slices.ContainsFunc(differences, func(d topology.Difference) bool {
+			return natstopology.Consumer.Fixed(d.Key) || d.Key == natstopology.Stranded ||
+				d.Key == natstopology.FilterSubjects && l.has(natstopology.RetentionWorkQueue)
+		}), err
 }
 
 // maxLookups bounds the subjects whose last message countDropped reads. It counts all messages of the others.
 const maxLookups = 256
 
-// countDropped counts a stream's messages whose subjects match before and do not match after. It leaves out the subjects
-// that have no message at or after a position.
-func countDropped(ctx context.Context, c *api.Conn, stream string, before, after []string, position uint64) (dropped uint64, err error) {
+// countDropped counts a stream's messages whose subjects match before and do not match after. It leaves out the
+// subjects that have no message at or after a position.
+func countDropped(
+	ctx context.Context, c *api.Conn, stream string, before, after []string, position uint64,
+) (dropped uint64, err error) {
 	counts, err := c.Subjects(ctx, stream, slices.DeleteFunc(before, func(pattern string) bool {
 		return slices.ContainsFunc(after, func(kept string) bool { return natstopology.Covers(kept, pattern) })
 	}))

@@ -16,7 +16,8 @@ func (c Change) Obstacle() string {
 		return ""
 	}
 	const (
-		optOut   = " To replace it now, and accept the interruption and the loss of its messages, set delete_non_empty = true."
+		optOut = " To replace it now, and accept the interruption and the loss of its messages, " +
+			"set delete_non_empty = true."
 		recreate = "Drain the queue, remove the resource in one apply, and add it in the next." + optOut
 		add      = "Add a second topic, and remove this one when it is drained." + optOut
 	)
@@ -24,8 +25,10 @@ func (c Change) Obstacle() string {
 	if from.Stream == to.Stream {
 		for _, d := range natstopology.Stream.Diff(to.StreamSettings, from.StreamSettings) {
 			if natstopology.Stream.Fixed(d.Key) && !from.Existing && !to.Existing {
-				return fmt.Sprintf("NATS cannot change %s of stream %q, and publishes fail while a stream is replaced. If the queue's "+
-					"subject may change, give the queue a new name too, which moves its messages. Otherwise: %s", d.Key, from.Stream, recreate)
+				return fmt.Sprintf("NATS cannot change %s of stream %q, "+
+					"and publishes fail while a stream is replaced. If the queue's "+
+					"subject may change, give the queue a new name too, which moves its messages. Otherwise: %s", d.Key,
+					from.Stream, recreate)
 			}
 		}
 		return ""
@@ -33,26 +36,33 @@ func (c Change) Obstacle() string {
 	old, next := natstopology.ListOf(from.StreamSettings, natstopology.Subjects), to.Subjects
 	switch {
 	case from.Existing || to.Existing:
-		return fmt.Sprintf("NATS cannot move consumer %q with its backlog from stream %q to stream %q. %s", from.Consumer, from.Stream, to.Stream, add)
+		return fmt.Sprintf("NATS cannot move consumer %q with its backlog from stream %q to stream %q. %s",
+			from.Consumer, from.Stream, to.Stream, add)
 	case natstopology.Intersect(old, next):
-		return fmt.Sprintf("NATS cannot hand the subjects of stream %q to stream %q without refusing publishes in between. %s", from.Stream, to.Stream, recreate)
+		return fmt.Sprintf("NATS cannot hand the subjects of stream %q to stream %q without refusing publishes in "+
+			"between. %s", from.Stream, to.Stream, recreate)
 	case onlySubject(from.StreamSettings) == "" || onlySubject(to.StreamSettings) == "":
-		return fmt.Sprintf("The messages of stream %q cannot move to stream %q, because one of them has wildcards or several subjects. %s", from.Stream, to.Stream, add)
-	case from.StreamSettings[natstopology.DenyDelete] != "" || from.StreamSettings[natstopology.Retention] != natstopology.RetentionWorkQueue:
-		return fmt.Sprintf("The messages of stream %q cannot move, because it denies deletes or is no work queue. %s", from.Stream, add)
+		return fmt.Sprintf("The messages of stream %q cannot move to stream %q, "+
+			"because one of them has wildcards or several subjects. %s", from.Stream, to.Stream, add)
+	case from.StreamSettings[natstopology.DenyDelete] != "" ||
+		from.StreamSettings[natstopology.Retention] != natstopology.RetentionWorkQueue:
+		return fmt.Sprintf("The messages of stream %q cannot move, because it denies deletes or is no work queue. %s",
+			from.Stream, add)
 	}
 	return ""
 }
 
 // onlySubject is the subject of a stream that has one, without wildcards; otherwise it is "".
 func onlySubject(stream topology.JetStreamSettings) string {
-	if subjects := natstopology.ListOf(stream, natstopology.Subjects); len(subjects) == 1 && natstopology.IsLiteral(subjects[0]) {
+	subjects := natstopology.ListOf(stream, natstopology.Subjects)
+	if len(subjects) == 1 && natstopology.IsLiteral(subjects[0]) {
 		return subjects[0]
 	}
 	return ""
 }
 
-// rename creates the new stream, moves the messages, and deletes the old one. Each stream has a note that names the other.
+// rename creates the new stream, moves the messages, and deletes the old one. Each stream has a note that names the
+// other.
 func (w *writer) rename(ctx context.Context, from, to topology.JetStreamQueue) error {
 	old, err := w.conn.Stream(ctx, from.Stream)
 	if err == nil {
@@ -66,10 +76,11 @@ func (w *writer) rename(ctx context.Context, from, to topology.JetStreamQueue) e
 	if unlessMissing(err) != nil {
 		return err
 	}
-	do, config := update, natstopology.Stream.Write(live.Config, withoutSizeLimit(to.StreamSettings))
+	do, base := update, live.Config
 	if err != nil {
-		do = create
+		do, base = create, old.Config // for its placement, compression and description
 	}
+	config := natstopology.Stream.Write(base, withoutSizeLimit(to.StreamSettings))
 	config.SetNote(natstopology.RenamedFrom, from.Stream)
 	config.SetNote(natstopology.Owner, w.owner)
 	if err := w.writeStream(ctx, do, to.Stream, config); err != nil {
@@ -90,7 +101,8 @@ func (w *writer) undoRename(ctx context.Context, live liveQueue, to topology.Jet
 	if err := w.applyStream(ctx, name, settings); err != nil {
 		return err
 	}
-	return w.merge(ctx, topology.JetStreamQueue{Stream: live.renamed.Name(), StreamSettings: live.renamed.Settings()}, name, func() error { return nil })
+	return w.merge(ctx, topology.JetStreamQueue{Stream: live.renamed.Name(), StreamSettings: live.renamed.Settings()},
+		name, func() error { return nil })
 }
 
 // withoutSizeLimit lets a stream take copies, which are larger than their originals by some headers.
@@ -100,8 +112,8 @@ func withoutSizeLimit(stream topology.JetStreamSettings) topology.JetStreamSetti
 	return out
 }
 
-// merge moves a stream's messages to another stream, calls finish, and deletes the first. The stream takes publishes until
-// only its newest messages are left.
+// merge moves a stream's messages to another stream, calls finish, and deletes the first. The stream takes publishes
+// until only its newest messages are left.
 func (w *writer) merge(ctx context.Context, from topology.JetStreamQueue, to string, finish func() error) error {
 	if err := w.move(w.stop, from.Stream, to); err != nil { //nolint:contextcheck // this step may be interrupted
 		return err

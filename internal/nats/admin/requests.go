@@ -34,7 +34,9 @@ func sendStream(ctx context.Context, conn *api.Conn, do action, name string, con
 	return err
 }
 
-func sendConsumer(ctx context.Context, conn *api.Conn, do action, stream, name string, config natstopology.Config) error {
+func sendConsumer(
+	ctx context.Context, conn *api.Conn, do action, stream, name string, config natstopology.Config,
+) error {
 	config["durable_name"], _ = json.Marshal(name) // a string always encodes
 	config["name"] = config["durable_name"]
 	body, err := json.Marshal(struct {
@@ -72,7 +74,9 @@ func exceeded(err error, setting string) int64 {
 }
 
 // capping sends a configuration, and lowers the default of a setting to each limit that the server names.
-func (w *writer) capping(object, setting string, o natstopology.Object, config natstopology.Config, send func() error) error {
+func (w *writer) capping(
+	object, setting string, o natstopology.Object, config natstopology.Config, send func() error,
+) error {
 	for {
 		err := send()
 		limit := exceeded(err, setting)
@@ -87,7 +91,8 @@ func (w *writer) capping(object, setting string, o natstopology.Object, config n
 
 func (w *writer) writeStream(ctx context.Context, do action, name string, config natstopology.Config) error {
 	send := func() error { return sendStream(ctx, w.conn, do, name, config) }
-	if err := w.capping(fmt.Sprintf("Stream %q", name), natstopology.DuplicateWindow, natstopology.Stream, config, send); err != nil {
+	object := fmt.Sprintf("Stream %q", name)
+	if err := w.capping(object, natstopology.DuplicateWindow, natstopology.Stream, config, send); err != nil {
 		return fmt.Errorf("writing stream %q: %w", name, err)
 	}
 	return nil
@@ -95,7 +100,8 @@ func (w *writer) writeStream(ctx context.Context, do action, name string, config
 
 func (w *writer) writeConsumer(ctx context.Context, do action, stream, name string, config natstopology.Config) error {
 	send := func() error { return sendConsumer(ctx, w.conn, do, stream, name, config) }
-	if err := w.capping(fmt.Sprintf("Consumer %q", name), natstopology.MaxAckPending, natstopology.Consumer, config, send); err != nil {
+	object := fmt.Sprintf("Consumer %q", name)
+	if err := w.capping(object, natstopology.MaxAckPending, natstopology.Consumer, config, send); err != nil {
 		return fmt.Errorf("writing consumer %q of stream %q: %w", name, stream, err)
 	}
 	return nil

@@ -24,7 +24,8 @@ func (c *Conn) Subjects(ctx context.Context, stream string, patterns []string) (
 	for _, pattern := range patterns {
 		filter, _ := json.Marshal(pattern) // a string always encodes
 		for offset, more := 0, true; more; {
-			p, err := Call[page](ctx, c, "STREAM.INFO."+stream, fmt.Appendf(nil, `{"subjects_filter":%s,"offset":%d}`, filter, offset))
+			p, err := Call[page](ctx, c, "STREAM.INFO."+stream,
+				fmt.Appendf(nil, `{"subjects_filter":%s,"offset":%d}`, filter, offset))
 			if err != nil {
 				return nil, fmt.Errorf("counting the subjects of stream %q: %w", stream, err)
 			}
@@ -57,8 +58,8 @@ func (c *Conn) Observe(
 }
 
 // Stranded counts the messages of a work queue that its consumer will never deliver again, because they reached
-// max_deliver. NATS has no such count, and other kinds of streams do not tell them from acked ones. The stream must have
-// been read before the consumer.
+// max_deliver. NATS has no such count, and other kinds of streams do not tell them from acked ones. The stream must
+// have been read before the consumer.
 func (c *Conn) Stranded(ctx context.Context, stream Stream, consumer Consumer) (uint64, error) {
 	if stream.Settings()[natstopology.Retention] != natstopology.RetentionWorkQueue ||
 		consumer.Delivered.Consumer == 0 || stream.State.Msgs <= consumer.Backlog() {

@@ -85,9 +85,11 @@ func Call[T any](ctx context.Context, c *Conn, operation string, body []byte) (T
 	reply, err := c.Send(ctx, &nats.Msg{Subject: c.API(operation), Data: body})
 	switch {
 	case errors.Is(err, nats.ErrNoResponders) && c.Domain != "":
-		return result, fmt.Errorf("JetStream does not answer in domain %q: check its name and its leaf node: %w", c.Domain, err)
+		return result, fmt.Errorf("JetStream does not answer in domain %q: check its name and its leaf node: %w",
+			c.Domain, err)
 	case errors.Is(err, nats.ErrNoResponders):
-		return result, fmt.Errorf("JetStream does not answer: enable it on the server and for the account, or set its domain: %w", err)
+		return result, fmt.Errorf("JetStream does not answer: enable it on the server and for the account, "+
+			"or set its domain: %w", err)
 	case err != nil:
 		return result, err
 	case json.Unmarshal(reply.Data, &failed) == nil && failed.Error != nil:

@@ -15,8 +15,8 @@ import (
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 )
 
-// Settings are the connection settings, by the names of the provider's attributes: url, domain, username, password, token,
-// credentials, nkey_seed, ca_cert, client_cert, client_key and tls_first.
+// Settings are the connection settings, by the names of the provider's attributes: url, domain, username, password,
+// token, credentials, nkey_seed, ca_cert, client_cert, client_key and tls_first.
 type Settings struct {
 	// Given are the attributes or flags that are set. The others come from the environment.
 	Given  map[string]string

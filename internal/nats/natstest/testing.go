@@ -36,7 +36,8 @@ func NewLeaf(t testing.TB) (hub, leaf *Server) {
 	hub = New(t, Options{JetStream: "domain: hub", Config: fmt.Sprintf("leafnodes { listen: %q }", address)})
 	leaf = New(t, Options{
 		JetStream: "domain: edge",
-		Config:    fmt.Sprintf("server_name: leaf\nleafnodes { remotes: [{url: %q}] }", "nats://admin:"+hub.password+"@"+address),
+		Config: fmt.Sprintf("server_name: leaf\nleafnodes { remotes: [{url: %q}] }",
+			"nats://admin:"+hub.password+"@"+address),
 	})
 	conn, err := api.Dial(t.Context(), api.Config{URL: leaf.URL(), Domain: "hub"})
 	must(t, err)

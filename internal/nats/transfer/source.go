@@ -34,7 +34,10 @@ func (s *source) read(n int) ([]*Message, error) {
 	requests := make([]*nats.Msg, min(uint64(max(0, n)), s.width, s.last-s.next+1))
 	seq := s.next
 	for i := range requests {
-		requests[i] = &nats.Msg{Subject: s.conn.API("STREAM.MSG.GET." + s.stream), Data: fmt.Appendf(nil, `{"seq":%d,"next_by_subj":">"}`, seq)}
+		requests[i] = &nats.Msg{
+			Subject: s.conn.API("STREAM.MSG.GET." + s.stream),
+			Data:    fmt.Appendf(nil, `{"seq":%d,"next_by_subj":">"}`, seq),
+		}
 		seq++
 	}
 	var messages []*Message
@@ -64,7 +67,10 @@ func (s *source) read(n int) ([]*Message, error) {
 func (s *source) remove(messages []*Message) []error {
 	requests := make([]*nats.Msg, len(messages))
 	for i, m := range messages {
-		requests[i] = &nats.Msg{Subject: s.conn.API("STREAM.MSG.DELETE." + s.stream), Data: fmt.Appendf(nil, `{"seq":%d,"no_erase":true}`, m.Sequence)}
+		requests[i] = &nats.Msg{
+			Subject: s.conn.API("STREAM.MSG.DELETE." + s.stream),
+			Data:    fmt.Appendf(nil, `{"seq":%d,"no_erase":true}`, m.Sequence),
+		}
 	}
 	errs := make([]error, len(messages))
 	for i, a := range pipeline(s.conn, requests) {

@@ -86,7 +86,8 @@ func readStream(ctx context.Context, conn *api.Conn, live api.Stream) (discover.
 			return s, err
 		}
 		s.Consumers = append(s.Consumers, discover.Consumer{
-			Name: c.Name, Settings: c.Own(live), Expires: c.Settings()[natstopology.InactiveTimeout], Stranded: stranded,
+			Name: c.Name, Settings: c.Own(live), Expires: c.Settings()[natstopology.InactiveTimeout],
+			Stranded: stranded,
 		})
 	}
 	return s, err

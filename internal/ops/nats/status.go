@@ -64,7 +64,8 @@ func (t *topic) read(ctx context.Context, q *ops.Queue) error {
 		return err
 	}
 	if stranded, err := t.conn.Stranded(ctx, stream, c); stranded > 0 && err == nil {
-		q.State = fmt.Sprintf("stuck with %d of its messages past max_deliver (remove it, and run terraform apply)", stranded)
+		q.State = fmt.Sprintf("stuck with %d of its messages past max_deliver (remove it, and run terraform apply)",
+			stranded)
 	}
 	unacked, total := int64(c.NumAckPending), int64(transfer.Count(stream))
 	if q.Role == topology.RoleWork {

@@ -30,11 +30,13 @@ func TestChangesWithAGapFailThePlan(t *testing.T) {
 	w.stream(jetstream.StreamConfig{Name: "one"})
 	w.stream(jetstream.StreamConfig{Name: "two"})
 	named := func(name string) string {
-		return block("topic", "x", `name = "`+name+`"`, `subjects = ["x"]`, "allow_message_loss = true", "retry = { max_retries = 0 }")
+		return block("topic", "x", `name = "`+name+`"`, `subjects = ["x"]`, "allow_message_loss = true",
+			"retry = { max_retries = 0 }")
 	}
 	w.Configure(dlq(), named("x"), topic("a", `existing_stream = "one"`)).Apply()
 	w.Configure(dlq(`storage = "memory"`), named("y"), topic("a", `existing_stream = "two"`)).PlanFails().
-		Says(`cannot change storage of stream "orders-dlq"`, `cannot hand the subjects of stream "x"`, `cannot move consumer "a-consumer"`)
+		Says(`cannot change storage of stream "orders-dlq"`, `cannot hand the subjects of stream "x"`,
+			`cannot move consumer "a-consumer"`)
 }
 
 func TestNewConsumerKeepsThePosition(t *testing.T) {
@@ -47,7 +49,8 @@ func TestNewConsumerKeepsThePosition(t *testing.T) {
 	w.Must(w.next("log", "a-consumer").DoubleAck(t.Context()))
 	w.Must(w.next("bus", "b-consumer").DoubleAck(t.Context()))
 	w.next("log", "a-consumer")
-	w.Configure(topic("a", log, `consumer = "new"`), topic("b", bus, `consumer = "new"`), topic("c", log, `deliver_policy = "new"`)).Apply()
+	w.Configure(topic("a", log, `consumer = "new"`), topic("b", bus, `consumer = "new"`),
+		topic("c", log, `deliver_policy = "new"`)).Apply()
 	for _, c := range [][3]string{{"log", "new", "log.2"}, {"bus", "new", "bus.2"}, {"log", "c-consumer", "log.1"}} {
 		if got := w.next(c[0], c[1]).Subject(); got != c[2] {
 			t.Errorf("consumer %s of %s starts at %s, want %s", c[1], c[0], got, c[2])
@@ -70,7 +73,8 @@ func TestImportDeliversStrandedMessages(t *testing.T) {
 	})
 	w.publish("log.a")
 	w.next("log", "a-consumer")
-	w.Configure(topic("jobs"), importing("topic.jobs", "jobs"), topic("a", `existing_stream = "log"`), importing("topic.a", "log/a-consumer")).
+	w.Configure(topic("jobs"), importing("topic.jobs", "jobs"), topic("a", `existing_stream = "log"`),
+		importing("topic.a", "log/a-consumer")).
 		Apply().Says("stranded_messages")
 	w.next("jobs", "jobs-consumer")
 	w.PlanIsEmpty()

@@ -25,8 +25,8 @@ type change struct {
 	wanted wanted
 	// model is the plan, or the state in a destroy.
 	model *queueModel
-	// planned is set unless the resource is destroyed, unchanged if the plan is empty, and applying if the change is about
-	// to be written.
+	// planned is set unless the resource is destroyed, unchanged if the plan is empty, and applying if the change is
+	// about to be written.
 	planned, unchanged, applying bool
 }
 
@@ -93,7 +93,8 @@ func (r *queueResource) report(c change, report admin.Report, diags *diag.Diagno
 	}
 	streams.RefuseConflicts(c.stream(), report.Conflicts, diags)
 	if len(report.Repeats) > 0 {
-		diags.AddWarning(fmt.Sprintf("Messages of stream %q may be delivered twice", c.stream()), strings.Join(report.Repeats, "\n"))
+		diags.AddWarning(fmt.Sprintf("Messages of stream %q may be delivered twice", c.stream()),
+			strings.Join(report.Repeats, "\n"))
 	}
 	if len(report.Notes) > 0 {
 		diags.AddWarning(fmt.Sprintf("The change affects the consumer of stream %q", c.stream()), strings.Join(report.Notes, "\n"))
@@ -119,10 +120,12 @@ func (rt *runtime) audit(ctx context.Context, conn *api.Conn, c change, diags *d
 			diags.AddError(fmt.Sprintf("Stream %q deletes messages before their last retry", c.To.Stream), tfutil.Sentence(err))
 		}
 	}
-	findings := append(natstopology.AuditStream(c.To.Stream, settings, 1), natstopology.AuditConsumer(c.To.Stream, c.To.Consumer, consumer)...)
+	findings := append(natstopology.AuditStream(c.To.Stream, settings, 1),
+		natstopology.AuditConsumer(c.To.Stream, c.To.Consumer, consumer)...)
 	for _, name := range c.wanted.failureQueues {
 		if natstopology.LimitOf(settings, natstopology.Replicas) > 1 {
-			findings = append(findings, natstopology.AuditReplicas(c.To.Stream, settings, name, rt.settingsOf(ctx, conn, name))...)
+			findings = append(findings,
+				natstopology.AuditReplicas(c.To.Stream, settings, name, rt.settingsOf(ctx, conn, name))...)
 		}
 	}
 	c.model.WarnOfFindings(ctx, findings, diags)

@@ -14,7 +14,8 @@ import (
 
 // claim compares a change with those that were planned before it. Of two that conflict, the second finds out.
 func (rt *runtime) claim(c change, diags *diag.Diagnostics) {
-	if c.From != nil && !c.From.Existing && (!c.planned || !c.model.Stream.IsUnknown() && c.wanted.Stream != c.From.Stream) {
+	if c.From != nil && !c.From.Existing &&
+		(!c.planned || !c.model.Stream.IsUnknown() && c.wanted.Stream != c.From.Stream) {
 		rt.ClaimDelete(c.From.Stream, diags)
 	}
 	rt.ClaimUse(c.wanted.failureQueues, diags)
@@ -35,7 +36,8 @@ func (rt *runtime) claimSubjects(c change, diags *diag.Diagnostics) {
 		return // the other resource finds this stream on the server
 	}
 	for stream, settings := range rt.planned {
-		if stream != c.To.Stream && natstopology.Intersect(natstopology.ListOf(settings, natstopology.Subjects), c.To.Subjects) {
+		if stream != c.To.Stream &&
+			natstopology.Intersect(natstopology.ListOf(settings, natstopology.Subjects), c.To.Subjects) {
 			diags.AddError(fmt.Sprintf("Stream %q cannot be changed as planned", c.To.Stream),
 				fmt.Sprintf("Its subjects overlap those of stream %q in this configuration. Give each subject to one stream.", stream))
 		}
@@ -61,7 +63,9 @@ func (rt *runtime) settingsOf(ctx context.Context, conn *api.Conn, name string) 
 func (rt *runtime) checkFailureQueues(ctx context.Context, conn *api.Conn, c change, diags *diag.Diagnostics) {
 	valid := slices.DeleteFunc(slices.Clone(c.wanted.failureQueues), func(name string) bool { return natstopology.ValidateName("stream", name) != nil })
 	var missing diag.Diagnostics
-	rt.WarnOfMissing(ctx, valid, func(name string) error { return checkFailureQueue(ctx, conn, c.wanted.topic, name) }, &missing)
+	rt.WarnOfMissing(ctx, valid, func(name string) error {
+		return checkFailureQueue(ctx, conn, c.wanted.topic, name)
+	}, &missing)
 	for _, d := range missing {
 		if !c.unchanged && !rt.Applying.Load() { // an apply that repeats the plan waits for the queue instead
 			d = diag.NewErrorDiagnostic(d.Summary(), d.Detail())
@@ -70,8 +74,10 @@ func (rt *runtime) checkFailureQueues(ctx context.Context, conn *api.Conn, c cha
 	}
 	topic := c.wanted.topic
 	if c.model.role != topology.RoleWork && c.From != nil && c.To != nil && c.From.Stream != c.To.Stream {
-		diags.AddWarning(fmt.Sprintf("Stream %q may still be in use", c.From.Stream), fmt.Sprintf("Until a topic and its consumers name "+
-			"stream %q, its failed messages stay in the topic and are redelivered. Also change the topics of other configurations.", c.To.Stream))
+		diags.AddWarning(fmt.Sprintf("Stream %q may still be in use", c.From.Stream),
+			fmt.Sprintf("Until a topic and its consumers name "+
+				"stream %q, its failed messages stay in the topic and are redelivered. "+
+				"Also change the topics of other configurations.", c.To.Stream))
 	}
 	if c.planned || c.model.role == topology.RoleWork || natstopology.ValidateName("topic", topic) != nil {
 		return

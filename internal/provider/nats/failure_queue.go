@@ -24,12 +24,14 @@ func failureKind(role topology.Role, name string) kind {
 		attributes: func() map[string]schema.Attribute {
 			return map[string]schema.Attribute{
 				"topic": schema.StringAttribute{
-					Required: true, MarkdownDescription: "The topic's name. Changing it renames the stream, unless `name` is set.",
+					Required:            true,
+					MarkdownDescription: "The topic's name. Changing it renames the stream, unless `name` is set.",
 				},
 				"name": schema.StringAttribute{
 					Optional: true, Computed: true, Validators: streams.NotEmpty(),
 					MarkdownDescription: fmt.Sprintf("The name of the stream and its subject. Defaults to the name that the convention derives "+
-						"from the topic, such as `%s`. Changing it moves the messages to a new stream.", defaultName(role, "orders")),
+						"from the topic, such as `%s`. Changing it moves the messages to a new stream.",
+						defaultName(role, "orders")),
 				},
 				"consumer": schema.StringAttribute{Computed: true, MarkdownDescription: "The name of the durable consumer that handlers of these messages use."},
 			}

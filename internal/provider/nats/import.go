@@ -25,7 +25,8 @@ var (
 	topicIdentity = tfutil.IdentityForm{
 		Segments: []tfutil.IdentityPart{streamPart, {Name: "consumer", Description: "The durable consumer's name."}},
 		Params: append(slices.Clone(identityParts), tfutil.IdentityPart{
-			Name: "existing", Description: "`true` imports only the consumer, even if the stream could be the topic's own.",
+			Name: "existing", Description: "`true` imports only the consumer, " +
+				"even if the stream could be the topic's own.",
 		}),
 	}
 	failureIdentity = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{streamPart}, Params: identityParts}
@@ -169,7 +170,8 @@ func (m *topicModel) importConsumer(live, stream topology.JetStreamSettings) {
 	if len(s.Extra) > 0 {
 		m.Extra = tfutil.StringMap(s.Extra)
 	}
-	m.DeliverPolicy, m.Retry = tfutil.OptionalText(s.DeliverPolicy), tfutil.RetryValue(types.Int64Null(), s.Retry.Delays)
+	m.DeliverPolicy, m.Retry = tfutil.OptionalText(s.DeliverPolicy),
+		tfutil.RetryValue(types.Int64Null(), s.Retry.Delays)
 }
 
 // importFailureQueues sets the dead-letter and parked queues that exist under the convention's names.

@@ -15,7 +15,8 @@ func limited(t *testing.T, limits string) *workspace {
 	t.Helper()
 	t.Parallel()
 	return newWorkspace(t, natstest.Options{
-		NoUsers: true, Config: "no_auth_user: u\naccounts { A { users: [{user: u, password: p}], jetstream {" + limits + "} } }",
+		NoUsers: true, Config: "no_auth_user: u\naccounts { A { users: [{user: u, password: p}], " +
+			"jetstream {" + limits + "} } }",
 	}).connect()
 }
 
@@ -30,7 +31,8 @@ func TestDefaultsYieldToServerLimits(t *testing.T) {
 		Says("max_ack_pending is 5000", "max_ack_pending is 70", "duplicate_window is 30s", "nats-consumer-expires")
 	w.PlanIsEmpty()
 	w.verify()
-	w.Configure(dlq(`duplicate_window = "1m"`), topic("b", "max_ack_pending = 6000"), topic("a", events, "max_ack_pending = 71")).
+	w.Configure(dlq(`duplicate_window = "1m"`), topic("b", "max_ack_pending = 6000"),
+		topic("a", events, "max_ack_pending = 71")).
 		PlanFails().Says("limit of 30s", "limit of 5000", "limit of 70")
 }
 
@@ -52,11 +54,14 @@ func TestAccountLimitsFailThePlan(t *testing.T) {
 	w.Configure(
 		topic("a"), topic("b", "max_bytes = 601"), topic("c", "max_bytes = 500", "max_ack_pending = 5001"),
 		topic("d", "max_bytes = 1", `storage = "memory"`), topic("e", events), topic("f", events), topic("g", events),
-	).PlanFails().Says("requires max_bytes", "at most 600 bytes", "limit of 5000", "allows 3 streams", "allows 2 consumers",
+	).PlanFails().Says("requires max_bytes", "at most 600 bytes", "limit of 5000", "allows 3 streams",
+		"allows 2 consumers",
 		"1000 bytes of file storage", "0 bytes of memory storage")
-	w.Configure(topic("a", "max_bytes = 450"), topic("b", "max_bytes = 450"), topic("e", events), topic("f", events)).Apply()
+	w.Configure(topic("a", "max_bytes = 450"), topic("b", "max_bytes = 450"), topic("e", events), topic("f", events)).
+		Apply()
 	w.PlanIsEmpty()
-	w.Configure(topic("a", "max_bytes = 451"), topic("b", "max_bytes = 450"), topic("e", events, `consumer = "new"`), topic("f", events)).
+	w.Configure(topic("a", "max_bytes = 451"), topic("b", "max_bytes = 450"), topic("e", events, `consumer = "new"`),
+		topic("f", events)).
 		PlanFails().Says("1000 bytes of file storage", "allows 2 consumers")
 }
 
@@ -66,7 +71,8 @@ func TestServerStorageFailsThePlan(t *testing.T) {
 	w := newWorkspace(t, natstest.Options{JetStream: "max_file_store: 1000000"})
 	w.Configure(topic("a", "max_bytes = 900000")).Apply()
 	w.Configure(topic("a", "max_bytes = 1000001")).PlanFails().Says("insufficient storage")
-	w.Configure(topic("a", "max_bytes = 900000"), topic("b", "max_bytes = 200000")).PlanFails().Says("insufficient storage")
+	w.Configure(topic("a", "max_bytes = 900000"), topic("b", "max_bytes = 200000")).PlanFails().
+		Says("insufficient storage")
 	w.Configure(topic("a", "max_bytes = 950000")).Apply()
 }
 

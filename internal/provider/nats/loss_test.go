@@ -14,15 +14,19 @@ func TestLossesFailThePlan(t *testing.T) {
 	w.stream(jetstream.StreamConfig{Name: "log"})
 	w.stream(jetstream.StreamConfig{Name: "bus", Retention: jetstream.InterestPolicy})
 	const log, bus = `existing_stream = "log"`, `existing_stream = "bus"`
-	w.Configure(topic("count"), topic("size"), topic("forced"), topic("wide", `subjects = ["wide.*"]`), topic("busy"), topic("removed"),
+	w.Configure(topic("count"), topic("size"), topic("forced"), topic("wide", `subjects = ["wide.*"]`), topic("busy"),
+		topic("removed"),
 		topic("replay", log, `subjects = ["log.r"]`), topic("filter", log), topic("skip", log), topic("gone", log), topic("interest", bus)).Apply()
-	w.publish("count", "count", "size", "forced", "wide.a", "wide.b", "wide.b", "busy", "removed", "log.r", "log.x", "bus.a")
+	w.publish("count", "count", "size", "forced", "wide.a", "wide.b", "wide.b", "busy", "removed", "log.r", "log.x",
+		"bus.a")
 	w.next("busy", "busy-consumer")
 	w.Must(w.next("log", "replay-consumer").DoubleAck(t.Context()))
 	w.Configure(topic("count", "max_messages = 1"), topic("size", "max_bytes = 10"), topic("forced"),
 		topic("wide", `subjects = ["wide.a"]`), topic("busy"), topic("replay", log, `subjects = ["log.r"]`),
-		topic("filter", log, `subjects = ["log.r"]`), topic("skip", log, `deliver_policy = "new"`), topic("interest", bus),
-	).PlanFails("-replace=redeliver_nats_topic.forced", "-replace=redeliver_nats_topic.replay", "-replace=redeliver_nats_topic.skip",
+		topic("filter", log, `subjects = ["log.r"]`), topic("skip", log, `deliver_policy = "new"`),
+		topic("interest", bus),
+	).PlanFails("-replace=redeliver_nats_topic.forced", "-replace=redeliver_nats_topic.replay",
+		"-replace=redeliver_nats_topic.skip",
 		"-replace=redeliver_nats_topic.interest").Says(
 		"At max_messages = 1", "At max_bytes = 10", `"forced" holds 1 message`, `"removed" holds 1 message`,
 		`"wide" holds 2 messages on subjects`, "repeat those that it has acked", "up to 1 message on subjects",
@@ -37,7 +41,8 @@ func TestApplyChecksAgain(t *testing.T) {
 	w.Configure(topic("count", "max_messages = 1"), topic("late")).Run(true, "plan", "-out=saved")
 	w.stream(jetstream.StreamConfig{Name: "late"})
 	w.publish("removed", "count", "count", "log.a")
-	w.Run(false, "apply", "saved").Says(`"removed" holds 1 message`, "max_messages = 1", "has not acked 1 message", `Stream "late" exists`)
+	w.Run(false, "apply", "saved").
+		Says(`"removed" holds 1 message`, "max_messages = 1", "has not acked 1 message", `Stream "late" exists`)
 	w.holds(map[string]uint64{"removed": 1, "count": 2, "log": 1, "late": 0})
 }
 
@@ -71,7 +76,8 @@ func TestNewConsumerAtTheEndHasAGap(t *testing.T) {
 	w := full(t)
 	w.stream(jetstream.StreamConfig{Name: "log"})
 	w.Configure(topic("a", `existing_stream = "log"`)).Apply()
-	w.Configure(topic("a", `existing_stream = "log"`, `deliver_policy = "new"`)).PlanFails("-replace=redeliver_nats_topic.a").Says("skips those that arrive meanwhile")
+	w.Configure(topic("a", `existing_stream = "log"`, `deliver_policy = "new"`)).
+		PlanFails("-replace=redeliver_nats_topic.a").Says("skips those that arrive meanwhile")
 }
 
 func TestSafeChangesKeepMessages(t *testing.T) {
@@ -106,7 +112,8 @@ func TestDriftThatTheServerCannotUndo(t *testing.T) {
 	stream, err := w.js.Stream(t.Context(), "a")
 	w.Must(err)
 	w.Must(stream.Purge(t.Context()))
-	w.Configure(topic("a", accept), topic("b")).Apply().Says("forces replacement", "a new consumer continues", "1 added, 1 changed, 1 destroyed")
+	w.Configure(topic("a", accept), topic("b")).Apply().
+		Says("forces replacement", "a new consumer continues", "1 added, 1 changed, 1 destroyed")
 	w.PlanIsEmpty()
 	w.holds(map[string]uint64{"a": 0, "b": 1})
 }

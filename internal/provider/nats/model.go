@@ -104,8 +104,10 @@ func (k kind) schema(ctx context.Context) schema.Schema {
 				topology.FormatDuration(natstopology.DefaultDuplicateWindow)),
 		},
 		"acknowledge_warnings": tfutil.WarningsAttribute(
-			string(natstopology.RuleMemoryStorage), string(natstopology.RuleMaxAge), string(natstopology.RuleDiscardOld),
-			string(natstopology.RuleFewerReplicas), string(natstopology.RuleMaxDeliver), string(natstopology.RuleBackOff),
+			string(natstopology.RuleMemoryStorage), string(natstopology.RuleMaxAge),
+			string(natstopology.RuleDiscardOld),
+			string(natstopology.RuleFewerReplicas), string(natstopology.RuleMaxDeliver),
+			string(natstopology.RuleBackOff),
 			string(natstopology.RuleConsumerExpires)),
 		"stream_settings": schema.MapAttribute{
 			Computed: true, ElementType: types.StringType,

@@ -26,7 +26,10 @@ func (r *queueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	}
 	before := state.shared()
 	if req.Plan.Raw.IsNull() {
-		c := change{Change: admin.Change{From: before.stored(ctx), AcceptLoss: before.DeleteNonEmpty.ValueBool()}, model: before}
+		c := change{
+			Change: admin.Change{From: before.stored(ctx), AcceptLoss: before.DeleteNonEmpty.ValueBool()},
+			model:  before,
+		}
 		c.wanted.topic = state.wanted(ctx, diags).topic
 		r.checkPlan(ctx, c, diags)
 		return
@@ -67,7 +70,8 @@ func (r *queueResource) compute(ctx context.Context, plan model, before *queueMo
 	m := plan.shared()
 	m.SetDefaults(r.rt.Run.Run, before.Model)
 	plan.resolve()
-	plan.complete(ctx, known && !m.Convention.IsUnknown() && (!m.domain.IsUnknown() || r.role != topology.RoleWork), diags)
+	plan.complete(ctx, known && !m.Convention.IsUnknown() && (!m.domain.IsUnknown() || r.role != topology.RoleWork),
+		diags)
 	c := r.changeTo(ctx, plan, diags)
 	m.StreamSettings, m.ConsumerSettings = types.MapUnknown(types.StringType), types.MapUnknown(types.StringType)
 	if w := c.wanted; w.known {

@@ -83,8 +83,9 @@ func (r *queueResource) refresh(ctx context.Context, state model, owner string, 
 	switch {
 	case api.IsMissing(err) && q.Existing:
 		// Without the resource, the plan would refuse to create it, and a destroy starts with such a plan.
-		diags.AddWarning(fmt.Sprintf("Stream %q does not exist", q.Stream), fmt.Sprintf("Topic %q receives no messages. "+
-			"Create the stream and apply again, or remove the topic.", q.topic))
+		diags.AddWarning(fmt.Sprintf("Stream %q does not exist", q.Stream),
+			fmt.Sprintf("Topic %q receives no messages. "+
+				"Create the stream and apply again, or remove the topic.", q.topic))
 		return nil
 	case api.IsMissing(err):
 		return streams.ErrGone
@@ -128,7 +129,10 @@ func (r *queueResource) Update(ctx context.Context, req resource.UpdateRequest, 
 
 func (r *queueResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	m := r.load(ctx, req.State.Get, &resp.Diagnostics).shared()
-	c := change{Change: admin.Change{From: m.stored(ctx), AcceptLoss: tfutil.DeleteAnyway(ctx, req.Private, m.DeleteNonEmpty)}, model: m}
+	c := change{Change: admin.Change{
+		From:       m.stored(ctx),
+		AcceptLoss: tfutil.DeleteAnyway(ctx, req.Private, m.DeleteNonEmpty),
+	}, model: m}
 	if !r.apply(ctx, "delete", c, &resp.Diagnostics) {
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
@@ -158,7 +162,8 @@ func (r *queueResource) apply(ctx context.Context, operation string, c change, d
 		result, err = r.rt.write(ctx, conn, c.Change)
 	}
 	if len(result.Warnings) > 0 && err == nil {
-		diags.AddWarning(fmt.Sprintf("Queue %q has lower settings than the defaults", c.model.Name.ValueString()), strings.Join(result.Warnings, "\n"))
+		diags.AddWarning(fmt.Sprintf("Queue %q has lower settings than the defaults", c.model.Name.ValueString()),
+			strings.Join(result.Warnings, "\n"))
 	}
 	tfutil.AddError(diags, "Could not "+operation+" the "+r.noun, err)
 	return !diags.HasError() || result.Incomplete

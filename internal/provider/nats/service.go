@@ -34,7 +34,8 @@ func Service() tfutil.Service {
 func configSchema() schema.Attribute {
 	attributes := streams.ConnectionAttributes(config.EnvName, []streams.Setting{
 		{Name: "url", Secret: true, Description: "The servers, separated by commas, such as `nats://localhost:4222` or `tls://nats.example.com`. It may contain credentials."},
-		{Name: "domain", Description: "The JetStream domain, if it is not that of the server in `url`. Manifests name it, so applications and the command follow."},
+		{Name: "domain", Description: "The JetStream domain, if it is not that of the server in `url`. " +
+			"Manifests name it, so applications and the command follow."},
 		{Name: "token", Secret: true, Description: "The authentication token."},
 		{Name: "credentials", Secret: true, Description: "A user's `.creds` file, as its content or its path."},
 		{Name: "nkey_seed", Secret: true, Description: "A user's NKey seed, which starts with `SU`."},
@@ -68,7 +69,8 @@ type runtime struct {
 
 func configure(_ context.Context, object types.Object, setup tfutil.Setup) (any, diag.Diagnostics) {
 	return &runtime{
-		Run: streams.NewRun(object, setup), settings: config.Settings{Given: streams.Given(object), Getenv: setup.Getenv},
+		Run:           streams.NewRun(object, setup),
+		settings:      config.Settings{Given: streams.Given(object), Getenv: setup.Getenv},
 		domainUnknown: object.IsUnknown() || !object.IsNull() && object.Attributes()["domain"].IsUnknown(),
 		planned:       map[string]topology.JetStreamSettings{},
 	}, nil

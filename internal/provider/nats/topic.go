@@ -66,8 +66,8 @@ func topicAttributes() map[string]schema.Attribute {
 		"max_ack_pending": schema.Int64Attribute{
 			Optional: true, Validators: []validator.Int64{int64validator.NoneOf(0)},
 			MarkdownDescription: fmt.Sprintf("How many messages may be unacked or wait for a retry before deliveries stop; `-1` is no limit. "+
-				"Keep it above the failure rate times the total delay. Defaults to `%d`, or to a lower limit of the server, "+
-				"the account or the stream.", natstopology.DefaultMaxAckPending),
+				"Keep it above the failure rate times the total delay. Defaults to `%d`, "+
+				"or to a lower limit of the server, the account or the stream.", natstopology.DefaultMaxAckPending),
 		},
 		"deliver_policy": schema.StringAttribute{
 			Optional: true, Validators: tfutil.OneOf([]string{natstopology.DeliverAll, natstopology.DeliverNew}),
@@ -76,8 +76,10 @@ func topicAttributes() map[string]schema.Attribute {
 		},
 		"extra_consumer_settings": schema.MapAttribute{
 			Optional: true, ElementType: types.StringType, Validators: []validator.Map{mapvalidator.NoNullValues()},
-			MarkdownDescription: "Settings of a consumer that another client library reads, in the form of `consumer_settings`: `" +
-				strings.Join(natstopology.ExtraSettings(), "`, `") + "`. The Go library refuses `backoff`, `headers_only`, " +
+			MarkdownDescription: "Settings of a consumer that another client library reads, " +
+				"in the form of `consumer_settings`: `" +
+				strings.Join(natstopology.ExtraSettings(), "`, `") +
+				"`. The Go library refuses `backoff`, `headers_only`, " +
 				"`max_deliver` and `priority_groups`, so remove those before it takes over.",
 		},
 	})
@@ -119,8 +121,9 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) natstopo
 func (m *topicModel) wanted(ctx context.Context, diags *diag.Diagnostics) wanted {
 	spec := m.spec(ctx, diags)
 	return wanted{
-		JetStreamQueue: spec.Queue(), known: m.queueKnown(m.Subjects, m.AckWait, m.MaxAckPending, m.DeliverPolicy, m.Extra),
-		topic: spec.Topic, retry: spec.Retry.InPlaceManifest(natstopology.MaxDelay),
+		JetStreamQueue: spec.Queue(),
+		known:          m.queueKnown(m.Subjects, m.AckWait, m.MaxAckPending, m.DeliverPolicy, m.Extra),
+		topic:          spec.Topic, retry: spec.Retry.InPlaceManifest(natstopology.MaxDelay),
 		failureQueues: m.FailureQueues(),
 	}
 }

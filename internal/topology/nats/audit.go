@@ -69,7 +69,9 @@ func IsClosed(name string, s topology.JetStreamSettings) bool {
 }
 
 // AuditReplicas reports a dead-letter or parked queue that survives fewer failures than its topic's stream.
-func AuditReplicas(stream string, s topology.JetStreamSettings, queue string, q topology.JetStreamSettings) []topology.Finding {
+func AuditReplicas(
+	stream string, s topology.JetStreamSettings, queue string, q topology.JetStreamSettings,
+) []topology.Finding {
 	f := findings{object: queue}
 	f.add(q != nil && LimitOf(q, Replicas) < LimitOf(s, Replicas), RuleFewerReplicas, topology.SeverityWarning,
 		fmt.Sprintf("Stream %q has %s replicas, but its failed messages go to stream %q, which has only %s.",

@@ -21,7 +21,8 @@ const (
 	RenamedFrom = "renamed_from"
 	// Replacing is on a consumer that is being replaced, and on its replacement. It names the first.
 	Replacing = "replacing"
-	// Owner stays on a stream or consumer that an update created. It is a random text that the resource's state has too.
+	// Owner stays on a stream or consumer that an update created. It is a random text that the resource's state has
+	// too.
 	Owner = "owner"
 )
 

@@ -136,11 +136,15 @@ func FuzzOverlap(f *testing.F) {
 }
 
 func TestWildcardFilterGrantsNoAPI(t *testing.T) {
-	m, err := nats.Spec{Names: topology.Names{Topic: "a"}, ExistingStream: "all", Subjects: []string{">"}, DeadLetterQueue: "a-dlq"}.Manifest()
+	m, err := nats.Spec{
+		Names: topology.Names{Topic: "a"}, ExistingStream: "all", Subjects: []string{">"},
+		DeadLetterQueue: "a-dlq",
+	}.Manifest()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if g, err := nats.Broker.Grant(m, topology.AccessPublisher); err != nil || strings.Contains(g.Policy, `">"`) || len(g.Notes) == 0 {
+	if g, err := nats.Broker.Grant(m, topology.AccessPublisher); err != nil || strings.Contains(g.Policy, `">"`) ||
+		len(g.Notes) == 0 {
 		t.Errorf("got %+v, %v", g, err)
 	}
 }

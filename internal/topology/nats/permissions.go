@@ -42,7 +42,8 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 	work := m.WorkQueue.JetStream
 	// A filter that starts with a wildcard can match the server's own subjects, which no role may publish to.
 	subjects := slices.DeleteFunc(slices.Clone(work.Subjects), func(subject string) bool {
-		return OverlapsAny([]string{"$JS.API.>", "$JS.*.API.>", "$JS.ACK.>", "$SYS.REQ.>", "_INBOX.redeliver.>"}, subject)
+		return OverlapsAny([]string{"$JS.API.>", "$JS.*.API.>", "$JS.ACK.>", "$SYS.REQ.>", "_INBOX.redeliver.>"},
+			subject)
 	})
 	switch role {
 	case topology.AccessConsumer:
@@ -53,7 +54,10 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 	case topology.AccessPublisher:
 		publish = append([]string{streamAPI("INFO", work)}, subjects...)
 	case topology.AccessOperator:
-		publish = append([]string{streamAPI("INFO", work), consumerAPI("INFO", work), "$JS.API.CONSUMER.LIST." + work.Stream}, subjects...)
+		publish = append([]string{
+			streamAPI("INFO", work), consumerAPI("INFO", work),
+			"$JS.API.CONSUMER.LIST." + work.Stream,
+		}, subjects...)
 		for _, q := range failure {
 			publish = append(publish, q.Stream, streamAPI("MSG.GET", q), streamAPI("MSG.DELETE", q), streamAPI("PURGE", q))
 			publish = append(publish, consuming(q)...)

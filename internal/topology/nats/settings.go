@@ -117,8 +117,11 @@ var Consumer = Object{
 	"priority_groups": {list, false, "The server refuses pull requests that name no priority group."},
 	PriorityPolicy:    {text, false, "The server prefers some pull requests to others."},
 	PriorityTimeout:   {duration, false, "The server keeps an idle client pinned for this long."},
-	Replacing:         {note, false, "A replacement of the consumer was interrupted, and may have left a second consumer."},
-	Stranded:          {observed, false, "These messages reached max_deliver, and only a new consumer receives them."},
+	Replacing: {
+		note, false,
+		"A replacement of the consumer was interrupted, and may have left a second consumer.",
+	},
+	Stranded: {observed, false, "These messages reached max_deliver, and only a new consumer receives them."},
 }
 
 // Fixed reports whether only recreating the object repairs a setting.

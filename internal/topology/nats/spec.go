@@ -49,8 +49,8 @@ func ExtraSettings() []string {
 	}
 }
 
-// RefusedSettings lists the consumer's settings under which the library's retries or dead letters would go wrong, unless
-// they have a topic's defaults.
+// RefusedSettings lists the consumer's settings under which the library's retries or dead letters would go wrong,
+// unless they have a topic's defaults.
 func RefusedSettings() []string {
 	return []string{AckPolicy, BackOff, MaxDeliver, DeliverSubject, HeadersOnly, PriorityGroups}
 }

@@ -76,7 +76,8 @@ func (s Spec) validateStream() error {
 			return err
 		}
 		conflicts := func(other string) bool { // a filter only must not contain another
-			return Overlap(other, subject) && (s.ExistingStream == "" || Covers(other, subject) || Covers(subject, other))
+			return Overlap(other, subject) &&
+				(s.ExistingStream == "" || Covers(other, subject) || Covers(subject, other))
 		}
 		if slices.ContainsFunc(s.Subjects[:i], conflicts) {
 			return fmt.Errorf("subject %q overlaps another of the topic's subjects, which NATS refuses; remove one", subject)
@@ -104,7 +105,8 @@ func (s Spec) validateExtra() error {
 			return fmt.Errorf("%s cannot set %q: use %s", attribute, name, topology.QuotedList(ExtraSettings()))
 		}
 		if settings[name] == "" || name == BackOff && slices.Contains(strings.Split(settings[name], ", "), "0s") {
-			return fmt.Errorf(`%s has the invalid value %q for %s: use a value such as "5", "true", "30s" or "1s, 5s", `+
+			return fmt.Errorf(`%s has the invalid value %q for %s: use a value such as "5", "true", "30s" or "1s, `+
+				`5s", `+
 				"or leave it out", attribute, s.Extra[name], name)
 		}
 	}
@@ -117,7 +119,8 @@ func (s Spec) validateExtra() error {
 		return fmt.Errorf("backoff in %s has more delays than max_deliver: remove some", attribute)
 	case settings[ReplayPolicy] != "instant" && settings[ReplayPolicy] != "original":
 		return fmt.Errorf(`replay_policy in %s is unknown: use "original", or leave it out`, attribute)
-	case (settings[PriorityGroups] == "") != (settings[PriorityPolicy] == ""), pinned != (settings[PriorityTimeout] != ""):
+	case (settings[PriorityGroups] == "") != (settings[PriorityPolicy] == ""),
+		pinned != (settings[PriorityTimeout] != ""):
 		return fmt.Errorf(`%s is incomplete: set priority_groups together with priority_policy, and priority_timeout `+
 			`together with the policy "pinned_client"`, attribute)
 	}

@@ -40,7 +40,8 @@ func open(t *testing.T, e search.Estate) search.Broker {
 	options.Nodes, _ = strconv.Atoi(e.Setup[nodes])
 	if limits := e.Setup[accountLimits]; limits != "" {
 		options.NoUsers = true
-		options.Config = "no_auth_user: u\naccounts { A { users: [{user: u, password: p}], jetstream {" + limits + "} } }"
+		options.Config = "no_auth_user: u\naccounts { A { users: [{user: u, password: p}], " +
+			"jetstream {" + limits + "} } }"
 	}
 	server := natstest.New(t, options)
 	conn, js := server.Connect(t)
@@ -69,7 +70,8 @@ type queue struct{ address, stream, consumer string }
 func queuesOf(deployments ...search.Deployment) (queues []queue) {
 	for _, d := range deployments {
 		for _, address := range d.Addresses() {
-			if q := (queue{address, d.Text(address, "stream"), d.Text(address, "consumer")}); !slices.Contains(queues, q) {
+			if q := (queue{address, d.Text(address, "stream"), d.Text(address, "consumer")}); !slices.Contains(queues,
+				q) {
 				queues = append(queues, q)
 			}
 		}
@@ -87,9 +89,14 @@ func (b *broker) Routes(d search.Deployment) (routes []search.Route) {
 			if rest, ok := strings.CutPrefix(pattern, "*"); ok {
 				pattern = q.stream + rest
 			}
-			for _, subject := range slices.Compact([]string{strings.Replace(pattern, "*", "a", 1), strings.Replace(pattern, "*", "b", 1)}) {
+			for _, subject := range slices.Compact([]string{
+				strings.Replace(pattern, "*", "a", 1),
+				strings.Replace(pattern, "*", "b", 1),
+			}) {
 				routes = append(routes, search.Route{
-					Name: subject, To: q.address, Send: func(ctx context.Context, id string) error { return b.send(ctx, subject, id) },
+					Name: subject, To: q.address, Send: func(ctx context.Context, id string) error {
+						return b.send(ctx, subject, id)
+					},
 					// Another team's stream keeps confirming a subject that leaves the filter.
 					EndsWithConfiguration: d.Text(q.address, "existing_stream") != "",
 				})
@@ -102,7 +109,8 @@ func (b *broker) Routes(d search.Deployment) (routes []search.Route) {
 func (b *broker) send(ctx context.Context, subject, id string) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	_, err := b.js.PublishMsg(ctx, &nats.Msg{Subject: subject, Header: nats.Header{idHeader: {id}}}, jetstream.WithRetryAttempts(0))
+	_, err := b.js.PublishMsg(ctx, &nats.Msg{Subject: subject, Header: nats.Header{idHeader: {id}}},
+		jetstream.WithRetryAttempts(0))
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("%w: %w", search.ErrUnconfirmed, err)
 	}
@@ -126,7 +134,8 @@ func (b *broker) pull(q queue, fails bool, found search.Found) error {
 			return nil // the consumer is empty, missing or being deleted
 		}
 		id, answer := m.Header.Get(idHeader), "+ACK"
-		if meta, err := m.Metadata(); err == nil && fails && meta.NumDelivered == 1 && crc32.ChecksumIEEE([]byte(id))%4 == 0 {
+		if meta, err := m.Metadata(); err == nil && fails && meta.NumDelivered == 1 &&
+			crc32.ChecksumIEEE([]byte(id))%4 == 0 {
 			answer = `-NAK {"delay":200000000}`
 		} else {
 			found(id, q.address)
@@ -151,7 +160,9 @@ func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.
 	return errors.Join(errs...)
 }
 
-func (b *broker) Drain(ctx context.Context, deployments []search.Deployment, found search.Found) (pending bool, err error) {
+func (b *broker) Drain(
+	ctx context.Context, deployments []search.Deployment, found search.Found,
+) (pending bool, err error) {
 	for _, q := range queuesOf(deployments...) {
 		consumer, err := b.js.Consumer(ctx, q.stream, q.consumer)
 		if errors.Is(err, jetstream.ErrStreamNotFound) || errors.Is(err, jetstream.ErrConsumerNotFound) {

@@ -18,13 +18,19 @@ func estate(stream string, setup map[string]string) search.Estate {
 	reader := newTopic("billing")
 	reader["existing_stream"], reader["subjects"] = search.Quote(stream), filters(stream, "billing")[0]
 	return search.Estate{
-		Resources: map[string]search.Attributes{shared: {"topic": `"shared"`}, orders: newTopic("orders"), billing: reader},
-		Setup:     setup,
+		Resources: map[string]search.Attributes{
+			shared: {"topic": `"shared"`}, orders: newTopic("orders"),
+			billing: reader,
+		},
+		Setup: setup,
 	}
 }
 
 func edit(load search.Load, address, attribute, value string) search.Step {
-	return search.Step{Load: load, MustApply: true, Changes: []search.Change{{Address: address, Attribute: attribute, Value: value}}}
+	return search.Step{
+		Load: load, MustApply: true,
+		Changes: []search.Change{{Address: address, Attribute: attribute, Value: value}},
+	}
 }
 
 // killedAtEachWrite kills an edit after each of its writes, and then applies the old and the new configuration in turn.
@@ -49,14 +55,26 @@ func cases() map[string]search.Scenario {
 		},
 		"consumer limits of a stream": {Estate: estate("log", map[string]string{streamLimits: "true"})},
 		"stream rename":               killedAtEachWrite(estate("log", nil), 7, orders, "name", `"sales"`, `"orders"`),
-		"consumer replacement on bus": killedAtEachWrite(estate("bus", nil), 7, billing, "extra_consumer_settings", `{ mem_storage = "true" }`, ""),
+		"consumer replacement on bus": killedAtEachWrite(estate("bus", nil), 7, billing, "extra_consumer_settings",
+			`{ mem_storage = "true" }`, ""),
 	}
 	if !testtier.IsFull() {
 		return all
 	}
+	all["defaults above the account's limits"] = search.Scenario{
+		Estate: estate("log", map[string]string{accountLimits: "max_ack_pending: 5000"}),
+	}
+	all["edits that messages in progress must not block"] = search.Scenario{
+		Estate: estate("log", nil),
+		Steps: []search.Step{
+			edit(search.Live, orders, "consumer", `"reader"`), edit(search.Live, orders, "name", `"sales"`),
+			edit(search.Live, orders, "subjects", `["sales.a"]`), edit(search.Live, billing, "name", `"invoices"`),
+		},
+	}
 	all["shared dead-letter queue rename"] = killedAtEachWrite(estate("log", nil), 7, shared, "name", `"failed"`, "")
 	for _, stream := range []string{"log", "bus", "jobs"} {
-		all[fmt.Sprint("consumer rename on ", stream)] = killedAtEachWrite(estate(stream, nil), 4, billing, "consumer", `"reader"`, "")
+		all[fmt.Sprint("consumer rename on ", stream)] = killedAtEachWrite(estate(stream, nil), 4, billing, "consumer",
+			`"reader"`, "")
 	}
 	return all
 }

@@ -38,11 +38,13 @@ const (
 
 func drawEstate(t *rapid.T) search.Estate {
 	e := search.Estate{Resources: map[string]search.Attributes{}, Setup: map[string]string{}}
-	switch search.Pick(t, "", "", "", "", serverLimits, serverLimits, accountLimits, accountLimits, streamLimits, nodes) {
+	switch search.Pick(t, "", "", "", "", serverLimits, serverLimits, accountLimits, accountLimits, streamLimits,
+		nodes) {
 	case serverLimits:
 		e.Setup[serverLimits] = "max_ack_pending: 5000, duplicate_window: 90s"
 	case accountLimits:
-		e.Setup[accountLimits] = "max_ack_pending: 5000, max_streams: 11, max_consumers: 3, max_file: 9000000, max_mem: 3000000"
+		e.Setup[accountLimits] = "max_ack_pending: 5000, max_streams: 11, max_consumers: 3, max_file: 9000000, " +
+			"max_mem: 3000000"
 	case streamLimits:
 		e.Setup[streamLimits] = "true"
 	case nodes:
@@ -54,7 +56,8 @@ func drawEstate(t *rapid.T) search.Estate {
 		switch kind := search.Pick(t, "own", "subjects", "existing"); {
 		case i == 2 || i == 1 && kind == "existing":
 			stream := search.Pick(t, "log", "bus", "jobs")
-			topic["existing_stream"], topic["subjects"] = search.Quote(stream), search.Pick(t, filters(stream, label)...)
+			topic["existing_stream"], topic["subjects"] = search.Quote(stream),
+				search.Pick(t, filters(stream, label)...)
 		case i == 1 && kind == "subjects":
 			topic["subjects"] = search.Pick(t, subjects(label)[1:]...)
 		}
@@ -72,7 +75,10 @@ func drawEstate(t *rapid.T) search.Estate {
 }
 
 func newTopic(label string) search.Attributes {
-	return search.Attributes{"name": search.Quote(label), "dead_letter_queue": deadType + ".shared.name", "retry.delays": `["1s"]`}
+	return search.Attributes{
+		"name": search.Quote(label), "dead_letter_queue": deadType + ".shared.name",
+		"retry.delays": `["1s"]`,
+	}
 }
 
 // Each resource has subjects of its own, so that a message belongs to one queue.
@@ -81,7 +87,8 @@ func subjects(label string) []string {
 }
 
 func filters(stream, label string) []string {
-	return fill(label, stream, `["STREAM.LABEL.a"]`, `["STREAM.LABEL.a", "STREAM.LABEL.b"]`, `["STREAM.LABEL.*"]`, `["*.LABEL.a"]`)
+	return fill(label, stream, `["STREAM.LABEL.a"]`, `["STREAM.LABEL.a", "STREAM.LABEL.b"]`, `["STREAM.LABEL.*"]`,
+		`["*.LABEL.a"]`)
 }
 
 func fill(label, stream string, values ...string) []string {
@@ -126,13 +133,15 @@ func generators() map[string]search.Generator {
 		}
 	}
 	for attribute, g := range map[string]search.Generator{
-		"name":                labelled(`"LABEL"`, `"LABEL2"`, `"LABEL3"`).Times(6),
-		"consumer":            labelled("", `"LABEL-reader"`, `"LABEL-worker"`).Times(5),
-		"subjects":            {Weight: 3, Draw: drawSubjects},
-		"existing_stream":     {Draw: drawStream},
-		"ack_wait":            search.OneOf("", `"28s"`, `"32s"`),
-		"max_ack_pending":     search.OneOf("", "-1", "500", "6000"),
-		"deliver_policy":      search.OneOf("", `"all"`, `"new"`).If(func(at search.Target) bool { return !ownsStream(at) }),
+		"name":            labelled(`"LABEL"`, `"LABEL2"`, `"LABEL3"`).Times(6),
+		"consumer":        labelled("", `"LABEL-reader"`, `"LABEL-worker"`).Times(5),
+		"subjects":        {Weight: 3, Draw: drawSubjects},
+		"existing_stream": {Draw: drawStream},
+		"ack_wait":        search.OneOf("", `"28s"`, `"32s"`),
+		"max_ack_pending": search.OneOf("", "-1", "500", "6000"),
+		"deliver_policy": search.OneOf("", `"all"`, `"new"`).If(func(at search.Target) bool {
+			return !ownsStream(at)
+		}),
 		"dead_letter_queue":   reference(deadType),
 		"parked_queue":        reference(parkedType, ""),
 		"allow_message_loss":  search.OneOf("", "true"), // the topic keeps its dead-letter queue
@@ -179,7 +188,8 @@ func addTopic(t *rapid.T, at search.Target) (changes []search.Change) {
 		topic["existing_stream"], topic["subjects"] = search.Quote(stream), filters(stream, label)[0]
 	}
 	for _, attribute := range []string{"name", "dead_letter_queue", "retry.delays", "existing_stream", "subjects"} {
-		changes = append(changes, search.Change{Address: topicType + "." + label, Attribute: attribute, Value: topic[attribute]})
+		changes = append(changes,
+			search.Change{Address: topicType + "." + label, Attribute: attribute, Value: topic[attribute]})
 	}
 	return changes
 }

@@ -47,7 +47,8 @@ func newProxy(t *testing.T, server string) *proxy {
 }
 
 // write matches the requests that change an object, and the first delete in each batch of moved messages.
-var write = regexp.MustCompile(`^\$JS\.API\.((STREAM|CONSUMER)\.(CREATE|UPDATE|DELETE)\.|STREAM\.MSG\.DELETE\.\S+ \S+\.0$)`)
+var write = regexp.MustCompile(`^\$JS\.API\.((STREAM|CONSUMER)\.(CREATE|UPDATE|DELETE)\.|STREAM\.MSG\.DELETE\.\S+ ` +
+	`\S+\.0$)`)
 
 func (p *proxy) relay(client, server net.Conn) {
 	var replies sync.Map
@@ -72,7 +73,8 @@ func copyFrames(to, from net.Conn, see func(words []string, payload []byte)) {
 			return
 		}
 		var payload []byte
-		if words := strings.Fields(line); len(words) > 2 && (strings.HasSuffix(words[0], "PUB") || strings.HasSuffix(words[0], "MSG")) {
+		if words := strings.Fields(line); len(words) > 2 &&
+			(strings.HasSuffix(words[0], "PUB") || strings.HasSuffix(words[0], "MSG")) {
 			size, _ := strconv.Atoi(words[len(words)-1])
 			payload = make([]byte, size+len("\r\n"))
 			if _, err := io.ReadFull(reader, payload); err != nil {

@@ -164,7 +164,8 @@ func (a Account) Audit() []topology.Finding {
 	}
 	for _, t := range a.Topics() {
 		for _, name := range []string{t.DeadLetterQueue, t.ParkedQueue} {
-			findings = append(findings, natstopology.AuditReplicas(t.Stream.Name, t.Stream.Settings, name, settings[name])...)
+			findings = append(findings,
+				natstopology.AuditReplicas(t.Stream.Name, t.Stream.Settings, name, settings[name])...)
 		}
 	}
 	return findings

@@ -38,7 +38,8 @@ func ConsumerSpec(live, stream topology.JetStreamSettings) natstopology.Spec {
 	delay, maxAge := cmp.Or(ackWait, natstopology.DefaultAckWait), natstopology.DurationOf(stream, natstopology.MaxAge)
 	for {
 		s.Retry = topology.RetryPolicy{MaxRetries: topology.DefaultMaxRetries, Delays: []time.Duration{delay}}
-		if delay <= time.Millisecond || natstopology.CheckMaxAge("", maxAge, s.Retry.InPlaceManifest(natstopology.MaxDelay)) == nil {
+		if delay <= time.Millisecond ||
+			natstopology.CheckMaxAge("", maxAge, s.Retry.InPlaceManifest(natstopology.MaxDelay)) == nil {
 			return s
 		}
 		delay = (delay / 2).Truncate(time.Millisecond)
