@@ -161,7 +161,7 @@ func TestExistingStream(t *testing.T) {
 	f.Run("audit --nats", 1, "nats-max-deliver:EVENTS/archive", "nats-discard-old:EVENTS", "Checked 5 queues: 1 error, 1 warning")
 	f.Run("audit --nats --ignore nats-max-deliver,nats-discard-old:EVENTS", 0)
 	f.Run("audit --nats --name-prefix orders", 0, "Checked 3 queues")
-	f.Run("import-config --nats", 0, `"EVENTS/billing-consumer"`, `"EVENTS/archive" is skipped`, "max_deliver from 2 to unset")
+	f.Run("import-config --nats", 0, `"EVENTS/billing-consumer"`, `max_deliver = "2"`, "refuses max_deliver")
 }
 
 // TestShoveDeadLetters: discovery cannot tell the convention, and shove records neither a subject nor our origin header.
