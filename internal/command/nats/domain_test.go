@@ -24,7 +24,7 @@ func TestDomain(t *testing.T) {
 	f.Run("audit --nats --nats-domain nowhere", 2, `does not answer in domain "nowhere"`)
 	f.Run("import-config --nats --nats-domain hub", 0, `nats.domain = "hub"`)
 	f.as(leaf.As(t, f.m, topology.AccessOperator))
-	f.Run("dlq replay orders.json --yes", 0)
+	f.Run("dlq replay orders.json", 0)
 	f.has("orders", "a")
 	f.server = hub
 	f.as(hub.As(t, f.m, topology.AccessOperator))

@@ -50,7 +50,11 @@ func open(t *testing.T, e search.Estate) search.Broker {
 		if e.Setup[streamLimits] != "" {
 			config.ConsumerLimits = jetstream.StreamConsumerLimits{MaxAckPending: 2000, InactiveThreshold: time.Hour}
 		}
-		if _, err := js.CreateStream(t.Context(), config); err != nil {
+		_, err := js.CreateStream(t.Context(), config)
+		if errors.Is(err, context.DeadlineExceeded) { // a new cluster can miss its first request
+			_, err = js.CreateStream(t.Context(), config)
+		}
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

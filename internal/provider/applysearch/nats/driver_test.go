@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	search "github.com/redeliver/terraform-provider-redeliver/internal/provider/applysearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 func TestMain(m *testing.M) { search.Main(m) }
@@ -48,7 +49,7 @@ func drawEstate(t *rapid.T) search.Estate {
 	case streamLimits:
 		e.Setup[streamLimits] = "true"
 	case nodes:
-		e.Setup[nodes] = "3"
+		e.Setup[nodes] = fmt.Sprint(testtier.Size(1, 3))
 	}
 	e.Resources[deadType+".shared"] = search.Attributes{"topic": `"shared"`}
 	for i, label := range []string{"orders", "mail", "billing"} {
