@@ -194,7 +194,13 @@ func (s *stepRun) checkConverged(ctx context.Context) error {
 		s.violate("A4", "the next plan is not empty", s.workspace.show(ctx, checkPlan))
 	}
 	leftovers, err := s.broker.Leftovers(ctx, s.current)
-	if len(leftovers) > 0 {
+	kept := slices.DeleteFunc(slices.Clone(plan.warnings), func(w diagnostic) bool {
+		return !strings.HasSuffix(w.Summary, "is pending")
+	})
+	for _, warning := range kept {
+		s.tally.count(pending, warning.Detail)
+	}
+	if len(leftovers) > 0 && len(kept) == 0 {
 		s.violate("A4", "the apply left objects behind", strings.Join(leftovers, "\n"))
 	}
 	if err != nil {

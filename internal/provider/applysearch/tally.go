@@ -19,6 +19,7 @@ const (
 	refused         outcome = "refused"
 	unchanged       outcome = "planned no change"
 	recoveryRefused outcome = "recoveries refused until the queues were drained"
+	pending         outcome = "old objects kept for their remaining users"
 	estateRefused   outcome = "estates refused"
 	abandoned       outcome = "scenarios abandoned"
 	violated        outcome = "violations"
@@ -66,7 +67,7 @@ func (t *tally) total(outcomes ...outcome) (n int) {
 func (t *tally) report() string {
 	var b strings.Builder
 	for _, o := range []outcome{
-		applied, interrupted, failed, refused, unchanged, recoveryRefused, estateRefused, abandoned, violated,
+		applied, interrupted, failed, refused, unchanged, recoveryRefused, pending, estateRefused, abandoned, violated,
 	} {
 		fmt.Fprintf(&b, "%5d %s\n", t.total(o), o)
 		for _, reason := range slices.Sorted(maps.Keys(t.reasons[o])) {
