@@ -19,6 +19,10 @@ const (
 // warnsOfDuplicates matches the summary of a warning that announces duplicates.
 var warnsOfDuplicates = regexp.MustCompile(`(?i)twice|duplicat|more than once`)
 
+// refusesTraffic matches the refusal of a step that is safe only without traffic. A1 does not cover traffic that starts
+// after the plan, but the other promises do.
+var refusesTraffic = regexp.MustCompile(`has consumers|holds \d+ message`)
+
 // errStateLost ends a scenario without a verdict: Terraform was killed while it wrote its state file.
 var errStateLost = errors.New("the state file is incomplete")
 
@@ -88,6 +92,8 @@ func (s *stepRun) run(ctx context.Context) error {
 	case in.wasSent():
 		s.tally.count(interrupted, string(in.Signal))
 		s.killed = in.Signal == Kill
+	case s.Load == LiveAfterPlan && refusesTraffic.MatchString(apply.firstError().Detail):
+		s.tally.count(refusedLate, apply.firstError().Summary)
 	default:
 		s.tally.count(failed, "")
 		s.violate("A1", "the apply failed: "+apply.firstError().Summary, apply.firstError().String())

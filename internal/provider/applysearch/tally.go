@@ -17,6 +17,7 @@ const (
 	interrupted     outcome = "interrupted"
 	failed          outcome = "failed in the apply"
 	refused         outcome = "refused"
+	refusedLate     outcome = "refused in the apply, because traffic started after the plan"
 	unchanged       outcome = "planned no change"
 	recoveryRefused outcome = "recoveries refused until the queues were drained"
 	pending         outcome = "old objects kept for their remaining users"
@@ -67,7 +68,7 @@ func (t *tally) total(outcomes ...outcome) (n int) {
 func (t *tally) report() string {
 	var b strings.Builder
 	for _, o := range []outcome{
-		applied, interrupted, failed, refused, unchanged, recoveryRefused, pending, estateRefused, abandoned, violated,
+		applied, interrupted, failed, refused, refusedLate, unchanged, recoveryRefused, pending, estateRefused, abandoned, violated,
 	} {
 		fmt.Fprintf(&b, "%5d %s\n", t.total(o), o)
 		for _, reason := range slices.Sorted(maps.Keys(t.reasons[o])) {

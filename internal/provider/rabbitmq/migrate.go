@@ -34,6 +34,9 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, d
 		warnOfMoved(vhost, s.From, report, diags)
 		return writePolicy(ctx, false) // a run that found the queue as wanted has not written it
 	}
+	if migration.IsRefusal(err) && !report.Resumed {
+		return fmt.Errorf("%w%s. The queue was not changed", err, acceptedBy(err))
+	}
 	if !leavesQueueDetached(err) {
 		return unfinished(err, vhost, s.From, report)
 	}

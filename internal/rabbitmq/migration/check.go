@@ -29,6 +29,9 @@ type refusal struct{ error }
 
 func (r refusal) Unwrap() error { return r.error }
 
+// IsRefusal reports whether a check has refused a migration.
+func IsRefusal(err error) bool { return errors.As(err, &refusal{}) }
+
 func refusef(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
 
 // reader is what the checks read from: the plan's shared view, or the broker.

@@ -40,6 +40,7 @@ func (b *broker) channel(vhost string) (*amqp091.Channel, error) {
 type publisher struct {
 	channel *amqp091.Channel
 	returns chan amqp091.Return
+	closed  chan *amqp091.Error
 }
 
 // publish sends a mandatory message and waits for its confirmation.
@@ -53,7 +54,9 @@ func (b *broker) publish(ctx context.Context, exchange located, key string, mess
 		if err := channel.Confirm(false); err != nil {
 			return err
 		}
-		p = &publisher{channel, channel.NotifyReturn(make(chan amqp091.Return, 16))}
+		p = &publisher{
+			channel, channel.NotifyReturn(make(chan amqp091.Return, 16)), channel.NotifyClose(make(chan *amqp091.Error, 1)),
+		}
 		b.publishers[exchange.vhost] = p
 	}
 	confirmation, err := p.channel.PublishWithDeferredConfirmWithContext(ctx, exchange.name, key, true, false, message)
@@ -71,7 +74,7 @@ func (b *broker) publish(ctx context.Context, exchange located, key string, mess
 	case err != nil:
 		return fmt.Errorf("waiting for the confirmation: %w", err)
 	case p.channel.IsClosed():
-		return errors.New("the broker closed the channel, as it does for a missing exchange")
+		return fmt.Errorf("the broker closed the channel: %w", <-p.closed)
 	case !acked:
 		return errors.New("the broker sent a nack")
 	}
