@@ -34,8 +34,8 @@ type claims struct {
 	mu sync.Mutex
 	// targets are the topics, by the key of their dead-letter queue.
 	targets map[string]string
-	// unbindsAny is true once a plan removes a binding.
-	unbindsAny atomic.Bool
+	// leavesAny is true once the plan removes a binding or renames an object.
+	leavesAny atomic.Bool
 }
 
 func newClaims() *claims { return &claims{targets: map[string]string{}} }
@@ -93,6 +93,7 @@ func (rt *Runtime) claim(before, after []object, adopts bool, diags *diag.Diagno
 	}
 	for o := range have {
 		if len(after) > 0 {
+			rt.claims.leavesAny.Store(true)
 			if before := rt.claims.Add(o.key(), leaves); o.handover() != 0 {
 				o.refuse(before, creates, diags)
 			}
@@ -126,7 +127,7 @@ func (o object) refuse(before, contradicts claim, diags *diag.Diagnostics) {
 func (rt *Runtime) planUnbinds(vhost string, bindings []rmqtopology.Binding, what claim) {
 	rt.routingOf(vhost).remove(bindings)
 	for _, b := range bindings {
-		rt.claims.unbindsAny.Store(true)
+		rt.claims.leavesAny.Store(true)
 		rt.claims.Add(tfutil.ObjectKey("binding", vhost, bindingID(vhost, b)), what)
 	}
 }

@@ -42,13 +42,17 @@ func failureRoutes(manifest string) (vhost string, routes []rmqtopology.Binding,
 	m, err := brokers.All.Decode([]byte(manifest))
 	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
 		if target != nil && target.Exchange != "" {
-			routes = append(routes, rmqtopology.Binding{
-				Source: target.Exchange, Destination: target.Name, DestinationType: rmqtopology.BindingToQueue,
-				RoutingKey: target.RoutingKey,
-			})
+			routes = append(routes, routeTo(target))
 		}
 	}
 	return m.VHost, routes, err
+}
+
+func routeTo(target *topology.ManifestTarget) rmqtopology.Binding {
+	return rmqtopology.Binding{
+		Source: target.Exchange, Destination: target.Name, DestinationType: rmqtopology.BindingToQueue,
+		RoutingKey: target.RoutingKey,
+	}
 }
 
 // withRoutes adds failure routes and their exchanges to a topic's objects.
@@ -67,39 +71,51 @@ func noFailureQueue(vhost, queue string) error {
 		"Set dead_letter_queue or parked_queue to the name attribute of the queue's resource", queue, vhost)
 }
 
-// planFailureRoutes refuses a topic that would lose the route to its dead-letter or parked queue. A new topic is checked
-// at apply, because its queue's resource may be planned later.
+// planFailureRoutes refuses an update after which a topic would not reach its dead-letter or parked queue. A new topic
+// is checked at apply, because its queue's resource may be planned later.
 func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exists bool, diags *diag.Diagnostics) {
 	view, err := r.rt.view()
-	if err != nil || !exists || r.rt.Applying.Load() {
+	plan := p.plan
+	changed := p.state == nil || !p.state.Manifest.Equal(plan.Manifest)
+	if err != nil || !exists || r.rt.Applying.Load() || !changed && !r.rt.claims.leavesAny.Load() {
 		return
 	}
-	plan := p.plan
-	vhost, topic := plan.VHost.ValueString(), plan.Name.ValueString()
-	for _, queue := range []string{plan.DeadLetterQueue.ValueString(), plan.ParkedQueue.ValueString()} {
-		key := tfutil.ObjectKey("queue", vhost, queue)
-		if queue == "" || r.rt.claims.Has(key, provides) {
+	m, err := brokers.All.Decode([]byte(plan.Manifest.ValueString()))
+	if err != nil {
+		return // fill has computed it
+	}
+	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
+		if target == nil {
 			continue
 		}
-		_, found, err := view.FindQueue(ctx, vhost, queue)
-		added := p.state == nil || !slices.Contains(p.state.uses(ctx), queue)
-		if r.rt.claims.Has(key, leaves) || err == nil && !found && added && !plan.custom() && !r.rt.claims.Await(ctx, func() bool {
-			return r.rt.claims.Has(key, provides)
-		}) {
-			diags.AddError(fmt.Sprintf("Topic %q needs queue %q", topic, queue), tfutil.Sentence(noFailureQueue(vhost, queue))+createItFirst)
+		added := p.state == nil || !slices.Contains(p.state.uses(ctx), target.Name) || !p.state.Convention.Equal(plan.Convention)
+		if problem := r.failureQueueProblem(ctx, view, m, target, added && !plan.custom()); problem != "" {
+			diags.AddError(fmt.Sprintf("Topic %q needs queue %q", m.Topic, target.Name), problem)
 		}
 	}
-	if !r.rt.claims.unbindsAny.Load() {
-		return
+}
+
+// failureQueueProblem returns why a topic could not use a queue, or "". added is true if it starts to use it.
+func (r *topicResource) failureQueueProblem(ctx context.Context, view *rabbitmqadmin.View, m topology.Manifest, target *topology.ManifestTarget, added bool) string {
+	claims, key := r.rt.claims, tfutil.ObjectKey("queue", m.VHost, target.Name)
+	planned := func() bool { return claims.Has(key, provides) }
+	live, found, err := view.FindQueue(ctx, m.VHost, target.Name)
+	if !planned() && (claims.Has(key, leaves) || added && err == nil && !found && !claims.Await(ctx, planned)) {
+		return tfutil.Sentence(noFailureQueue(m.VHost, target.Name)) + createItFirst
 	}
-	_, routes, _ := failureRoutes(plan.Manifest.ValueString())
-	for _, b := range routes {
-		if r.rt.claims.Has(tfutil.ObjectKey("binding", vhost, bindingID(vhost, b)), leaves) {
-			diags.AddError(fmt.Sprintf("Topic %q needs queue %q", topic, b.Destination),
-				fmt.Sprintf("This plan unbinds the queue from exchange %q in vhost %q, through which the topic reaches it. "+
-					"Give the topic and the queue the same topic name and convention.", b.Source, vhost))
-		}
+	if q, ok := r.rt.routingOf(m.VHost).queue(target.Name); ok {
+		live.Type = q.Type
 	}
+	const fix = "Give the topic and the queue the same convention."
+	if added && live.Type != "" && live.Type != target.Type {
+		return fmt.Sprintf("In vhost %q it is a %s queue, but the topic's manifest would describe a %s queue. %s",
+			m.VHost, live.Type, target.Type, fix)
+	}
+	if claims.Has(tfutil.ObjectKey("binding", m.VHost, bindingID(m.VHost, routeTo(target))), leaves) {
+		return fmt.Sprintf("This plan unbinds the queue from exchange %q in vhost %q, through which the topic reaches it. "+
+			"Keep the queue's topic attribute. %s", target.Exchange, m.VHost, fix)
+	}
+	return ""
 }
 
 // missingFailureRoutes returns the failure routes that the topic has to create. It waits for a queue that the same apply
