@@ -26,7 +26,8 @@ func TestDomain(t *testing.T) {
 	f.as(leaf.As(t, f.m, topology.AccessOperator))
 	f.Run("dlq replay orders.json", 0)
 	f.has("orders", "a")
-	f.server = hub
+	f.server, f.Shell = hub, commandtest.New(t, hub.Password())
+	f.Write("orders.json", f.m.Encode())
 	f.as(hub.As(t, f.m, topology.AccessOperator))
 	f.Run("verify orders.json", 0)
 }
