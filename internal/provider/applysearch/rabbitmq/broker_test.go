@@ -37,7 +37,7 @@ type broker struct {
 	deployed        bool
 
 	mu          sync.Mutex
-	connections map[string]*amqp091.Connection
+	connections map[located]*amqp091.Connection
 	publishers  map[string]*publisher
 	readers     map[string]*amqp091.Channel
 }
@@ -47,7 +47,7 @@ var _ search.WriteWatcher = (*broker)(nil)
 func open(t *testing.T, node *brokertest.Broker, e search.Estate) *broker {
 	b := &broker{
 		node: node, setup: e.Setup, vhosts: []string{"search-" + strings.ToLower(rand.Text()[:10])},
-		connections: map[string]*amqp091.Connection{}, publishers: map[string]*publisher{},
+		connections: map[located]*amqp091.Connection{}, publishers: map[string]*publisher{},
 		readers: map[string]*amqp091.Channel{},
 	}
 	if e.Setup[secondVHost] != "" {

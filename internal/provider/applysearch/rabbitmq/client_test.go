@@ -25,16 +25,22 @@ const (
 // channel opens a channel. Channels stay open until the scenario ends, because a quorum queue can lose the last acks
 // of a channel that closes.
 func (b *broker) channel(vhost string) (*amqp091.Channel, error) {
+	return b.channelOf(located{vhost: vhost})
+}
+
+// channelOf opens a channel on the connection of a queue's consumer. Each consumer has its own, because RabbitMQ closes
+// a connection that subscribes to a quorum queue while that is being deleted.
+func (b *broker) channelOf(queue located) (*amqp091.Channel, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if connection := b.connections[vhost]; connection == nil || connection.IsClosed() {
-		connection, err := amqp091.Dial(b.node.AMQPURL(vhost))
+	if connection := b.connections[queue]; connection == nil || connection.IsClosed() {
+		connection, err := amqp091.Dial(b.node.AMQPURL(queue.vhost))
 		if err != nil {
 			return nil, err
 		}
-		b.connections[vhost] = connection
+		b.connections[queue] = connection
 	}
-	return b.connections[vhost].Channel()
+	return b.connections[queue].Channel()
 }
 
 type publisher struct {
@@ -122,7 +128,7 @@ func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.
 
 // subscribe consumes until the context ends or the queue is gone.
 func (b *broker) subscribe(ctx context.Context, queue located, place string, found search.Found) error {
-	channel, err := b.channel(queue.vhost)
+	channel, err := b.channelOf(queue)
 	if err != nil {
 		return err
 	}
