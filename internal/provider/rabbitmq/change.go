@@ -110,6 +110,19 @@ func (c change) moves(j *journal.Journal) []journal.Step {
 	return steps
 }
 
+// refreshed returns the pending moves with the resource's current settings.
+func (c change) refreshed(pending []journal.Step) []journal.Step {
+	var steps []journal.Step
+	for _, s := range pending {
+		if i := slices.Index(queueNames(c.after.Queues), s.To); i >= 0 && s.Kind == journal.Move {
+			step := journal.QueueStep(s.From, c.after.Queues[i], c.options)
+			step.Exchanges = s.Exchanges
+			steps = append(steps, step)
+		}
+	}
+	return steps
+}
+
 // successor returns the queue that takes over from an old one. For a hold queue that is the shortest tier that does not
 // return a retry earlier, or else the longest.
 func (c change) successor(name string) rmqtopology.Queue {

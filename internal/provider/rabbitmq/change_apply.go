@@ -57,7 +57,7 @@ func (rt *Runtime) applyChange(ctx context.Context, c change, request createRequ
 	if err := rt.repairRoutes(ctx, c.vhost, routes); err != nil {
 		return err
 	}
-	j.Add(slices.Concat(waiting, moves)...)
+	j.Add(slices.Concat(waiting, moves, c.refreshed(pending))...)
 	release(j, c.released(), c.oldExchanges(), false)
 	return rt.deleteExchanges(ctx, c.vhost, c.oldExchanges())
 }
@@ -78,13 +78,13 @@ func (rt *Runtime) createResource(ctx context.Context, request createRequest, us
 		setState(left)
 	}
 	if err == nil {
-		rt.finishAfterCreate(ctx, request.vhost, slices.Concat(uses, namesOf(request.objects)), request.diags)
+		rt.finishOrWarn(ctx, request.vhost, slices.Concat(uses, namesOf(request.objects)), request.diags)
 	}
 	return err
 }
 
-// finishAfterCreate is [Runtime.finishSteps] with a warning for an error, which would taint the new resource.
-func (rt *Runtime) finishAfterCreate(ctx context.Context, vhost string, names []string, diags *diag.Diagnostics) {
+// finishOrWarn is [Runtime.finishSteps] with a warning in place of an error, which would taint a new resource.
+func (rt *Runtime) finishOrWarn(ctx context.Context, vhost string, names []string, diags *diag.Diagnostics) {
 	if err := rt.finishSteps(ctx, vhost, names, diags); err != nil {
 		diags.AddWarning("A pending change was not finished", tfutil.Sentence(err)+" Apply again to finish it.")
 	}
@@ -95,7 +95,7 @@ func (rt *Runtime) finishAfterCreate(ctx context.Context, vhost string, names []
 func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c change, request createRequest) error {
 	request.objects = rmqtopology.Objects{Exchanges: c.after.Exchanges, Queues: c.missing()}
 	absent := creation{createRequest: request, rt: rt, admin: rt.RabbitMQ.Client}
-	if err := absent.look(ctx); err != nil {
+	if err := absent.findMissing(ctx); err != nil {
 		return err
 	}
 	known := queueNames(c.before.Queues)

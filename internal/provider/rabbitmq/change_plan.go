@@ -107,9 +107,34 @@ func (rt *Runtime) checkSteps(ctx context.Context, c change, steps []journal.Ste
 		if err := checkStep(ctx, o, s); err != nil {
 			diags.AddError(fmt.Sprintf("Queue %q cannot be migrated", s.From), tfutil.Sentence(fmt.Errorf("%w%s", err, acceptedBy(err))))
 		}
+		if s.Kind == journal.Move && s.Role == topology.RoleWork && !s.Options.Discard {
+			rt.refuseStranded(ctx, c.vhost, s, diags)
+		}
 		if bindings, err := journal.Inherited(ctx, client.View(), c.vhost, []journal.Step{s}); err == nil && len(bindings) > 0 {
 			rt.routingOf(c.vhost).plan(routes.VHost{Bindings: without(bindings, c.released())})
 		}
+	}
+}
+
+// refuseStranded refuses to rename a work queue if other queues would keep returning messages to the old name. Its
+// consumers move to the new name, so no consumer would get those.
+func (rt *Runtime) refuseStranded(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) {
+	sources, err := rt.RabbitMQ.Client.View().DeadLetteringByName(ctx, vhost, s.From)
+	if err != nil {
+		rt.sayUnchecked(diags, err)
+	}
+	var staying []string
+	for _, source := range sources {
+		q, planned := rt.routingOf(vhost).queue(source.Queue)
+		route, _ := routes.RouteOf(q.Settings())
+		if !rt.claims.destroysQueue(vhost, source.Queue) && (!planned || route.Exchange == "" && route.Key != s.To) {
+			staying = append(staying, source.Queue)
+		}
+	}
+	if len(staying) > 0 {
+		diags.AddError(fmt.Sprintf("Queue %q cannot be migrated", s.From), fmt.Sprintf("In vhost %q these queues return "+
+			"messages to it by name, and would not follow it to %q: %s. Change them in the same apply and let the topic "+
+			"depend on them, or first route them through an exchange.", vhost, s.To, quoted(staying)))
 	}
 }
 

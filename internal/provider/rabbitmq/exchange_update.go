@@ -106,14 +106,20 @@ func takeOver(ctx context.Context, admin *rabbitmqadmin.Client, j *journal.Journ
 		if err != nil {
 			return err
 		}
-		for _, b := range step.Renamed(bindings) {
-			if err := admin.Bind(ctx, want.VHost, b); err != nil {
-				return err
-			}
+		originals, err := exchangeBindings(ctx, admin, want.VHost, want.Name)
+		if err != nil {
+			return err
 		}
-		if steps = append(steps, step); reverts {
-			for _, b := range bindings { // they are copies, which no resource would release
-				steps = append(steps, journal.Step{Kind: journal.Unbind, Binding: &b})
+		steps = append(steps, step)
+		for i, b := range step.Renamed(bindings) {
+			one := rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}
+			if len(present(one.Bindings, originals)) == 0 {
+				if err := admin.Bind(ctx, want.VHost, b); err != nil {
+					return err
+				}
+			} else if reverts && !j.Has(func(s journal.Step) bool { return s.Changes(one) }) {
+				// Its owner still uses the original, so this is a copy that no resource would release.
+				steps = append(steps, journal.Step{Kind: journal.Unbind, Binding: &bindings[i]})
 			}
 		}
 	}
@@ -202,6 +208,9 @@ func (r *exchangeResource) forget(ctx context.Context, vhost, name string, diags
 	family := j.Family([]string{name}, journal.NewExchange, journal.Rename)
 	if err := r.rt.finishSteps(ctx, vhost, family, diags); err != nil {
 		return err
+	}
+	for _, s := range j.Steps(func(s journal.Step) bool { return s.Kind == journal.Rename && s.To == name }) {
+		warnOfLeft(object{"exchange", vhost, s.From}, diags)
 	}
 	j.Cancel(func(s journal.Step) bool {
 		return (s.Kind == journal.NewExchange || s.Kind == journal.Rename) && slices.Contains(family, s.To)

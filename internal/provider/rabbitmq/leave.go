@@ -62,3 +62,9 @@ func (rt *Runtime) deleteLeft(ctx context.Context, vhost string) {
 		}
 	}
 }
+
+// warnOfLeft warns of an object that a rename has kept for its users, and whose resource is now deleted.
+func warnOfLeft(o object, diags *diag.Diagnostics) {
+	diags.AddWarning(fmt.Sprintf("The old %q was left in place", o.name), fmt.Sprintf("The %s in vhost %q is still used "+
+		"under its old name. Terraform no longer manages it: delete it by hand when nothing uses it.", o.kind, o.vhost))
+}

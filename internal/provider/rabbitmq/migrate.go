@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -170,12 +171,28 @@ func (rt *Runtime) deleteQueues(ctx context.Context, m *migrateModel, request ra
 }
 
 // windUp finishes the interrupted migrations of queues that are about to be deleted. It returns those queues, with the
-// old and new ones that unfinished steps link to them.
+// old and new ones that unfinished steps link to them. An old queue stays if others still dead-letter to it.
 func (rt *Runtime) windUp(ctx context.Context, request rabbitmqadmin.SafeDelete, diags *diag.Diagnostics) ([]string, error) {
 	admin, vhost, queues := rt.RabbitMQ.Client, request.VHost, request.Queues
 	if j, err := rt.journal(ctx, vhost); err == nil {
-		if family := j.Family(queues, journal.NewQueue, journal.Move); len(family) > len(queues) {
-			queues = family
+		queues = slices.Clone(queues)
+		for _, queue := range j.Family(queues, journal.NewQueue, journal.Move) {
+			if slices.Contains(queues, queue) {
+				continue
+			}
+			sources, err := admin.DeadLetteringByName(ctx, vhost, queue)
+			if err != nil {
+				return nil, err
+			}
+			migrating, err := rabbitmqadmin.IsMigrating(ctx, admin, vhost, queue)
+			if err != nil {
+				return nil, err
+			}
+			if len(sources) == 0 || migrating {
+				queues = append(queues, queue)
+			} else {
+				warnOfLeft(object{"queue", vhost, queue}, diags)
+			}
 		}
 	}
 	for _, queue := range queues {

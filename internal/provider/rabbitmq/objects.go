@@ -17,20 +17,19 @@ import (
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
-// rollbackTimeout bounds what a failed create does to remove what it made,
-// after the run itself may have been cancelled.
+// rollbackTimeout bounds the cleanup after a failure. It does not end with Ctrl-C.
 const rollbackTimeout = 60 * time.Second
 
-// createRequest asks for the objects of one resource.
+// createRequest lists the objects that a resource creates.
 type createRequest struct {
 	vhost   string
 	objects rmqtopology.Objects
-	// adopt takes over queues that exist already and differ in nothing but ignored arguments.
+	// adopt takes over existing queues that differ only in ignored arguments.
 	adopt bool
-	// merge: the queues' own policies copy others that match them.
+	// merge copies other matching policies into the queues' own.
 	merge  bool
 	ignore []string
-	// resourceType and importID make up the import block that the error shows.
+	// resourceType and importID are for the import block in an error.
 	resourceType, importID string
 	// diags takes warnings.
 	diags *diag.Diagnostics
@@ -43,10 +42,8 @@ func (m *partModel) createRequest(ctx context.Context, resourceType string, obje
 	}
 }
 
-// create makes every object that is missing: exchanges, the queues' own policies,
-// queues, then bindings. It looks at all queues before it makes any. Where it
-// fails later it removes the objects it made whose queues are still empty, and
-// returns the names of queues it had to leave.
+// create creates the missing exchanges, policies, queues and bindings, in that order. It checks all queues first. After
+// a failure it deletes what it created, and returns the queues that it had to leave because they hold messages.
 func (rt *Runtime) create(ctx context.Context, req createRequest) (left []string, err error) {
 	admin, err := rt.Admin()
 	if err != nil {
@@ -59,8 +56,8 @@ func (rt *Runtime) create(ctx context.Context, req createRequest) (left []string
 	for _, key := range keys {
 		c.carried = append(c.carried, rt.takeCarried(key)...)
 	}
-	if err = c.look(ctx); err == nil {
-		if err = c.make(ctx); err != nil {
+	if err = c.findMissing(ctx); err == nil {
+		if err = c.declare(ctx); err != nil {
 			var rollbackErr error
 			left, rollbackErr = c.rollback(ctx)
 			err = errors.Join(err, rollbackErr)
@@ -79,24 +76,24 @@ func (rt *Runtime) create(ctx context.Context, req createRequest) (left []string
 	return nil, nil
 }
 
-// creation is one create on its way.
+// creation is one create in progress.
 type creation struct {
 	createRequest
 	rt    *Runtime
 	admin *rabbitmqadmin.Client
-	// missing are the queues to make; the others are adopted.
+	// missing are the queues to create. The others are adopted.
 	missing []rmqtopology.Queue
-	// carried are the bindings of deleted queues that the new ones get back.
+	// carried are the bindings of the queues that -replace has deleted.
 	carried []rmqtopology.Binding
-	// made is what was made so far.
+	// made are the objects created so far.
 	made rmqtopology.Objects
-	// policies are what the queues' own policies were that were written.
+	// policies are the old values of the policies written so far.
 	policies []policyBefore
 }
 
-// look finds out which queues have to be made. A queue that is there is refused, unless it may be adopted. That there is
-// none the view may say: what came into being since its list was read the declaration finds.
-func (c *creation) look(ctx context.Context) error {
+// findMissing finds the queues to create, and refuses an existing one unless it may be adopted. The view may be stale,
+// so the declaration checks again.
+func (c *creation) findMissing(ctx context.Context) error {
 	live := make([]*rabbitmqadmin.LiveQueue, len(c.objects.Queues))
 	if err := sideBySide(c.objects.Queues, func(i int, q rmqtopology.Queue) error {
 		if _, listed, err := c.admin.View().FindQueue(ctx, c.vhost, q.Name); err != nil || !listed {
@@ -131,12 +128,12 @@ func (c *creation) look(ctx context.Context) error {
 	return nil
 }
 
-// make creates what is missing and notes what it created.
-func (c *creation) make(ctx context.Context) error {
-	if err := c.makeExchanges(ctx); err != nil {
+// declare creates the missing objects and notes them.
+func (c *creation) declare(ctx context.Context) error {
+	if err := c.declareExchanges(ctx); err != nil {
 		return err
 	}
-	// Their exchanges are there, and no message is in a queue before its policy is: it would have no way out of it.
+	// A policy comes before its queue, which would have no dead-letter route without it.
 	var err error
 	if c.policies, err = c.rt.putPolicies(ctx, c.admin, c.vhost, c.merge, c.objects.Queues); err != nil {
 		return err
@@ -145,11 +142,11 @@ func (c *creation) make(ctx context.Context) error {
 	err = sideBySide(c.missing, func(i int, q rmqtopology.Queue) error {
 		outcome, err := c.admin.DeclareQueue(ctx, c.vhost, q)
 		if err == nil && outcome == rabbitmqadmin.Existed || inequivalent(err) {
-			// Somebody else made it since [creation.look], or no list has it because its node is down: it is not this resource's to delete.
+			// Another client has just created it, or its node is down. A rollback must not delete it.
 			return fmt.Errorf("queue %q in vhost %q exists but was not in the broker's list: another client created it during this apply, "+
 				"or its leader's node is down. The queue was not adopted, and the objects just created were removed. Check the node, then apply again", q.Name, c.vhost)
 		}
-		made[i] = !refused(err) // also where the answer was lost: the queue may be there
+		made[i] = !refused(err) // the queue may exist if the response was lost
 		return err
 	})
 	for i, q := range c.missing {
@@ -161,13 +158,13 @@ func (c *creation) make(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Now that the queues name the exchanges nobody deletes them as unused; somebody may have just before.
-	if err := c.makeExchanges(ctx); err != nil {
+	// Another resource may have deleted an exchange as unused before the queues referred to it.
+	if err := c.declareExchanges(ctx); err != nil {
 		return err
 	}
 	bound := make([]bool, len(c.objects.Bindings))
 	err = sideBySide(c.objects.Bindings, func(i int, b rmqtopology.Binding) (err error) {
-		bound[i], err = c.makeBinding(ctx, b)
+		bound[i], err = c.bind(ctx, b)
 		return err
 	})
 	for i, b := range c.objects.Bindings {
@@ -178,10 +175,10 @@ func (c *creation) make(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.giveBack(ctx)
+	return c.restoreBindings(ctx)
 }
 
-func (c *creation) makeExchanges(ctx context.Context) error {
+func (c *creation) declareExchanges(ctx context.Context) error {
 	for _, e := range c.objects.Exchanges {
 		created, err := c.rt.ensureExchange(ctx, c.admin, c.vhost, e)
 		if err != nil {
@@ -194,11 +191,11 @@ func (c *creation) makeExchanges(ctx context.Context) error {
 	return nil
 }
 
-// makeBinding makes a binding, and reports whether it may be there because of that.
-func (c *creation) makeBinding(ctx context.Context, b rmqtopology.Binding) (made bool, err error) {
+// bind creates a binding, and reports whether it may be new.
+func (c *creation) bind(ctx context.Context, b rmqtopology.Binding) (made bool, err error) {
 	toMade := b.DestinationType != rmqtopology.BindingToExchange && slices.ContainsFunc(c.missing, func(q rmqtopology.Queue) bool { return q.Name == b.Destination })
 	if !toMade {
-		// What leads to an adopted queue already, or to an exchange, was not made here.
+		// An adopted queue or an exchange may have the binding already.
 		have, err := bindingsBeside(ctx, c.admin, c.vhost, b)
 		if err != nil {
 			return false, err
@@ -210,14 +207,14 @@ func (c *creation) makeBinding(ctx context.Context, b rmqtopology.Binding) (made
 	return true, c.rt.bind(ctx, c.admin, c.vhost, b, c.objects.Exchanges)
 }
 
-// giveBack restores the bindings that went with the queue that this one replaces.
-func (c *creation) giveBack(ctx context.Context) error {
+// restoreBindings restores the bindings of the queue that -replace has deleted.
+func (c *creation) restoreBindings(ctx context.Context) error {
 	var lost []rmqtopology.Binding
 	for len(c.carried) > 0 {
 		err := c.admin.Bind(ctx, c.vhost, c.carried[0])
 		switch {
 		case rabbitmqadmin.IsMissingExchange(err):
-			// It was deleted since, or with its last binding: there is nothing to bind to.
+			// The exchange was deleted since, perhaps automatically with its last binding.
 			lost = append(lost, c.carried[0])
 		case err != nil:
 			return fmt.Errorf("restoring the bindings of a replaced queue: %w", err)
@@ -231,7 +228,7 @@ func (c *creation) giveBack(ctx context.Context) error {
 	return nil
 }
 
-// rollback removes what a failed create made. A queue that holds messages by now stays.
+// rollback deletes what a failed create made, except queues that hold messages by now.
 func (c *creation) rollback(ctx context.Context) (left []string, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
@@ -262,21 +259,20 @@ func inequivalent(err error) bool {
 	return errors.As(err, &other)
 }
 
-// refused reports that the broker answered and said no, so that nothing was made.
+// refused reports whether the broker rejected a request, so that it created nothing.
 func refused(err error) bool {
 	var answer *rabbitmqadmin.Error
 	return errors.As(err, &answer) && answer.Status >= 400 && answer.Status < 500
 }
 
-// remove deletes queues through the client's safe delete and their own policies after them, keeps the bindings that went
-// with them for a replacement, and deletes the exchanges that nothing uses any more.
+// remove deletes empty queues, their policies and their unused exchanges. It keeps their bindings for a -replace.
 func (rt *Runtime) remove(ctx context.Context, request rabbitmqadmin.SafeDelete, exchanges []rmqtopology.Exchange) error {
 	admin, err := rt.Admin()
 	if err != nil {
 		return err
 	}
 	if admin.VHostGone(ctx, request.VHost) {
-		return nil // and everything in it with it
+		return nil
 	}
 	keys := queueKeys(request.VHost, request.Queues)
 	defer rt.Locks.Lock(keys...)()
@@ -294,7 +290,7 @@ func (rt *Runtime) remove(ctx context.Context, request rabbitmqadmin.SafeDelete,
 		}
 	}
 	result, err := admin.SafeDelete(ctx, request)
-	// The resource's own bindings are made anew, as far as the configuration still has them.
+	// The new resource creates its own bindings.
 	foreign := without(result.Bindings, request.OwnBindings)
 	for _, q := range result.Deleted {
 		rt.carry(object{"queue", request.VHost, q}, bindingsTo(foreign, q))
@@ -308,7 +304,7 @@ func (rt *Runtime) remove(ctx context.Context, request rabbitmqadmin.SafeDelete,
 		return err
 	}
 	for _, b := range request.OwnBindings {
-		// Those to queues went with them.
+		// Bindings to queues were deleted with them.
 		if b.DestinationType != rmqtopology.BindingToExchange {
 			continue
 		}
@@ -324,7 +320,7 @@ func (rt *Runtime) remove(ctx context.Context, request rabbitmqadmin.SafeDelete,
 	return nil
 }
 
-// existsError says that a queue was there before it was created, why that may be, and how to take it over.
+// existsError says that a queue already exists, and how to take it over.
 func (c *creation) existsError(want rmqtopology.Queue, live rabbitmqadmin.LiveQueue) error {
 	cause := tfutil.ExistsCause
 	if c.rt.WasCreated(tfutil.ObjectKey("queue", c.vhost, want.Name)) {
@@ -333,7 +329,7 @@ func (c *creation) existsError(want rmqtopology.Queue, live rabbitmqadmin.LiveQu
 	return fmt.Errorf("queue %q in vhost %q already exists, so it was not created.\n%s\n%s\nTo manage it, import it:\n%s\nor set adopt_existing = true", want.Name, c.vhost, compared("Its arguments", want, live, c.ignore), cause, tfutil.ImportBlock(c.resourceType, c.importID))
 }
 
-// compared says how a queue that is there differs from the one that is wanted; arguments is the subject of the sentence.
+// compared describes how a live queue differs from the wanted one. arguments is the subject of the sentence.
 func compared(arguments string, want rmqtopology.Queue, live rabbitmqadmin.LiveQueue, ignore []string) string {
 	differences := queueDifferences(want, mirrorArguments(live), ignore)
 	if len(differences) == 0 {
@@ -366,7 +362,7 @@ func queueKeys(vhost string, queues []string) []string {
 	return keys
 }
 
-// bindingsTo are those of the bindings that lead to any of queues.
+// bindingsTo returns the bindings whose destination is one of the queues.
 func bindingsTo(bindings []rmqtopology.Binding, queues ...string) []rmqtopology.Binding {
 	var out []rmqtopology.Binding
 	for _, b := range bindings {
@@ -377,7 +373,7 @@ func bindingsTo(bindings []rmqtopology.Binding, queues ...string) []rmqtopology.
 	return out
 }
 
-// listBindings writes bindings for people, one a line.
+// listBindings describes bindings, one on each line.
 func listBindings(bindings []rmqtopology.Binding) string {
 	lines := make([]string, len(bindings))
 	for i, b := range bindings {

@@ -140,6 +140,18 @@ func (rt *Runtime) finishUpdate(ctx context.Context, vhost string, kind journal.
 	return errors.Join(err, save(ctx, j))
 }
 
+// finishAll runs every step that no longer waits, after a write that can change any route.
+func (rt *Runtime) finishAll(ctx context.Context, vhost string, diags *diag.Diagnostics) {
+	var names []string
+	if j, err := rt.journal(ctx, vhost); err == nil {
+		for _, s := range j.Steps(func(journal.Step) bool { return true }) {
+			names = append(names, s.Name())
+		}
+	}
+	rt.finishOrWarn(ctx, vhost, names, diags)
+	rt.deleteLeft(ctx, vhost)
+}
+
 // forget cancels the steps of deleted queues, and runs those that waited for them.
 func (rt *Runtime) forget(ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics) error {
 	if j, err := rt.journal(ctx, vhost); err == nil {
@@ -167,6 +179,11 @@ func (f *finisher) steps(kinds ...journal.Kind) []journal.Step {
 			return slices.Contains(f.names, name)
 		})
 	})
+}
+
+// mayRun skips another configuration's step if this provider's user lacks the permissions. Its owner's plan shows it.
+func (f *finisher) mayRun(ctx context.Context, s journal.Step) bool {
+	return !s.Inherited || mayRecord(ctx, f.rt.RabbitMQ.Client, f.vhost, s) == nil
 }
 
 func (f *finisher) finished(ctx context.Context, s journal.Step) error {
@@ -202,7 +219,7 @@ func (f *finisher) finishQueues(ctx context.Context) error {
 		switch {
 		case err != nil:
 			return err
-		case wait.Blocked:
+		case wait.Blocked, wait.KeepOld && s.Inherited, !f.mayRun(ctx, s):
 			continue
 		case s.Kind == journal.Update:
 			err = f.rt.recreate(ctx, f.vhost, s, f.diags)
@@ -224,7 +241,7 @@ func (f *finisher) finishQueues(ctx context.Context) error {
 func (f *finisher) finishRoutes(ctx context.Context) error {
 	for _, s := range f.steps(journal.Unbind) { // most bindings carry no dead letters, and need no snapshot
 		mayWait, err := f.j.MayWait(ctx, *s.Binding)
-		if err == nil && !mayWait {
+		if err == nil && !mayWait && f.mayRun(ctx, s) {
 			err = f.remove(ctx, s)
 		}
 		if err != nil {
@@ -240,7 +257,7 @@ func (f *finisher) finishRoutes(ctx context.Context) error {
 	view := f.rt.RabbitMQ.Client.FreshView()
 	for _, s := range f.steps(journal.Rename, journal.Unbind) {
 		wait, err := f.j.Wait(ctx, view, s)
-		if err == nil && wait.Ready() {
+		if err == nil && wait.Ready() && f.mayRun(ctx, s) {
 			err, view = f.remove(ctx, s), f.rt.RabbitMQ.Client.FreshView()
 		}
 		if err != nil {

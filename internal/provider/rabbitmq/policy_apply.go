@@ -45,6 +45,7 @@ func (r *policyResource) Create(ctx context.Context, req resource.CreateRequest,
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+	r.rt.finishAll(ctx, plan.VHost.ValueString(), &resp.Diagnostics)
 }
 
 func (r *policyResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
@@ -59,6 +60,7 @@ func (r *policyResource) Update(ctx context.Context, req resource.UpdateRequest,
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+	r.rt.finishAll(ctx, plan.VHost.ValueString(), &resp.Diagnostics)
 }
 
 func (r *policyResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
@@ -70,6 +72,7 @@ func (r *policyResource) Delete(ctx context.Context, req resource.DeleteRequest,
 	text, _ := req.Private.GetKey(ctx, excusedKey)
 	_ = json.Unmarshal(text, &excused) // without the key, no queue is excused
 	AddBrokerError(&resp.Diagnostics, "Could not delete the policy", r.apply(ctx, nil, &state, excused))
+	r.rt.finishAll(ctx, state.VHost.ValueString(), &resp.Diagnostics)
 }
 
 // riskyError is the refusal of a step. temporary: another resource of this run may still resolve it.
@@ -113,12 +116,8 @@ func (r *policyResource) checkAndWrite(
 	if first.New == nil {
 		return client.DeletePolicy(ctx, first.vhost, first.Old)
 	}
-	if err := client.PutPolicy(
-		ctx,
-		first.vhost,
-		*first.New,
-	); err != nil || last.Old == "" ||
-		first.Old == first.New.Name {
+	err := client.PutPolicy(ctx, first.vhost, *first.New)
+	if err != nil || last.Old == "" || first.Old == first.New.Name {
 		return err
 	}
 	if err := client.DeletePolicy(ctx, last.vhost, last.Old); err != nil {

@@ -136,7 +136,7 @@ func (r *bindingResource) Create(ctx context.Context, req resource.CreateRequest
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	names := []string{plan.Source.ValueString(), plan.Destination.ValueString()}
-	r.rt.finishAfterCreate(ctx, plan.VHost.ValueString(), names, &resp.Diagnostics)
+	r.rt.finishOrWarn(ctx, plan.VHost.ValueString(), names, &resp.Diagnostics)
 }
 
 func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel) error {

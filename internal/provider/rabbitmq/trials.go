@@ -30,7 +30,7 @@ func (t *trials) once(key string, try func() (refusal string, err error)) (refus
 	return result()
 }
 
-// sayUntried reports a trial that could not be made. A missing permission matters only if the plan deletes an old object first.
+// sayUntried reports a trial that could not be made. A missing permission matters only if an object is recreated.
 func (rt *Runtime) sayUntried(diags *diag.Diagnostics, o object, replaces bool, err error) {
 	switch {
 	case err == nil:
@@ -38,7 +38,7 @@ func (rt *Runtime) sayUntried(diags *diag.Diagnostics, o object, replaces bool, 
 		rt.sayUnchecked(diags, err)
 	case replaces:
 		diags.AddWarning(fmt.Sprintf("The replacement of %q was not tested", o.name),
-			fmt.Sprintf("The provider's user may not declare a trial %[1]s in vhost %[2]q. If RabbitMQ refuses the new settings, apply fails after it has deleted the old %[1]s. "+
+			fmt.Sprintf("The provider's user may not declare a trial %[1]s in vhost %[2]q. If RabbitMQ refuses the new settings, apply fails. "+
 				"Give the user the configure permission on names that start with %[3]q, and plan again.", o.kind, o.vhost, o.name+"-trial-"))
 	}
 }

@@ -77,14 +77,12 @@ func (c *Client) usersIn(ctx context.Context, at reader, vhost, name string) (us
 			users = append(users, fmt.Sprintf("%s, as its %s", queueObject(queue), rmqtopology.ArgDeadLetterExchange))
 		}
 	}
-	exchanges, err := at.exchanges(ctx, vhost)
+	alternates, err := alternateUsers(ctx, at, vhost, name)
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, e := range exchanges {
-		if e.Arguments[argAlternateExchange] == name {
-			users = append(users, fmt.Sprintf("%s, as its %s", exchangeObject(e.Name), argAlternateExchange))
-		}
+	for _, user := range alternates {
+		users = append(users, user.String())
 	}
 	slices.Sort(users)
 	return users, queues, nil

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -16,6 +17,8 @@ type ExchangeUser struct {
 	Queue string
 	// Exchange has it as its alternate.
 	Exchange string
+	// Policy makes it the alternate of other exchanges.
+	Policy string
 }
 
 func (u ExchangeUser) String() string {
@@ -24,6 +27,8 @@ func (u ExchangeUser) String() string {
 		return bindingObject(*u.Binding)
 	case u.Queue != "":
 		return fmt.Sprintf("%s, as its %s", queueObject(u.Queue), rmqtopology.ArgDeadLetterExchange)
+	case u.Policy != "":
+		return fmt.Sprintf("%s, as its %s", policyObject(u.Policy), argAlternateExchange)
 	default:
 		return fmt.Sprintf("%s, as its %s", exchangeObject(u.Exchange), argAlternateExchange)
 	}
@@ -52,11 +57,29 @@ func (v *View) ExchangeUsers(ctx context.Context, vhost, name string) ([]Exchang
 			users = append(users, ExchangeUser{Queue: q.Name})
 		}
 	}
-	exchanges, err := v.Exchanges(ctx, vhost)
+	alternates, err := alternateUsers(ctx, v, vhost, name)
+	return append(users, alternates...), err
+}
+
+// alternateUsers returns the exchanges and policies that name an exchange as their alternate.
+func alternateUsers(ctx context.Context, at reader, vhost, name string) (users []ExchangeUser, err error) {
+	exchanges, err := at.exchanges(ctx, vhost)
+	if err != nil {
+		return nil, err
+	}
 	for _, e := range exchanges {
 		if e.Arguments[argAlternateExchange] == name {
 			users = append(users, ExchangeUser{Exchange: e.Name})
 		}
+	}
+	policies, err := at.cachedPolicies(ctx, vhost)
+	for _, p := range policies {
+		if p.Definition[argAlternateExchange] == name {
+			users = append(users, ExchangeUser{Policy: p.Name})
+		}
+	}
+	if errors.Is(err, ErrUnauthorized) {
+		return users, nil
 	}
 	return users, err
 }

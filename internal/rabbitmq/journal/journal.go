@@ -40,6 +40,7 @@ func Load(ctx context.Context, client *rabbitmqadmin.Client, vhost string) (*Jou
 	j := &Journal{client: client, vhost: vhost, kept: map[string]bool{}, records: map[string]bool{}}
 	for _, e := range exchanges {
 		if s, ok := parseRecord(e.Name, e.Arguments); ok {
+			s.Inherited = true
 			j.steps, j.records[e.Name] = append(j.steps, s), true
 		}
 	}
@@ -122,17 +123,21 @@ func (j *Journal) Finish(s Step) {
 	j.finished = append(j.finished, s)
 }
 
-// Family returns the names, and the objects that steps of the given kinds link to them, sorted. They all belong to one
-// resource.
+// Family returns a resource's objects, sorted: those that its state names, the new ones that an interrupted apply has
+// created, and the old ones that it has not deleted yet. kinds selects queues or exchanges.
+//
+// A pending move away from one of the names does not add its target, which may belong to another configuration.
 func (j *Journal) Family(names []string, kinds ...Kind) []string {
 	links := j.Steps(func(s Step) bool { return slices.Contains(kinds, s.Kind) })
 	family := slices.Clone(names)
 	for i := 0; i < len(family); i++ {
 		for _, s := range links {
-			for _, name := range []string{s.From, s.To} {
-				if (s.From == family[i] || s.To == family[i]) && !slices.Contains(family, name) {
-					family = append(family, name)
-				}
+			known, linked := s.To, s.From
+			if s.Kind == NewQueue || s.Kind == NewExchange {
+				known, linked = s.From, s.To
+			}
+			if known == family[i] && !slices.Contains(family, linked) {
+				family = append(family, linked)
 			}
 		}
 	}
@@ -189,10 +194,14 @@ func (j *Journal) Save(ctx context.Context) error {
 		err := j.client.CreateExchange(ctx, j.vhost, rabbitmqadmin.LiveExchange{
 			Name: name, Type: "fanout", Durable: true, Internal: true, Arguments: arguments,
 		})
-		if err != nil {
+		denied := errors.Is(err, rabbitmqadmin.ErrUnauthorized)
+		if !denied {
+			j.records[name] = err == nil
+		}
+		// The plan checks the permissions for a rename. Other steps still work without a record, within this run.
+		if err != nil && (!denied || s.Kind == Move || s.Kind == Rename) {
 			failed = errors.Join(failed, fmt.Errorf("recording the pending change of %s: %w", s.Object(), err))
 		}
-		j.records[name] = err == nil
 	}
 	for name := range j.records {
 		if !pending[name] && failed == nil {

@@ -45,6 +45,8 @@ type Step struct {
 
 	// Transient keeps the step off the broker. It is for a deleted resource, which no later plan could report.
 	Transient bool `json:"-"`
+	// Inherited marks a step of an earlier run, which may belong to another configuration.
+	Inherited bool `json:"-"`
 }
 
 // Options are the settings of the resource that added a step.

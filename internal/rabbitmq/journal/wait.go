@@ -37,7 +37,7 @@ func (j *Journal) Wait(ctx context.Context, view *rabbitmqadmin.View, s Step) (W
 	case Rename:
 		return j.waitToRename(ctx, view, s)
 	case Unbind:
-		return j.waitToUnbind(ctx, view, *s.Binding)
+		return j.waitToUnbind(ctx, view, s)
 	default:
 		return Wait{Blocked: true}, nil
 	}
@@ -116,8 +116,9 @@ func (j *Journal) releases(b rmqtopology.Binding) bool {
 }
 
 // waitToUnbind keeps a binding that dead letters need, or that another step has yet to move or delete.
-func (j *Journal) waitToUnbind(ctx context.Context, view *rabbitmqadmin.View, b rmqtopology.Binding) (Wait, error) {
-	if j.Has(func(s Step) bool { return s.Kind == Rename && s.renamed(b).Key() != b.Key() }) {
+func (j *Journal) waitToUnbind(ctx context.Context, view *rabbitmqadmin.View, unbind Step) (Wait, error) {
+	b := *unbind.Binding
+	if !unbind.Transient && j.Has(func(s Step) bool { return s.Kind == Rename && s.renamed(b).Key() != b.Key() }) {
 		return Wait{Blocked: true}, nil // without it, the old exchange would accept messages and drop them
 	}
 	inherited, err := Inherited(ctx, view, j.vhost, j.Steps(func(s Step) bool { return s.To == b.Destination }))
