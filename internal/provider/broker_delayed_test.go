@@ -53,14 +53,14 @@ func TestBrokerDelayed(t *testing.T) {
 	arguments["x-delayed-retry-min"], arguments["x-delayed-retry-type"] = "soon", "disabled"
 	b.remake("orders", arguments)
 	out := c.apply()
-	expect(t, out, `~ "x-delayed-retry-min" = "\"soon\"" -> "1000" # forces replacement`, `~ "x-delayed-retry-type" = "\"disabled\"" -> "\"all\"" # forces replacement`,
-		"1 added, 0 changed, 1 destroyed")
+	expect(t, out, `~ "x-delayed-retry-min" = "\"soon\"" -> "1000"`, `~ "x-delayed-retry-type" = "\"disabled\"" -> "\"all\""`,
+		"0 added, 1 changed, 0 destroyed")
 	expect(t, c.plan(), "No changes")
 
 	c.configure(config("2s", "1m"))
-	expect(t, c.apply(), `~ "x-delayed-retry-min" = "1000" -> "2000" # forces replacement`, `~ delay_min = "1s" -> "2s"`, "1 added, 0 changed, 1 destroyed")
+	expect(t, c.apply(), `~ "x-delayed-retry-min" = "1000" -> "2000"`, `~ delay_min = "1s" -> "2s"`, "0 added, 1 changed, 0 destroyed")
 	c.configure(b.provider + losing(pair(viaArguments)))
-	expect(t, c.apply(), `- "x-delayed-retry-max" = "60000" -> null # forces replacement`, "1 added, 0 changed, 1 destroyed")
+	expect(t, c.apply(), `- "x-delayed-retry-max" = "60000" -> null`, "0 added, 1 changed, 0 destroyed")
 	expect(t, c.plan(), "No changes")
 }
 
@@ -146,7 +146,7 @@ func TestBrokerDelayedViaPolicy(t *testing.T) {
 	}
 }
 
-// What the queue's settings follow from is not known while something is applied: arguments are replaced, a policy changes.
+// What the queue's settings follow from is not known while something is applied: the queue or its policy changes.
 func TestBrokerDelayedThatIsNotKnownYet(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
@@ -163,7 +163,7 @@ func TestBrokerDelayedThatIsNotKnownYet(t *testing.T) {
 	c.apply()
 	expect(t, c.plan(), "No changes")
 	c.configure(config("2s", viaArguments))
-	expect(t, c.apply(), "2 added, 0 changed, 2 destroyed")
+	expect(t, c.apply(), "1 added, 1 changed, 1 destroyed")
 	if got := b.argumentsOf("orders")["x-delayed-retry-min"]; got != 2000.0 {
 		t.Errorf("x-delayed-retry-min is %v", got)
 	}

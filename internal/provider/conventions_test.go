@@ -233,7 +233,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "b" {
 	// Another default is another object.
 	c.configure(strings.Replace(config, `convention = "shove"`, `convention = "redeliver"`, 1))
 	out := c.apply()
-	expect(t, out, `- consumer_group = "eu" -> null # forces replacement`, `~ convention = "shove" -> "redeliver" # forces replacement`, "1 added, 0 changed, 1 destroyed")
+	expect(t, out, `- consumer_group = "eu" -> null`, `~ convention = "shove" -> "redeliver"`, "0 added, 1 changed, 0 destroyed")
 	b.mustExist("queues/%s/a-dlq")
 	b.mustBeGone("queues/%s/a-eu-dlq")
 }

@@ -309,25 +309,22 @@ func TestDeletingWhatIsGoneSucceeds(t *testing.T) {
 	expect(t, c.apply("-destroy", "-refresh=false"), "0 added, 0 changed, 6 destroyed")
 }
 
-func TestTopicWhoseFailureQueueItsRouteDoesNotReachIsRefused(t *testing.T) {
+func TestTopicWhoseFailureQueueDoesNotExistIsRefused(t *testing.T) {
+	testtier.Full(t)
 	b := setup(t)
-	c := b.commandLine(b.provider + losing(`
-resource "redeliver_rabbitmq_dead_letter_queue" "shared" {
-  topic = "invoices"
-  name  = "all-failures"
-}
+	c := b.commandLine(b.provider + `
 resource "redeliver_rabbitmq_topic" "orders" {
   name              = "orders"
-  dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.shared.name
+  dead_letter_queue = "all-failures"
   retry             = { delays = ["5s"] }
 }
-`))
-	expect(t, c.applyFails(), `Queue "all-failures" in vhost`, `not bound to exchange "orders-retry"`, "would not reach it", "redeliver_rabbitmq_binding")
-	b.mustBeGone("queues/%s/orders", "exchanges/%s/orders-retry")
-	// Bound to this topic's route as well, it is reached.
-	b.request("PUT", "exchanges/%s/orders-retry", map[string]any{"type": "direct", "durable": true})
-	b.request("POST", "bindings/%s/e/orders-retry/q/all-failures", map[string]any{"routing_key": "all-failures"})
+`)
+	expect(t, c.applyFails(), `Queue "all-failures" does not exist`, "would not reach it")
+	b.mustHave()
+	b.request("PUT", "queues/%s/all-failures", map[string]any{"durable": true})
 	expect(t, c.apply(), "1 added, 0 changed, 0 destroyed")
+	b.reject("orders")
+	b.holdsEach("all-failures", 1)
 }
 
 // replacesByAdoption replaces every resource by one that is created first, and so adopts what its predecessor is to destroy.

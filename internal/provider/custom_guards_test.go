@@ -30,7 +30,8 @@ func TestNeededBindingIsLeftInPlace(t *testing.T) {
 		"x-dead-letter-exchange": "amq.direct", "x-dead-letter-routing-key": "needed", "x-message-ttl": 0,
 	}})
 	c.configure(b.provider + fmt.Sprintf(boundGraveyard, `["new"]`))
-	expect(t, c.apply(), `A binding of queue "graveyard" was left in place`, `"foreign"`)
+	expect(t, c.apply(), `Dead letters need a binding of "graveyard"`, `"foreign"`)
+	expect(t, c.plan(), "No changes", `A change of "graveyard" is pending`, `"foreign"`)
 	expectNot(t, string(b.request("GET", "queues/%s/graveyard/bindings", nil)), "unused")
 	b.publish("foreign", 3)
 	brokertest.WaitDepth(t, b.broker, b.vhost, "graveyard", 3)

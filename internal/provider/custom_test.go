@@ -172,7 +172,6 @@ func TestCustomRefusals(t *testing.T) {
 		{`routing_key = "loop" }]`, `routing_key = "other" }]`, []string{`Dead letters of queue "loop" are lost`}},
 		{`{ exchange = "amq.direct", routing_key = "copies" }),`, `{ exchange = "amq.direct" }),`, []string{`Retries do not reach hold queue "second"`}},
 		{`, { exchange = "amq.direct", routing_key = "copies" }),`, `),`, []string{`Dead letters of queue "second" are lost`}},
-		{`delays          = ["20ms"]`, `delays = ["1s"]`, []string{`Hold queue "wait" is in use`, `"loop"`}},
 		{`delays          = ["20ms"]`, `delays = ["1s", "2s"]`, []string{"one ladder for each delay"}},
 		{`name                 = "graveyard"`, `topic = "plain"`, []string{"set name"}},
 		{`convention           = "custom"`, `topic = "plain"`, []string{"computes the bindings"}},
@@ -181,7 +180,10 @@ func TestCustomRefusals(t *testing.T) {
 		c.configure(b.provider + strings.Replace(customEstate, test.old, test.new, 1))
 		expect(t, c.planFails(), test.says...)
 	}
-	c.configure(b.provider + customEstate)
+	c.configure(b.provider + strings.Replace(customEstate, `["20ms"]`, `["1s"]`, 1)) // a loop's delay may change
+	expect(t, c.apply(), `Queue "wait" differs from the configuration`, "0 added, 2 changed, 0 destroyed")
+	b.reject("loop")
+	b.holdsEach("loop", 1)
 	b.publish("graveyard", 1)
 	b.waitCounted("graveyard", 1)
 	expect(t, c.planFails("-destroy"), "graveyard")
@@ -230,16 +232,4 @@ resource "redeliver_rabbitmq_topic" "jobs" {
 	expect(t, c.apply(), "0 added, 2 changed, 0 destroyed")
 	expect(t, c.plan(), "No changes")
 	brokertest.WaitDepth(t, b.broker, b.vhost, "jobs", 3)
-}
-
-// TestSharedQueueUnderAConvention: the plan says that the second topic's exchange does not reach the queue.
-func TestSharedQueueUnderAConvention(t *testing.T) {
-	testtier.Full(t)
-	b := setup(t)
-	expect(t, b.commandLine(b.provider+orders("")+`
-resource "redeliver_rabbitmq_topic" "mails" {
-  name              = "mails"
-  dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.orders.name
-  retry             = { max_retries = 0 }
-}`).plan(), `Queue "orders-dlq" is not bound for topic "mails"`)
 }

@@ -51,12 +51,12 @@ func TestDriftOfAWorkQueueShowsEveryArgumentAndIsRepaired(t *testing.T) {
 		"x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish", "x-made-up": "1",
 	})
 	out := c.plan()
-	expect(t, out, "redeliver_rabbitmq_topic.orders must be replaced",
-		`~ "x-dead-letter-routing-key" = "\"elsewhere\"" -> "\"orders-dlq\"" # forces replacement`,
-		`~ "x-delivery-limit" = "20" -> "50" # forces replacement`,
-		`- "x-made-up" = "\"1\"" -> null # forces replacement`,
+	expect(t, out, "redeliver_rabbitmq_topic.orders will be updated in-place",
+		`~ "x-dead-letter-routing-key" = "\"elsewhere\"" -> "\"orders-dlq\""`,
+		`~ "x-delivery-limit" = "20" -> "50"`,
+		`- "x-made-up" = "\"1\"" -> null`,
 		`~ bindings = [ + { + exchange = "amq.topic" + routing_key = "order.*" }`,
-		"Plan: 1 to add, 0 to change, 1 to destroy",
+		"Plan: 0 to add, 1 to change, 0 to destroy",
 		`Warning: Queue "orders" differs from the configuration`, "RabbitMQ cannot change a queue's arguments",
 		`x-delivery-limit: want 50, live 20: the broker dead-letters or drops a message after 20 redeliveries instead of 50`)
 	c.apply()
@@ -74,28 +74,33 @@ func TestDriftOfADeadLetterQueueIsRepaired(t *testing.T) {
 	c.apply()
 	b.remake("orders-dlq", map[string]any{"x-queue-type": "quorum", "x-message-ttl": 60000})
 	out := c.apply()
-	expect(t, out, `+ "x-delivery-limit" = "1000000" # forces replacement`, `- "x-message-ttl" = "60000" -> null # forces replacement`,
+	expect(t, out, `+ "x-delivery-limit" = "1000000"`, `- "x-message-ttl" = "60000" -> null`,
 		`+ exchange = "orders-retry"`, "messages expire after 1m: they are dead-lettered, or dropped")
 	b.mustExist("bindings/%s/e/orders-retry/q/orders-dlq")
 	expect(t, c.plan(), "No changes")
 }
 
-func TestDeadLetterQueueThatIsPointedAtIsReplacedOnlyWhenToldTo(t *testing.T) {
+// The topic dead-letters through an exchange, so the queue can be recreated under it. -replace would leave a gap.
+func TestDeadLetterQueueThatIsPointedAtIsRepairedButNotReplaced(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(""))
 	c.apply()
+	before, want := b.objects(), b.argumentsOf("orders-dlq")
 	b.remake("orders-dlq", map[string]any{"x-queue-type": "quorum"})
 	b.request("POST", "bindings/%s/e/orders-retry/q/orders-dlq", map[string]any{"routing_key": "orders-dlq"})
-	expect(t, c.plan(), `Warning: Queue "orders-dlq" is still a dead-letter target`, `but these queues dead-letter to it: "orders"`)
-	out := c.applyFails()
-	expect(t, out, "Could not delete the dead-letter queue", `Refusing to delete queue "orders-dlq"`, `"orders" dead-letters to it`)
-	b.mustExist("queues/%s/orders-dlq")
-	c.configure(b.provider + strings.Replace(pair(""), `{ topic = "orders" }`, "{\n  topic = \"orders\"\n  delete_non_empty = true\n}", 1))
-	out = c.apply()
+	out := c.apply()
 	expectNot(t, out, "still a dead-letter target")
-	expect(t, out, "1 added, 0 changed, 1 destroyed")
+	expect(t, out, "0 added, 1 changed, 0 destroyed")
+	if got := b.argumentsOf("orders-dlq"); !reflect.DeepEqual(got, want) {
+		t.Errorf("repaired to %v, want %v", got, want)
+	}
 	expect(t, c.plan(), "No changes")
+	expect(t, c.applyFails("-replace=redeliver_rabbitmq_dead_letter_queue.orders"),
+		"Could not delete the dead-letter queue", `Refusing to delete queue "orders-dlq"`, `"orders" dead-letters to it`)
+	b.mustHave(before...)
+	b.reject("orders")
+	b.holdsEach("orders-dlq", 1)
 }
 
 func TestDriftOfATierIsRepairedInPlace(t *testing.T) {
@@ -117,8 +122,10 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 	out := c.plan()
 	expect(t, out, "redeliver_rabbitmq_hold_ladder.orders will be updated in-place", `~ "x-message-ttl" = "9000" -> "5000"`, `~ "x-queue-type" = "\"classic\"" -> "\"quorum\""`,
 		"Plan: 0 to add, 1 to change, 0 to destroy")
-	expect(t, out, `Warning: Hold queues of topic "orders" differ from the configuration`, "apply recreates these queues if they are empty",
-		`"orders-hold-5s"`, "leave this queue after 9s instead of 5s", `"orders-hold-600s"`, "this is a classic queue instead of a quorum queue")
+	expect(t, out, `Warning: Queue "orders-hold-5s" differs from the configuration`,
+		"leave this queue after 9s instead of 5s", "Its stored messages are moved")
+	expect(t, out, `Warning: Queue "orders-hold-600s" differs from the configuration`,
+		"this is a classic queue instead of a quorum queue")
 	c.apply()
 	if got := b.argumentsOf("orders-hold-5s")["x-message-ttl"]; got != 5000.0 {
 		t.Errorf("repaired to a delay of %v", got)
@@ -233,7 +240,7 @@ func TestIgnoredArgumentsAreLeftAsTheyAre(t *testing.T) {
 	c := b.commandLine(b.provider + losing(shovePair("")))
 	c.apply()
 	b.remake("orders", map[string]any{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders-dlq", "x-max-priority": 5, "x-made-up": true})
-	expect(t, c.plan(), `- "x-made-up" = "true" -> null # forces replacement`, `- "x-max-priority" = "5" -> null # forces replacement`)
+	expect(t, c.plan(), `- "x-made-up" = "true" -> null`, `- "x-max-priority" = "5" -> null`)
 	c.configure(b.provider + losing(shovePair(`ignore_arguments = ["x-made-up", "x-max-priority"]`)))
 	expect(t, c.apply(), "+ ignore_arguments", "0 added, 1 changed, 0 destroyed")
 	expect(t, c.plan(), "No changes")
@@ -242,7 +249,7 @@ func TestIgnoredArgumentsAreLeftAsTheyAre(t *testing.T) {
 	}
 	// Without it they are drift again.
 	c.configure(b.provider + losing(shovePair(`ignore_arguments = ["x-made-up"]`)))
-	expect(t, c.apply(), `- "x-max-priority" = "5" -> null # forces replacement`, "1 added, 0 changed, 1 destroyed")
+	expect(t, c.apply(), `- "x-max-priority" = "5" -> null`, "0 added, 1 changed, 0 destroyed")
 	expect(t, c.plan(), "No changes")
 }
 
@@ -271,7 +278,7 @@ func TestClassicQueueStaysClassicWhereTheVHostsDefaultIsQuorum(t *testing.T) {
 		return
 	}
 	b.remake("orders", map[string]any{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders-dlq"})
-	expect(t, c.plan(), `~ "x-queue-type" = "\"quorum\"" -> "\"classic\"" # forces replacement`)
+	expect(t, c.plan(), `~ "x-queue-type" = "\"quorum\"" -> "\"classic\""`)
 }
 
 func TestExtraArgumentsKeepTheirTypes(t *testing.T) {
@@ -302,7 +309,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 	expect(t, c.plan(), "No changes")
 	// The text is not the number.
 	c.configure(config(`"5000"`))
-	expect(t, c.apply(), `~ "number" = "5000" -> "\"5000\"" # forces replacement`)
+	expect(t, c.apply(), `~ "number" = "5000" -> "\"5000\""`)
 	if got := b.argumentsOf("orders-dlq")["number"]; got != "5000" {
 		t.Errorf("number is %v (%T)", got, got)
 	}
@@ -313,7 +320,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
   convention = "shove"
 }
 `))
-	expect(t, c.apply(), `- "text" = "\"5000\"" -> null # forces replacement`)
+	expect(t, c.apply(), `- "text" = "\"5000\"" -> null`)
 	expect(t, c.plan(), "No changes")
 }
 
@@ -329,8 +336,8 @@ resource "redeliver_rabbitmq_exchange" "shop" {
 	c.apply()
 	b.request("DELETE", "exchanges/%s/shop", nil)
 	b.request("PUT", "exchanges/%s/shop", map[string]any{"type": "direct", "durable": false, "arguments": map[string]any{"x-made-up": 1}})
-	expect(t, c.apply(), `+ "alternate-exchange" = "\"amq.fanout\"" # forces replacement`, `- "x-made-up" = "1" -> null # forces replacement`,
-		`~ durable = false -> true # forces replacement`, `~ type = "direct" -> "topic" # forces replacement`, "1 added, 0 changed, 1 destroyed")
+	expect(t, c.apply(), `+ "alternate-exchange" = "\"amq.fanout\""`, `- "x-made-up" = "1" -> null`,
+		`~ durable = false -> true`, `~ type = "direct" -> "topic"`, "0 added, 1 changed, 0 destroyed")
 	expect(t, c.plan(), "No changes")
 	b.request("DELETE", "exchanges/%s/shop", nil)
 	expect(t, c.plan(), "Plan: 1 to add, 0 to change, 0 to destroy")

@@ -183,7 +183,7 @@ import {
 		t.Errorf("the queue was replaced: %s", q)
 	}
 	c.configure(strings.Replace(config("adopt_existing = true"), `"orders-dlq"`, "redeliver_rabbitmq_dead_letter_queue.orders.name", 1))
-	expect(t, c.apply(), "2 imported, 2 added, 0 changed, 2 destroyed")
+	expect(t, c.apply(), "2 imported, 0 added, 2 changed, 0 destroyed")
 	expect(t, c.plan(), "No changes")
 }
 

@@ -53,17 +53,17 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	}
 	change()
 	out := c.apply()
-	expect(t, out, `- "x-made-up"`, "2 added, 1 changed, 2 destroyed")
+	expect(t, out, `- "x-made-up"`, "0 added, 3 changed, 0 destroyed")
 	if strings.Contains(out, `- "x-max-length"`) {
 		t.Errorf("the plan takes x-max-length away:\n%s", out)
 	}
-	kept("replaced")
+	kept("recreated")
 
 	// The same while something else of the queue is not known yet.
 	change()
 	c.configure(config("delivery_limit = terraform_data.limit.output") + pending("limit", "100"))
 	c.apply()
-	kept("replaced with unknown arguments")
+	kept("recreated with unknown arguments")
 
 	c.apply("-replace=redeliver_rabbitmq_topic.orders")
 	kept("replaced on request")

@@ -3,6 +3,7 @@ package provider
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -95,7 +96,7 @@ func TestQueueWhoseMessagesWaitToBeDeadLetteredIsNotDestroyed(t *testing.T) {
 	const waiting = `queue "orders" holds 1 message (0 ready, 0 unacknowledged, 1 waiting to be dead-lettered`
 	c.refuses([]string{"-destroy"}, `Error: Queue "orders" holds messages`, waiting, "this plan destroys it")
 	c.configure(b.provider + pair("delivery_limit = 60"))
-	c.refuses([]string{"-refresh=false"}, `Error: Queue "orders" holds messages`, waiting, "this plan replaces it")
+	c.refuses([]string{"-refresh=false"}, `Error: Queue "orders" holds messages`, waiting, "this plan recreates or renames it")
 }
 
 // TestPlanSaysWhatItCouldNotCount: counts that a broker does not have, and a list of them that fails.
@@ -157,7 +158,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	c.refuses(nil, `Error: Topic "orders" needs queue "orders-dlq"`, "Keep its resource")
 }
 
-func TestQueueWithMessagesIsReplacedOnlyWhenToldTo(t *testing.T) {
+func TestQueueWithMessagesIsRecreatedOnlyWhenToldTo(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(""))
@@ -166,14 +167,14 @@ func TestQueueWithMessagesIsReplacedOnlyWhenToldTo(t *testing.T) {
 	b.publish("orders", 4)
 	b.waitCounted("orders", 4)
 	c.configure(b.provider + pair("delivery_limit = 60"))
-	c.refuses(nil, `Error: Queue "orders" holds messages`, "holds 4 messages", "this plan replaces it", `on_argument_change = "migrate"`, "delete_non_empty = true")
+	c.refuses(nil, `Error: Queue "orders" holds messages`, "holds 4 messages", "this plan recreates or renames it", `on_argument_change = "migrate"`, "delete_non_empty = true")
 	if n := brokertest.Depth(t, b.broker, b.vhost, "orders"); n != 4 {
 		t.Errorf("%d messages are left, want 4", n)
 	}
 	// Said in the configuration, the same apply goes through; a refused one did not make that stick.
 	c.configure(b.provider + pair("delivery_limit = 60\ndelete_non_empty = true"))
 	expect(t, c.plan(), "holds 4 messages", "delete_non_empty is true, so the messages will be lost")
-	expect(t, c.apply(), "1 added, 0 changed, 1 destroyed")
+	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
 	b.mustHave(before...)
 	if n := brokertest.Depth(t, b.broker, b.vhost, "orders"); n != 0 {
 		t.Errorf("%d messages are in the new queue", n)
@@ -197,7 +198,7 @@ func TestDeleteNonEmptyNeedsAnApplyBeforeADestroy(t *testing.T) {
 	b.mustHave()
 }
 
-func TestReplacedQueueGetsItsBindingsBack(t *testing.T) {
+func TestRecreatedQueueKeepsItsBindings(t *testing.T) {
 	b := setup(t)
 	config := func(more string) string {
 		return b.provider + shop + shovePair(more) + `
@@ -213,7 +214,7 @@ resource "redeliver_rabbitmq_binding" "orders" {
 	b.request("POST", "bindings/%s/e/shop/q/orders", map[string]any{"routing_key": "foreign", "arguments": map[string]any{"a": "1"}})
 	// Those of others, and those that the configuration still has.
 	c.configure(config("max_priority = 5\n" + `bindings = [{ exchange = "amq.topic", routing_key = "kept" }, { exchange = "amq.topic", routing_key = "new" }]`))
-	expect(t, c.apply(), "1 added, 0 changed, 1 destroyed")
+	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
 	b.mustHave("queue orders", "queue orders-dlq", "exchange shop", "binding amq.topic -> orders (kept)", "binding amq.topic -> orders (new)",
 		"binding shop -> orders (foreign)", "binding amq.headers -> orders ()")
 	expect(t, c.plan(), "No changes")
@@ -227,8 +228,12 @@ func TestReplacedQueueWhoseExchangeIsGoneIsAWarning(t *testing.T) {
 	// It goes with its last binding, which goes with the queue.
 	b.request("PUT", "exchanges/%s/fleeting", map[string]any{"type": "topic", "durable": true, "auto_delete": true})
 	b.request("POST", "bindings/%s/e/fleeting/q/orders", map[string]any{"routing_key": "a"})
+	before := b.objects()
 	c.configure(b.provider + shovePair("max_priority = 5"))
-	expect(t, c.apply(), "Warning: Bindings of a replaced queue are gone", `exchange "fleeting" to queue "orders" with key "a"`, "1 added, 0 changed, 1 destroyed")
+	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
+	b.mustHave(before...) // an update never leaves the exchange without a binding
+	expect(t, c.apply("-replace=redeliver_rabbitmq_topic.orders"),
+		"Warning: Bindings of a replaced queue are gone", `exchange "fleeting" to queue "orders" with key "a"`, "1 added, 0 changed, 1 destroyed")
 }
 
 func TestTierIsAddedInPlace(t *testing.T) {
@@ -241,7 +246,7 @@ func TestTierIsAddedInPlace(t *testing.T) {
 	c.configure(config(`["500ms", "30s", "5m"]`))
 	out := c.plan()
 	expect(t, out, `+ "orders-hold-300s" = {`, `+ "orders-hold-500ms" = {`, "Plan: 0 to add, 2 to change, 0 to destroy")
-	expectNot(t, out, "known after apply", "forces replacement", "will be deleted")
+	expectNot(t, out, "known after apply", "Apply recreates", "moves to")
 	c.apply()
 	b.mustExist("queues/%s/orders-hold-500ms", "queues/%s/orders-hold-300s", "bindings/%s/e/orders-retry/q/orders-hold-300s")
 	expect(t, c.plan(), "No changes")
@@ -263,21 +268,39 @@ func TestTierThatExistsAlreadyIsNotAdded(t *testing.T) {
 	b.mustHave("queue orders-hold-30s", "queue orders-hold-60s")
 }
 
-func TestTierThatIsRemovedIsWaitedOut(t *testing.T) {
+// Without AMQP no message can be moved.
+func TestTierThatIsRemovedIsWaitedOutWithoutAMQP(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	provider := b.withoutAMQP()
+	config := func(delays string) string {
+		return provider + strings.Replace(orders(""), `["5s", "30s", "2m"]`, delays, 1)
+	}
+	c := b.commandLine(config(`["8s", "10m"]`))
+	c.apply()
+	c.configure(config(`["10m"]`))
+	b.sendTo("", "orders-hold-8s", 0, 2)
+	out := c.apply()
+	expect(t, out, `- "orders-hold-8s" = {`, "0 added, 2 changed, 0 destroyed")
+	b.mustBeGone("queues/%s/orders-hold-8s")
+	b.holdsEach("orders", 2)
+	expect(t, c.plan(), "No changes")
+}
+
+func TestMessagesOfARemovedTierMoveToTheNextLongerOne(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	config := func(delays string) string {
 		return b.provider + strings.Replace(orders(""), `["5s", "30s", "2m"]`, delays, 1)
 	}
-	c := b.commandLine(config(`["8s", "10m"]`))
+	c := b.commandLine(config(`["10m", "1h", "2h", "3h"]`))
 	c.apply()
-	c.configure(config(`["10m"]`))
-	b.publish("orders-hold-8s", 2)
-	out := c.apply()
-	expect(t, out, `- "orders-hold-8s" = {`, "0 added, 2 changed, 0 destroyed")
-	b.mustBeGone("queues/%s/orders-hold-8s")
-	brokertest.WaitDepth(t, b.broker, b.vhost, "orders", 2)
+	b.sendTo("orders-retry", "orders-hold-3600s", 0, 2)
+	c.configure(config(`["10m", "2h", "3h"]`))
+	expect(t, c.apply(), `Queue "orders-hold-3600s" moves to "orders-hold-7200s"`, "0 added, 2 changed, 0 destroyed")
+	b.mustBeGone("queues/%s/orders-hold-3600s")
 	expect(t, c.plan(), "No changes")
+	b.holdsEach("orders-hold-7200s", 2)
 }
 
 func TestTierThatIsRemovedAndStuckIsKept(t *testing.T) {
@@ -292,20 +315,20 @@ func TestTierThatIsRemovedAndStuckIsKept(t *testing.T) {
 	b.publish("orders-hold-300ms", 1)
 	b.waitCounted("orders-hold-300ms", 1)
 	c.configure(config(`["1h", "2h"]`, `timeouts = { update = "12s" }`))
-	expect(t, c.plan(), `Warning: Queue "orders-hold-300ms" holds messages`, "Apply waits up to the tier's delay for each queue to drain")
+	expect(t, c.plan(), `Warning: Queue "orders-hold-300ms" moves to "orders-hold-3600s"`)
 	out := c.applyFails()
-	expect(t, out, "Could not update the hold ladder", `for the removed hold queues ["orders-hold-300ms"]`, "to drain", `queue "orders-hold-300ms" holds 1 message`, "raise timeouts.update, or apply again later")
-	b.mustExist("queues/%s/orders-hold-300ms", "bindings/%s/e/orders-retry/q/orders-hold-300ms")
+	expect(t, out, "Could not update the hold ladder", `queue "orders-hold-300ms" holds 1 message`, "apply again")
+	b.waitCounted("orders-hold-300ms", 1)
 	// The tier that was added is kept, and the next apply goes on from there.
 	b.mustExist("queues/%s/orders-hold-7200s")
-	expect(t, c.plan(), `- "orders-hold-300ms" = {`, "0 to add, 1 to change, 0 to destroy")
+	expect(t, c.plan(), "- migrating = true", "0 to add, 1 to change, 0 to destroy")
 	c.configure(config(`["1h", "2h"]`, "delete_non_empty = true"))
 	expect(t, c.apply(), "delete_non_empty is true, so the messages will be lost")
 	b.mustBeGone("queues/%s/orders-hold-300ms")
 	expect(t, c.plan(), "No changes")
 }
 
-func TestTierThatIsRemovedIsKeptWhenTheApplyIsInterrupted(t *testing.T) {
+func TestInterruptedRemovalOfATierIsReverted(t *testing.T) {
 	b := setup(t)
 	config := func(delays string) string {
 		return b.provider + fmt.Sprintf("resource \"redeliver_rabbitmq_hold_ladder\" \"orders\" {\n  topic = \"orders\"\n  delays = %s\n}\n", delays)
@@ -313,30 +336,45 @@ func TestTierThatIsRemovedIsKeptWhenTheApplyIsInterrupted(t *testing.T) {
 	c := b.commandLine(config(`["1h", "2h"]`))
 	c.apply()
 	before := b.objects()
-	b.publish("orders-hold-3600s", 1)
+	b.sendTo("", "orders-hold-3600s", 0, 1)
+	unacked := b.hold("orders-hold-3600s", 1) // keeps the apply from ending
 	c.configure(config(`["2h"]`))
 	out := c.interrupt(func() bool { return !b.exists("bindings/%s/e/orders-retry/q/orders-hold-3600s") }, "apply", "-no-color", "-input=false", "-auto-approve")
 	expect(t, out, "Could not update the hold ladder", "context canceled")
+	if err := unacked.Close(); err != nil {
+		t.Fatal(err)
+	}
+	b.sendTo("orders-retry", "orders-hold-3600s", 1, 2) // the old key still reaches a tier
+	c.configure(config(`["1h", "2h"]`))
+	c.apply()
 	b.mustHave(before...)
+	expect(t, c.plan(), "No changes")
+	var ids []string
+	for _, queue := range []string{"orders-hold-3600s", "orders-hold-7200s"} {
+		for _, d := range brokertest.Drain(t, b.broker, b.vhost, queue) {
+			ids = append(ids, d.MessageId)
+		}
+	}
+	if slices.Sort(ids); !slices.Equal(ids, []string{"0", "1"}) {
+		t.Errorf("the tiers have the messages %q, want 0 and 1", ids)
+	}
 }
 
-func TestTierThatDiffersAndHoldsMessagesIsRepairedOnlyWhenToldTo(t *testing.T) {
+func TestTierThatDiffersIsRepairedWithItsMessages(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
-	config := func(more string) string {
-		return b.provider + fmt.Sprintf("resource \"redeliver_rabbitmq_hold_ladder\" \"orders\" {\n  topic = \"orders\"\n  convention = \"shove\"\n  delays = [\"5s\", \"1h\"]\n  %s\n}\n", more)
-	}
-	c := b.commandLine(config(""))
+	c := b.commandLine(b.provider + `
+resource "redeliver_rabbitmq_hold_ladder" "orders" {
+  topic      = "orders"
+  convention = "shove"
+  delays     = ["5s", "1h"]
+}
+`)
 	c.apply()
 	b.remake("orders-hold-3600s", map[string]any{})
-	b.publish("orders-hold-3600s", 3)
-	b.waitCounted("orders-hold-3600s", 3)
-	c.refuses(nil, `Error: Queue "orders-hold-3600s" holds messages`, "holds 3 messages", "this plan deletes and recreates it")
-	if n := brokertest.Depth(t, b.broker, b.vhost, "orders-hold-3600s"); n != 3 {
-		t.Errorf("%d messages are left, want 3", n)
-	}
-	c.configure(config("delete_non_empty = true"))
-	c.apply()
+	b.sendTo("", "orders-hold-3600s", 0, 3)
+	expect(t, c.apply(), "Its stored messages are moved", "3 messages were moved out", "3 back into it")
+	b.holdsEach("orders-hold-3600s", 3)
 	if got := b.argumentsOf("orders-hold-3600s")["x-message-ttl"]; got != 3600000.0 {
 		t.Errorf("repaired to a delay of %v", got)
 	}

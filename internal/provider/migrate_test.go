@@ -73,7 +73,7 @@ func TestQueueIsMigratedWhileMessagesArePublished(t *testing.T) {
 	out := c.plan()
 	expect(t, out, "will be updated in-place", `"x-delivery-limit" = "100" -> "200"`)
 	expect(t, out, `Warning: Queue "orders" will be migrated`, "RabbitMQ cannot change a queue's arguments", "x-delivery-limit: want 200, live 100",
-		`to queue "orders-migrating"`, "in-place retries start again", `Currently queue "orders" holds 1000 messages`)
+		"resets their delivery counts", `wait in queue "orders-migrating"`)
 	expectNot(t, out, "must be replaced")
 
 	sent, end, ended := 1000, make(chan struct{}), make(chan struct{})
@@ -177,8 +177,8 @@ func interrupt(t *testing.T, kind interruptible) *interrupted {
 	i.sendTo(i.exchange, i.key, 0, 500)
 	i.p.madeAgain(i.queue, func() bool { return true })
 	i.configure(2000, migrateIt)
-	expect(t, i.c.applyFails(), "Could not update the "+i.noun, fmt.Sprintf("the arguments of queue %q", i.queue), "503", "500 messages were moved out of queue",
-		fmt.Sprintf("Any remaining messages are in queue %q", i.migrating()), "apply again to resume")
+	expect(t, i.c.applyFails(), "Could not update the "+i.noun, fmt.Sprintf("Migrating queue %q", i.queue), "503", "500 messages were moved out of queue",
+		fmt.Sprintf("Any remaining messages are in that queue or in %q", i.migrating()), "apply again to resume")
 	i.p.answerNoMore()
 	i.mustExist("queues/%s/"+i.migrating(), "exchanges/%s/"+i.migrating())
 	i.mustBeGone("queues/%s/" + i.queue)
@@ -233,7 +233,7 @@ func TestInterruptedMigrationIsFinished(t *testing.T) {
 			t.Run(kind.noun+"/"+name, func(t *testing.T) {
 				i := interrupt(t, kind)
 				out := i.c.plan()
-				expect(t, out, fmt.Sprintf("An interrupted migration of queue %q will be finished", i.queue), fmt.Sprintf("in the queue and exchange named %q", i.migrating()))
+				expect(t, out, fmt.Sprintf("An interrupted change of %q will be finished", i.queue))
 				expectNot(t, out, "will be created")
 				i.sendTo(i.exchange, i.key, 500, 600) // a queue takes it whatever is interrupted
 				ways[name](i)
@@ -322,12 +322,12 @@ func TestTimeoutsBoundAMigration(t *testing.T) {
 	})
 	c.configure(config(200))
 	expect(t, c.applyFails(), "Could not update the topic", `queue "orders-migrating" holds 1 message (0 ready, 1 unacknowledged)`, "its consumers must settle their unacknowledged messages",
-		`100 messages were moved out of queue "orders" and 99 back into it`, `Any remaining messages are in queue "orders-migrating"`, "apply again to resume; timeouts.update is 1m0s")
+		`100 messages were moved out of queue "orders" and 99 back into it`, `Any remaining messages are in that queue or in "orders-migrating"`, "apply again to resume", "timeouts attribute")
 	p.answerNoMore()
 	b.mustExist(migratingQueue, migratingSwitch, "queues/%s/orders")
 	expect(t, c.applyFails("-destroy"), `Error: Queue "orders" holds messages`, "holds 99 messages")
 	drained := brokertest.Drain(t, b.broker, b.vhost, "orders")
-	expect(t, c.applyFails("-destroy"), "Could not delete the topic", "An interrupted migration must be finished before the queue is deleted", "holds 1 message", "timeouts.delete is 20s")
+	expect(t, c.applyFails("-destroy"), "Could not delete the topic", "An interrupted migration must be finished before the queue is deleted", "holds 1 message", "timeouts attribute")
 	for _, d := range drained {
 		brokertest.Publish(t, b.broker, b.vhost, "", "orders", amqp091.Publishing{MessageId: d.MessageId, Body: d.Body})
 	}
@@ -375,18 +375,25 @@ func TestProgressIsLogged(t *testing.T) {
 	}
 }
 
-// TestMovedTopicIsRefusedWhileItHoldsMessages: nothing moves messages to another name or vhost.
+// TestMovedTopicIsRefusedWhileItHoldsMessages: messages move to another name only with "migrate", and never to another
+// vhost.
 func TestMovedTopicIsRefusedWhileItHoldsMessages(t *testing.T) {
 	testtier.Full(t)
-	for name, change := range map[string]func(b *bundle, other string) string{
-		"to another name":  func(*bundle, string) string { return `name = "purchases"` },
-		"to another vhost": func(_ *bundle, other string) string { return fmt.Sprintf("name = \"orders\"\n vhost = %q", other) },
+	t.Parallel()
+	for name, test := range map[string]struct{ identity, on, refusal, applied string }{
+		"to another name": {
+			`name = "purchases"`, rmqprovider.OnChangeReplace,
+			"this plan recreates or renames it. Drain it first", "0 added, 1 changed, 0 destroyed",
+		},
+		"to another vhost": {
+			"name = \"orders\"\n vhost = \"OTHER\"", rmqprovider.OnChangeMigrate,
+			"this plan replaces it. Drain it first, or set delete_non_empty = true", "1 added, 0 changed, 1 destroyed",
+		},
 	} {
-		for _, on := range testtier.Sample(t, 1, []string{rmqprovider.OnChangeReplace, rmqprovider.OnChangeMigrate}) {
-			t.Run(name+", "+on, func(t *testing.T) {
-				b := setup(t)
-				config := func(identity string) string {
-					return b.provider + fmt.Sprintf(`
+		t.Run(name, func(t *testing.T) {
+			b := setup(t)
+			config := func(identity string) string {
+				return b.provider + fmt.Sprintf(`
 resource "redeliver_rabbitmq_topic" "orders" {
   %s
   allow_message_loss = true
@@ -394,18 +401,17 @@ resource "redeliver_rabbitmq_topic" "orders" {
   bindings           = [{ exchange = "amq.topic", routing_key = "order.*" }]
   on_argument_change = %q
 }
-`, identity, on)
-				}
-				c := b.commandLine(config(`name = "orders"`))
-				c.apply()
-				b.send(0, 1)
-				c.configure(config(change(b, brokertest.VHost(t, b.broker))))
-				c.refuses(nil, `Error: Queue "orders" holds messages`, "holds 1 message", "this plan replaces it. Drain it first, or set delete_non_empty = true")
-				b.send(1, 2) // its bindings are as they were
-				b.holdsEach("orders", 2)
-				expect(t, c.apply(), "1 added, 0 changed, 1 destroyed")
-			})
-		}
+`, identity, test.on)
+			}
+			c := b.commandLine(config(`name = "orders"`))
+			c.apply()
+			b.send(0, 1)
+			c.configure(config(strings.Replace(test.identity, "OTHER", brokertest.VHost(t, b.broker), 1)))
+			c.refuses(nil, `Error: Queue "orders" holds messages`, "holds 1 message", test.refusal)
+			b.send(1, 2) // its bindings are as they were
+			b.holdsEach("orders", 2)
+			expect(t, c.apply(), test.applied)
+		})
 	}
 }
 
@@ -508,10 +514,17 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	c.apply()
 	longer := `extra_arguments = { "x-max-length" = 100000 }`
 	c.configure(b.provider + shove(longer))
-	expect(t, c.planFails(), "The queue cannot be migrated", `"orders" receives dead letters through the default exchange`, `["orders-hold-5s"]`, "set allow_default_exchange_loss = true")
-	c.configure(b.block("") + shove(longer+"\n allow_default_exchange_loss = true"))
+	expect(t, c.plan(), `Queue "orders" will be migrated`) // no message flows
+	b.sendTo("", "orders", 0, 3)
+	consumer := b.hold("orders", 3)
+	c.refuses(nil, `Queue "orders" cannot be migrated`, `"orders" receives messages through the default exchange`,
+		`queue "orders-hold-5s" dead-letters to it`, "set allow_default_exchange_loss = true")
+	if err := consumer.Close(); err != nil {
+		t.Fatal(err)
+	}
+	c.configure(b.withoutAMQP() + shove(longer+"\n allow_default_exchange_loss = true"))
 	out := c.planFails()
-	expect(t, out, "The queue cannot be migrated", "no amqp_endpoints are configured")
+	expect(t, out, `Queue "orders" cannot be migrated`, "moving messages needs AMQP", "amqp_endpoints")
 	expectNot(t, out, "set allow_default_exchange_loss = true")
 	c.configure(b.provider + shove(longer+"\n allow_default_exchange_loss = true"))
 	expect(t, c.apply(), `Queue "orders" was migrated`)
@@ -519,8 +532,9 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	c.configure(b.provider + shove(longer+"\n allow_default_exchange_loss = true\n settings_via = \"policy\""))
 	expect(t, c.plan(), `x-dead-letter-routing-key: "orders-dlq" moves to policy "`, `x-max-length: 100000 moves to policy "`)
 
-	c = b.commandLine(b.provider + migratingOrders("sequenced = true"))
-	expect(t, c.planFails(), "A sequenced topic cannot be migrated", "replace the topic while it is empty")
+	c.configure(b.provider + shove(longer+"\n allow_default_exchange_loss = true\n sequenced = true"))
+	c.refuses(nil, `Queue "orders" cannot be migrated`, "holds 3 messages", "would break its message order")
+	b.holdsEach("orders", 3)
 }
 
 // TestBindingOfAnInterruptedMigration: the binding of a resource of its own is at the switch, and belongs to that resource
@@ -591,17 +605,18 @@ func TestPlanOfAMigration(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + shovePair(""))
 	c.apply()
+	b.publish("orders", 1)
 	bounded := `extra_arguments = { "x-max-length-bytes" = 4096 }` + "\n"
 	c.configure(b.provider + shovePair(bounded+`on_argument_change = "migrate"`))
 	expect(t, c.planFails(), "x-max-length-bytes = 4096 the queue drops its oldest", "To accept an overflow, set delete_non_empty = true")
 	overflowing := bounded + migrateIt + "\n delete_non_empty = true"
 	c.configure(b.provider + shovePair(overflowing))
-	expect(t, c.planFails(), "so they use the default exchange", "set allow_default_exchange_loss = true")
+	expect(t, c.planFails(), "it has no bindings for publishers", "set allow_default_exchange_loss = true")
 	c.configure(b.provider + shovePair(overflowing+"\n allow_default_exchange_loss = true"))
 	expect(t, c.plan(), "will be migrated")
 
 	c.configure(b.provider + shovePair(bounded+"on_argument_change = terraform_data.how.output") + `resource "terraform_data" "how" { input = "migrate" }`)
-	expect(t, c.planFails(), `Whether queue "orders" is replaced or migrated`, "not known yet")
+	expect(t, c.planFails(), `Error: Queue "orders" holds messages`) // it may turn out to be "replace"
 
 	c.configure(b.provider + shovePair(`timeouts = { update = "0s" }`))
 	expect(t, c.planFails(), "A timeout of 0s is too short")

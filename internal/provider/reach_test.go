@@ -312,7 +312,7 @@ resource "redeliver_rabbitmq_binding" "orders" {
 	expect(t, c.plan(), "No changes")
 }
 
-func TestAQueueWhoseNameIsNotKnownYetIsReplaced(t *testing.T) {
+func TestAQueueWhoseNameIsNotKnownYetIsRenamed(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	config := func(name string) string {
@@ -337,13 +337,13 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	c := b.commandLine(config("orders"))
 	c.apply()
 	c.configure(config("invoices"))
-	expect(t, c.apply(), "4 added, 0 changed, 4 destroyed")
+	expect(t, c.apply(), "1 added, 3 changed, 1 destroyed")
 	b.mustExist("queues/%s/invoices", "queues/%s/invoices-dlq", "queues/%s/invoices-hold-5s")
 	b.mustBeGone("queues/%s/orders", "queues/%s/orders-dlq", "queues/%s/orders-hold-5s", "exchanges/%s/orders-retry")
 	expect(t, c.plan(), "No changes")
 }
 
-func TestArgumentThatIsNotKnownYetReplacesTheQueue(t *testing.T) {
+func TestArgumentThatIsNotKnownYetRecreatesTheQueue(t *testing.T) {
 	b := setup(t)
 	config := func(length int) string {
 		return b.provider + fmt.Sprintf(`
@@ -357,7 +357,9 @@ resource "terraform_data" "length" {
 	c.apply()
 	c.configure(config(200))
 	// An apply does what its plan said, so that the plan has to say the most that may be needed.
-	expect(t, c.apply(), "redeliver_rabbitmq_topic.orders must be replaced", "} -> (known after apply) # forces replacement", "x-max-length = 100 -> (known after apply)", "2 added, 0 changed, 2 destroyed")
+	expect(t, c.apply(), "redeliver_rabbitmq_topic.orders will be updated in-place",
+		"x-max-length = 100 -> (known after apply)", `Warning: Queue "orders" may have to be migrated`,
+		"1 added, 1 changed, 1 destroyed")
 	if got := b.argumentsOf("orders")["x-max-length"]; got != 200.0 {
 		t.Errorf("x-max-length is %v", got)
 	}

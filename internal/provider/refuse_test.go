@@ -44,13 +44,13 @@ resource "redeliver_rabbitmq_binding" "orders" {
 	}{
 		"a dead-letter queue gets another name": {
 			full: "orders-dlq", changed: fmt.Sprintf(topic, `name = "graveyard"`, "orders"),
-			texts: []string{`Error: Queue "orders-dlq" holds messages`, "holds 1 message (1 ready", "replaces it", "Drain", "delete_non_empty = true"},
+			texts: []string{`Error: Queue "orders-dlq" holds messages`, "holds 1 message (1 ready", "renames it", "Drain", "delete_non_empty = true"},
 		},
 		"a topic gets another name": {
 			full: "orders", changed: strings.ReplaceAll(fmt.Sprintf(topic, `name = "orders-dlq"`, "purchases"), `topic = "orders"`, `topic = "purchases"`),
 			texts: []string{
-				`Warning: Topic "orders" loses bindings`, `exchange "amq.direct" to queue "orders" with key "by hand"`,
-				`Error: Queue "orders" holds messages`, "holds 1 message (1 ready", "replaces it", "delete_non_empty = true",
+				`Warning: Queue "orders" moves to "purchases"`, "including those of other configurations",
+				`Error: Queue "orders" holds messages`, "holds 1 message (1 ready", "renames it", "delete_non_empty = true",
 			},
 		},
 		"a topic is replaced as requested": {
@@ -222,13 +222,13 @@ resource "redeliver_rabbitmq_binding" "shop" {
 				"redeliver_rabbitmq_dead_letter_queue.orders.name", "redeliver_rabbitmq_dead_letter_queue.again.name").Replace(base),
 			texts: []string{`Error: Two resources have "orders-dlq"`, "moved block"},
 		},
-		"a replaced binding would start nowhere": {
+		"a changed binding would start nowhere": {
 			changed: strings.Replace(base, "redeliver_rabbitmq_exchange.shop.name", `"shoop"`, 1),
 			texts:   []string{`Error: There is no "shoop"`, "Correct the name"},
 		},
-		"a replaced topic would dead-letter nowhere": {
+		"a changed topic would dead-letter nowhere": {
 			changed: strings.Replace(base, "redeliver_rabbitmq_dead_letter_queue.orders.name", `"orders-dql"`, 1),
-			texts:   []string{"Error: The topic cannot be replaced", `Queue "orders-dql"`, "does not exist"},
+			texts:   []string{`Error: Topic "orders" needs queue "orders-dql"`, "does not exist"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -112,7 +112,7 @@ func TestErrorsNameAWayOutForAliases(t *testing.T) {
 	c.apply("-target=redeliver_rabbitmq_exchange.shop")
 	c.apply()
 	c.configure(config("store", "failed"))
-	expect(t, c.planFails(), "The topic cannot be replaced", "another provider", "apply -target=ADDRESS")
+	expect(t, c.planFails(), `Topic "orders" needs queue "failed"`, "another provider", "apply -target=ADDRESS")
 	c.apply("-target=redeliver_rabbitmq_dead_letter_queue.orders")
 	c.apply()
 	b.mustExist("bindings/%s/e/store/q/orders", "queues/%s/failed")
@@ -147,8 +147,13 @@ func TestWhatOthersUseIsLeftInPlace(t *testing.T) {
 			b.request("POST", "bindings/%s/e/shop/q/foreign", map[string]any{"routing_key": "by hand"})
 			c.configure(b.provider + changed)
 			out := c.apply()
-			expect(t, out, `Warning: Exchange "shop" was left in place`, `"by hand"`)
-			expect(t, out, `Warning: Queue "dead" was left in place`, `"foreign"`)
+			exchange, queue := `Warning: Exchange "shop" was left in place`, `Warning: Queue "dead" was left in place`
+			if name == "renamed" {
+				out = c.plan()
+				exchange, queue = `Warning: A change of "shop" is pending`, `Warning: A change of "dead" is pending`
+			}
+			expect(t, out, exchange, `"by hand"`)
+			expect(t, out, queue, `"foreign"`)
 			b.mustExist("bindings/%s/e/store/q/orders", "queues/%s/failed", "queues/%s/dead", "bindings/%s/e/shop/q/foreign")
 			c.plan("-detailed-exitcode")
 			// A replacement under the same name still refuses.
@@ -196,13 +201,14 @@ func TestPlanRefusesWithoutEvidence(t *testing.T) {
 func TestPlanWarnsIfItMayNotTry(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
-	user, password := brokertest.User(t, b.broker, b.vhost, "^(shop|orders|orders-retry|dead)$", ".*", ".*", "management")
+	user, password := brokertest.User(t, b.broker, b.vhost, "^(shop|orders|orders-retry|dead)$|-migrating$", ".*", ".*", "management")
 	config := func(more string) string {
 		return b.blockAt(b.broker.ManagementURL(), user, password, fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint())) + boundTopic("shop", "orders", "dead", more)
 	}
 	c := b.commandLine(config(`extra_arguments = { "x-queue-leader-locator" = "balanced" }`))
 	expectNot(t, c.apply(), "was not tested") // a create that fails has deleted nothing
-	c.configure(config(`extra_arguments = { "x-queue-leader-locator" = "client-local" }`))
+	changed := config(`extra_arguments = { "x-queue-leader-locator" = "client-local" }`)
+	c.configure(strings.Replace(changed, `type = "topic"`, "type = \"topic\"\n delete_in_use = true", 1))
 	out := c.plan()
 	expect(t, out, `Warning: The replacement of "dead" was not tested`, "configure", "-trial-")
 	expect(t, out, `Warning: The replacement of "shop" was not tested`)

@@ -105,7 +105,7 @@ resource "redeliver_rabbitmq_binding" "orders" {
 	expect(t, c.plan(), "No changes")
 }
 
-func TestDeadLetterQueueIsReplacedWhenItsNameChanges(t *testing.T) {
+func TestDeadLetterQueueIsRenamed(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	config := func(name string) string {
@@ -120,6 +120,6 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 	c.apply()
 	b.mustHave("queue graveyard", "exchange orders-retry", "binding orders-retry -> graveyard (graveyard)")
 	c.configure(config(""))
-	expect(t, c.apply(), `~ name = "graveyard" -> "orders-dlq" # forces replacement`, "1 added, 0 changed, 1 destroyed")
+	expect(t, c.apply(), `~ name = "graveyard" -> "orders-dlq"`, "0 added, 1 changed, 0 destroyed")
 	b.mustHave("queue orders-dlq", "exchange orders-retry", "binding orders-retry -> orders-dlq (orders-dlq)")
 }

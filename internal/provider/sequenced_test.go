@@ -31,9 +31,9 @@ func TestSequencedTopicHasASingleActiveConsumer(t *testing.T) {
 
 	// The argument cannot change on a live queue.
 	c.configure(config(""))
-	expect(t, c.apply(), `- "x-single-active-consumer" = "true" -> null # forces replacement`, "1 added, 0 changed, 1 destroyed")
+	expect(t, c.apply(), `- "x-single-active-consumer" = "true" -> null`, "0 added, 1 changed, 0 destroyed")
 	c.configure(config("sequenced = true"))
-	expect(t, c.apply(), `+ "x-single-active-consumer" = "true" # forces replacement`, "1 added, 0 changed, 1 destroyed")
+	expect(t, c.apply(), `+ "x-single-active-consumer" = "true"`, "0 added, 1 changed, 0 destroyed")
 	expect(t, c.plan(), "No changes")
 }
 
@@ -65,6 +65,12 @@ resource "redeliver_rabbitmq_topic" "orders" {
 // withoutPlugin is the address of a proxy before the broker that hides the consistent-hash exchange.
 func (b *bundle) withoutPlugin() string {
 	b.t.Helper()
+	return b.editingOverview(`"x-consistent-hash"`, `"x-other"`)
+}
+
+// editingOverview returns the address of a proxy that replaces a text in the broker's overview.
+func (b *bundle) editingOverview(old, replacement string) string {
+	b.t.Helper()
 	target, err := url.Parse(b.broker.ManagementURL())
 	if err != nil {
 		b.t.Fatal(err)
@@ -76,7 +82,7 @@ func (b *bundle) withoutPlugin() string {
 		},
 		ModifyResponse: func(r *http.Response) error {
 			text, err := io.ReadAll(r.Body)
-			text = bytes.ReplaceAll(text, []byte(`"x-consistent-hash"`), []byte(`"x-other"`))
+			text = bytes.ReplaceAll(text, []byte(old), []byte(replacement))
 			r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(text)), int64(len(text))
 			r.Header.Set("Content-Length", strconv.Itoa(len(text)))
 			return err
@@ -154,17 +160,18 @@ func TestSequencedTopicOverShards(t *testing.T) {
 	b.mustHave(objects(2, topicBinding)...)
 	expect(t, c.plan(), "No changes")
 
-	// A difference replaces them all.
+	// A shard that differs is recreated.
 	b.remake("orders-seq-1", map[string]any{"x-queue-type": "classic", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders-dlq"})
-	expect(t, c.apply(), `+ "x-single-active-consumer" = "true" # forces replacement`, `Warning: Shards such as "orders-seq-0" differ`, "All shards must be replaced", "1 added, 0 changed, 1 destroyed")
+	expect(t, c.apply(), `+ "x-single-active-consumer" = "true"`, `Warning: Queue "orders-seq-1" differs`,
+		"0 added, 1 changed, 0 destroyed")
 	b.mustHave(objects(2, topicBinding)...)
 	expect(t, c.plan(), "No changes")
 
-	// So does another number of them; a foreign way in stays.
+	// Another number of shards keeps another team's binding.
 	b.request("POST", "bindings/%s/e/amq.direct/e/orders-seq-hash", map[string]any{"routing_key": "foreign"})
 	c.configure(config(3, ""))
 	out = c.apply()
-	expect(t, out, "~ sequence_shards = 2 -> 3 # forces replacement")
+	expect(t, out, "~ sequence_shards = 2 -> 3", "0 added, 2 changed, 0 destroyed")
 	b.mustHave(objects(3, "binding amq.direct -> orders-seq-hash (foreign)")...)
 	expect(t, c.plan(), "No changes")
 	b.request("DELETE", "bindings/%s/e/amq.direct/e/orders-seq-hash/foreign", nil)
@@ -172,14 +179,14 @@ func TestSequencedTopicOverShards(t *testing.T) {
 	b.mustHave()
 }
 
-func TestShardsThatHoldMessagesAreNotReplaced(t *testing.T) {
+func TestShardsThatHoldMessagesAreNotChanged(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + shards(2, ""))
 	c.apply()
 	b.publish("orders-seq-1", 1)
 	c.configure(b.provider + shards(3, ""))
-	c.refuses(nil, `Error: Queue "orders-seq-1" holds messages`)
+	c.refuses(nil, `Error: The shards of topic "orders" cannot be changed`, `queue "orders-seq-1" holds 1 message`)
 	brokertest.WaitDepth(t, b.broker, b.vhost, "orders-seq-1", 1)
 }
 

@@ -88,7 +88,7 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 	out := c.apply()
 	expect(t, out, `~ "delivery-limit" = "50" -> "77"`, `+ "max-length" = "1000"`, `Warning: Policy "redeliver:orders" differs from the configuration`, "updates it in place",
 		"delivery-limit: want 77, live 50: the broker dead-letters or drops a message after 50 redeliveries instead of 77", "0 added, 1 changed, 0 destroyed")
-	expectNot(t, out, "forces replacement", "holds messages")
+	expectNot(t, out, "Apply recreates", "holds messages")
 	b.sets("orders", `{"dead-letter-exchange":"orders-retry","dead-letter-routing-key":"orders-dlq","dead-letter-strategy":"at-least-once","delivery-limit":77,"max-length":1000,"overflow":"reject-publish"}`)
 	if n := brokertest.Depth(t, b.broker, b.vhost, "orders"); n != 20 {
 		t.Errorf("%d messages are left of 20", n)
@@ -145,7 +145,7 @@ func TestDriftOfPoliciesIsRepaired(t *testing.T) {
 	expect(t, out, `+ "orders-hold-5s" = {`, `+ "message-ttl" = "5000"`)
 	expect(t, out, `dead-letter-exchange: want "orders-retry", live absent: rejected and expired messages are discarded instead of going to exchange "orders-retry"`)
 	expect(t, out, `message-ttl: want 5000, live absent: messages do not expire after 5s, so those in a hold queue never return to the work queue`)
-	expectNot(t, out, "forces replacement")
+	expectNot(t, out, "Apply recreates")
 	expect(t, c.apply(), "0 added, 3 changed, 0 destroyed")
 	if got := b.policies(); fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("repaired to %v, want %v", got, want)
@@ -158,7 +158,7 @@ func TestDriftOfPoliciesIsRepaired(t *testing.T) {
 	expect(t, c.plan(), "No changes")
 	// One that somebody else made with arguments has to go: policies do not take these away.
 	b.remake("orders", map[string]any{"x-queue-type": "quorum", "x-delivery-limit": 5})
-	expect(t, c.apply(), `- "x-delivery-limit" = "5" -> null # forces replacement`, "1 added, 0 changed, 1 destroyed")
+	expect(t, c.apply(), `- "x-delivery-limit" = "5" -> null`, "0 added, 1 changed, 0 destroyed")
 	expect(t, c.plan(), "No changes")
 }
 
@@ -243,7 +243,7 @@ func TestPolicyOfAQueueThatIsNotMade(t *testing.T) {
 	}
 }
 
-func TestSwitchingSettingsViaReplaces(t *testing.T) {
+func TestSwitchingSettingsViaRecreatesTheQueue(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	arguments := b.provider + shovePair("")
@@ -262,11 +262,11 @@ func TestSwitchingSettingsViaReplaces(t *testing.T) {
 	expect(t, c.plan(), "No changes")
 	b.sets("orders", `{"dead-letter-exchange":"","dead-letter-routing-key":"orders-dlq"}`)
 
-	// Without the attribute it stays what it is; back takes another replacement.
+	// Without the attribute it stays what it is; switching back recreates the queue again.
 	c.configure(arguments)
 	expect(t, c.plan(), "No changes")
 	c.configure(b.provider + strings.ReplaceAll(viaPolicy(shovePair("")), `"policy"`, `"arguments"`))
-	expect(t, c.apply(), `~ settings_via = "policy" -> "arguments" # forces replacement`)
+	expect(t, c.apply(), `~ settings_via = "policy" -> "arguments"`)
 	expect(t, c.plan(), "No changes")
 	if left := b.policies(); len(left) > 0 {
 		t.Errorf("policies are left: %v", left)

@@ -13,7 +13,7 @@ func pending(name, value string) string {
 	return fmt.Sprintf("resource \"terraform_data\" %q {\n  triggers_replace = %s\n  input            = %s\n}\n", name, value, value)
 }
 
-func TestRetriesThatAreNotKnownYetReplaceTheQueueWhoseLimitFollows(t *testing.T) {
+func TestRetriesThatAreNotKnownYetRecreateTheQueueWhoseLimitFollows(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	config := func(retries, more string) string {
@@ -29,13 +29,16 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	c := b.commandLine(config("10", ""))
 	c.apply()
 	c.configure(config("60", ""))
-	expect(t, c.apply(), "2 added, 0 changed, 2 destroyed")
+	expect(t, c.apply(), `Queue "orders" may have to be migrated`, "1 added, 1 changed, 1 destroyed")
+	b.limited(100)
 	expect(t, c.plan(), "No changes")
 	// Where the limit is stated nothing follows from it.
 	c.configure(config("60", "delivery_limit = 100"))
 	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
 	c.configure(config("70", "delivery_limit = 100"))
-	expect(t, c.apply(), "1 added, 1 changed, 1 destroyed")
+	out := c.apply()
+	expect(t, out, "1 added, 1 changed, 1 destroyed")
+	expectNot(t, out, "may have to be migrated")
 }
 
 func TestDriftIsPlannedWhileABindingIsNotKnownYet(t *testing.T) {
@@ -49,8 +52,8 @@ func TestDriftIsPlannedWhileABindingIsNotKnownYet(t *testing.T) {
 	c.apply()
 	b.remake("orders", map[string]any{"x-queue-type": "classic", "x-max-priority": 3})
 	c.configure(config("b"))
-	expect(t, c.plan(), `- "x-max-priority"`, "forces replacement")
-	expect(t, c.apply(), "2 added, 0 changed, 2 destroyed")
+	expect(t, c.plan(), `- "x-max-priority"`, `Queue "orders" differs from the configuration`)
+	expect(t, c.apply(), "1 added, 1 changed, 1 destroyed")
 	b.mustHave("queue orders", "queue orders-dlq", "binding amq.topic -> orders (b)")
 	expect(t, c.plan(), "No changes")
 }
@@ -117,7 +120,10 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	out := c.apply()
 	for _, queue := range []string{"orders", "orders-dlq"} {
 		expect(t, out, fmt.Sprintf("Queue %q may have to be migrated", queue))
-		expect(t, out, fmt.Sprintf("Queue %q was migrated", queue))
+	}
+	expect(t, out, `Queue "orders" was migrated`)
+	if got := b.argumentsOf("orders-dlq")["x-message-ttl"]; got != 3600000.0 {
+		t.Errorf("x-message-ttl is %v", got)
 	}
 	b.limited(300)
 	expect(t, c.plan(), "No changes")

@@ -1,0 +1,126 @@
+package provider
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+)
+
+// reject publishes message 0 to a queue and rejects it, so that the broker dead-letters it.
+func (b *bundle) reject(queue string) {
+	b.t.Helper()
+	b.sendTo("", queue, 0, 1)
+	channel := b.hold(queue, 1)
+	if err := channel.Reject(1, false); err != nil {
+		b.t.Fatal(err)
+	}
+	if err := channel.Close(); err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// withoutAMQP returns the block of a provider that cannot find the broker's AMQP port.
+func (b *bundle) withoutAMQP() string {
+	b.t.Helper()
+	endpoint := b.editingOverview(`"protocol":"amqp"`, `"protocol":"other"`)
+	return b.blockAt(endpoint, b.broker.Username(), b.broker.Password(), "")
+}
+
+func TestTopicSharesAnotherTopicsDeadLetterQueue(t *testing.T) {
+	b := setup(t)
+	c := b.commandLine(b.provider + pair("") + `
+resource "redeliver_rabbitmq_topic" "mails" {
+  name              = "mails"
+  dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.orders.name
+  retry             = { max_retries = 0 }
+}
+`)
+	c.apply()
+	expect(t, c.plan(), "No changes")
+	before := b.objects()
+	b.reject("mails")
+	b.holdsEach("orders-dlq", 1)
+
+	b.request("DELETE", "bindings/%s/e/mails-retry/q/orders-dlq/orders-dlq", nil)
+	expect(t, c.apply(), "redeliver_rabbitmq_topic.mails will be updated in-place",
+		"mails-retry (not bound to orders-dlq)", "0 added, 1 changed, 0 destroyed")
+	b.mustHave(before...)
+
+	c.apply("-destroy")
+	b.mustHave()
+}
+
+func TestRenamedExchangeStaysForAnotherTeamsBinding(t *testing.T) {
+	b := setup(t)
+	c := b.commandLine(b.provider + shop)
+	c.apply()
+	b.request("PUT", "queues/%s/foreign", map[string]any{"durable": true})
+	b.request("POST", "bindings/%s/e/shop/q/foreign", map[string]any{"routing_key": "theirs"})
+	c.configure(b.provider + strings.Replace(shop, `name = "shop"`, `name = "store"`, 1))
+	expect(t, c.apply(), `Warning: Exchange "shop" moves to "store"`, "0 added, 1 changed, 0 destroyed")
+	b.sendTo("shop", "theirs", 0, 1)
+	b.sendTo("store", "theirs", 1, 2)
+	b.holdsEach("foreign", 2)
+	expect(t, c.plan("-detailed-exitcode"), `Warning: A change of "shop" is pending`, `"foreign"`)
+
+	b.request("DELETE", "bindings/%s/e/shop/q/foreign/theirs", nil)
+	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
+	b.mustHave("exchange store", "queue foreign", "binding store -> foreign (theirs)")
+	expectNot(t, c.plan("-detailed-exitcode"), "Warning")
+}
+
+// Under shove the work queue dead-letters by name, so the old queue must outlast the topic's update.
+func TestRenamedDeadLetterQueueKeepsItsMessages(t *testing.T) {
+	b := setup(t)
+	config := func(name string) string {
+		more := fmt.Sprintf("topic = \"orders\"\n name = %q\n %s", name, migrateIt)
+		return b.provider + strings.Replace(shovePair(""), `topic      = "orders"`, more, 1)
+	}
+	c := b.commandLine(config("dead"))
+	c.apply()
+	b.sendTo("", "dead", 1, 20)
+	c.configure(config("failed"))
+	expect(t, c.apply(), `Warning: Queue "dead" moves to "failed"`, "0 added, 2 changed, 0 destroyed")
+	b.mustHave("queue orders", "queue failed")
+	expect(t, c.plan(), "No changes")
+	b.reject("orders")
+	b.holdsEach("failed", 20)
+}
+
+// Terraform deletes the old resource before it updates the topic that still dead-letters to its queue.
+func TestSwappedDeadLetterQueueIsDeleted(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	c := b.commandLine(b.provider + pair(""))
+	c.apply()
+	c.configure(b.provider + strings.NewReplacer(
+		`queue" "orders" { topic = "orders" }`, "queue\" \"new\" {\n topic = \"orders\"\n name = \"failed\"\n}",
+		"queue.orders.", "queue.new.",
+	).Replace(pair("")))
+	expect(t, c.apply(), "1 added, 1 changed, 1 destroyed")
+	b.mustHave("queue orders", "queue failed", "exchange orders-retry", "binding orders-retry -> failed (failed)")
+	expect(t, c.plan(), "No changes")
+	b.reject("orders")
+	b.holdsEach("failed", 1)
+}
+
+func TestPlanRefusesAUserWithoutPermissionsOnMigratingNames(t *testing.T) {
+	b := setup(t)
+	const names = "^(shop|store|orders|orders-dlq|failed|amq\\.default)$"
+	user, password := brokertest.User(t, b.broker, b.vhost, names, names, names, "management")
+	provider := b.blockAt(b.broker.ManagementURL(), user, password, fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint()))
+	config := provider + shop + shovePair("")
+	c := b.commandLine(config)
+	c.apply()
+	for _, edit := range []struct{ old, new, summary string }{
+		{`name = "shop"`, `name = "store"`, `Exchange "shop" cannot be renamed`},
+		{`topic      = "orders"`, "topic = \"orders\"\n name = \"failed\"", `Queue "orders-dlq" cannot be migrated`},
+		{`retry     `, "max_priority = 5\n retry", `Queue "orders" cannot be migrated`},
+	} {
+		c.configure(strings.Replace(config, edit.old, edit.new, 1))
+		expect(t, c.planFails(), "Error: "+edit.summary, "configure, write and read permissions", `-migrating"`)
+	}
+}
