@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 
@@ -44,9 +45,20 @@ func (c *Client) TryExchange(ctx context.Context, vhost string, e LiveExchange) 
 	return outcomeOfTrial(ctx, err, trial.Name, e.Name, func(ctx context.Context) error { return c.DeleteExchange(ctx, vhost, trial.Name) })
 }
 
-// CheckPermissions returns [ErrUnauthorized] unless the user has the configure, write and read permissions on a name. It
-// creates nothing: it declares a queue with an invalid TTL, and RabbitMQ checks the permissions first.
+// CheckPermissions returns [ErrUnauthorized] unless the user has the configure, write and read permissions on a name
+// that ends in [topology.MigratingSuffix]. Most users have them on a random such name, which is tried once in a vhost.
 func (c *Client) CheckPermissions(ctx context.Context, vhost, name string) error {
+	allowsAny, _ := c.anyMigrating.LoadOrStore(vhost, sync.OnceValue(func() bool {
+		return c.tryPermissions(ctx, vhost, strings.ToLower(rand.Text())+topology.MigratingSuffix) == nil
+	}))
+	if allowed, ok := allowsAny.(func() bool); ok && allowed() {
+		return nil
+	}
+	return c.tryPermissions(ctx, vhost, name)
+}
+
+// tryPermissions creates nothing: it declares a queue with an invalid TTL, and RabbitMQ checks the permissions first.
+func (c *Client) tryPermissions(ctx context.Context, vhost, name string) error {
 	_, err := c.DeclareQueue(ctx, vhost, rmqtopology.Queue{Name: name, Arguments: topology.Arguments{
 		rmqtopology.ArgQueueType: string(rmqtopology.Classic), rmqtopology.ArgDeadLetterExchange: name,
 		rmqtopology.ArgMessageTTL: int64(-1),
