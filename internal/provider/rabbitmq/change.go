@@ -93,13 +93,15 @@ func (c change) updates() []journal.Step {
 	return steps
 }
 
-// moves returns a step for each queue that the resource gives up. It leaves out those that j already has.
+// moves returns a step for each queue that the resource gives up. It leaves out those that j already has, unless
+// delete_non_empty has changed since.
 func (c change) moves(j *journal.Journal) []journal.Step {
 	var steps []journal.Step
 	names := queueNames(c.after.Queues)
 	for _, name := range slices.Sorted(maps.Keys(c.have)) {
 		pending := j != nil && j.Has(func(s journal.Step) bool {
-			return s.Kind == journal.Move && s.From == name && slices.Contains(names, s.To)
+			return s.Kind == journal.Move && s.From == name && slices.Contains(names, s.To) &&
+				s.Options.Discard == c.options.Discard && s.Options.AllowOverflow == c.options.AllowOverflow
 		})
 		if !pending && !slices.Contains(names, name) {
 			step := journal.QueueStep(name, c.successor(name), c.options)
