@@ -179,6 +179,9 @@ func (rt *Runtime) refusePointing(ctx context.Context, o object, topic string, d
 		return slices.ContainsFunc(by, func(name string) bool { return migratedFrom(name) != topic }) // its own topic usually goes with it
 	}
 	blocked := rt.blocksDestroy(ctx, used)
+	// Without a refresh, only the plans of other resources tell an update of the topic from a destroy.
+	updates := func() bool { return rt.Refreshed.Load() || rt.keepsAny.Load() }
+	rt.claims.Await(ctx, func() bool { return blocked || updates() || used() || len(by) == 0 })
 	others := used()
 	summary, detail := fmt.Sprintf("Queue %q is still a dead-letter target", o.name), fmt.Sprintf("In vhost %q this plan destroys queue %q, "+
 		"but these queues dead-letter to it: %s. ", o.vhost, o.name, quoted(by))
@@ -187,9 +190,9 @@ func (rt *Runtime) refusePointing(ctx context.Context, o object, topic string, d
 		diags.AddError(summary, detail+"Delete or change them first. To lose their dead letters, apply delete_non_empty = true before the destroy."+destroyThemFirst)
 	case others:
 		diags.AddWarning(summary, detail+leavesIt+"To delete it, delete or change them first.")
-	case len(by) > 0 && !rt.Refreshed.Load():
+	case len(by) > 0 && !updates():
 		diags.AddWarning(summary, detail+"Apply fails unless this plan also deletes or replaces all of them (terraform apply -replace=ADDRESS), "+
 			"and topics deleted before the failure stay deleted. To lose their dead letters in the meantime, set delete_non_empty = true.")
 	}
-	return !blocked && (others || rt.Refreshed.Load())
+	return !blocked && (others || updates())
 }
