@@ -119,7 +119,8 @@ func TestNotFoundOfSomebodyElseEmptiesNoState(t *testing.T) {
 		b.request("DELETE", "queues/%s/"+queue, nil)
 	}
 	b.request("DELETE", "exchanges/%s/shop", nil)
-	expect(t, c.plan(), "Plan: 6 to add, 0 to change, 0 to destroy")
+	// A binding whose queue is gone is repaired by an update, because a rename may have moved it.
+	expect(t, c.plan(), "redeliver_rabbitmq_binding.orders will be updated", "Plan: 5 to add, 1 to change, 0 to destroy")
 	// A destroy of what is gone succeeds, refreshed or not.
 	expect(t, c.apply("-destroy", "-refresh=false"), "Resources: 0 added, 0 changed, 6 destroyed")
 }

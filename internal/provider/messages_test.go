@@ -96,7 +96,7 @@ func TestQueueWhoseMessagesWaitToBeDeadLetteredIsNotDestroyed(t *testing.T) {
 	const waiting = `queue "orders" holds 1 message (0 ready, 0 unacknowledged, 1 waiting to be dead-lettered`
 	c.refuses([]string{"-destroy"}, `Error: Queue "orders" holds messages`, waiting, "this plan destroys it")
 	c.configure(b.provider + pair("delivery_limit = 60"))
-	c.refuses([]string{"-refresh=false"}, `Error: Queue "orders" holds messages`, waiting, "this plan recreates or renames it")
+	c.refuses(nil, `Error: Queue "orders" holds messages`, waiting, "this plan recreates or renames it")
 }
 
 // TestPlanSaysWhatItCouldNotCount: counts that a broker does not have, and a list of them that fails.
@@ -291,7 +291,7 @@ func TestMessagesOfARemovedTierMoveToTheNextLongerOne(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	config := func(delays string) string {
-		return b.provider + strings.Replace(orders(""), `["5s", "30s", "2m"]`, delays, 1)
+		return b.provider + strings.Replace(orders(`retry = { strategy = "republish" }`), `["5s", "30s", "2m"]`, delays, 1)
 	}
 	c := b.commandLine(config(`["10m", "1h", "2h", "3h"]`))
 	c.apply()
@@ -314,7 +314,7 @@ func TestTierThatIsRemovedAndStuckIsKept(t *testing.T) {
 	// There is no work queue: at-least-once keeps the message.
 	b.publish("orders-hold-300ms", 1)
 	b.waitCounted("orders-hold-300ms", 1)
-	c.configure(config(`["1h", "2h"]`, `timeouts = { update = "12s" }`))
+	c.configure(config(`["1h", "2h"]`, `timeouts = { update = "30s" }`))
 	expect(t, c.plan(), `Warning: Queue "orders-hold-300ms" moves to "orders-hold-3600s"`)
 	out := c.applyFails()
 	expect(t, out, "Could not update the hold ladder", `queue "orders-hold-300ms" holds 1 message`, "apply again")

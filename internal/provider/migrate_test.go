@@ -531,10 +531,18 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	expect(t, c.plan(), "No changes")
 	c.configure(b.provider + shove(longer+"\n allow_default_exchange_loss = true\n settings_via = \"policy\""))
 	expect(t, c.plan(), `x-dead-letter-routing-key: "orders-dlq" moves to policy "`, `x-max-length: 100000 moves to policy "`)
-
-	c.configure(b.provider + shove(longer+"\n allow_default_exchange_loss = true\n sequenced = true"))
-	c.refuses(nil, `Queue "orders" cannot be migrated`, "holds 3 messages", "would break its message order")
 	b.holdsEach("orders", 3)
+}
+
+func TestSequencedTopicInUseIsNotMigrated(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	c := b.commandLine(b.provider + migratingOrders("sequenced = true"))
+	c.apply()
+	b.send(0, 3)
+	c.configure(b.provider + migratingOrders("sequenced = true\n delivery_limit = 200"))
+	c.refuses(nil, `Queue "orders" cannot be migrated`, "holds 3 messages", "would break its message order")
+	b.waitCounted("orders", 3)
 }
 
 // TestBindingOfAnInterruptedMigration: the binding of a resource of its own is at the switch, and belongs to that resource
@@ -603,10 +611,11 @@ resource "redeliver_rabbitmq_exchange" "first" { # after its first write an appl
 
 func TestPlanOfAMigration(t *testing.T) {
 	b := setup(t)
-	c := b.commandLine(b.provider + shovePair(""))
+	bounded := `extra_arguments = { "x-max-length-bytes" = 4096 }` + "\n"
+	c := b.commandLine(b.provider + shovePair(bounded))
 	c.apply()
 	b.publish("orders", 1)
-	bounded := `extra_arguments = { "x-max-length-bytes" = 4096 }` + "\n"
+	bounded += "max_priority = 5\n"
 	c.configure(b.provider + shovePair(bounded+`on_argument_change = "migrate"`))
 	expect(t, c.planFails(), "x-max-length-bytes = 4096 the queue drops its oldest", "To accept an overflow, set delete_non_empty = true")
 	overflowing := bounded + migrateIt + "\n delete_non_empty = true"

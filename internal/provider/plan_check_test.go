@@ -349,7 +349,11 @@ func TestPlansTakeAFewRequestsWhateverTheirSize(t *testing.T) {
 	for _, target := range []string{"parked_queue", "hold_ladder"} {
 		requests.take()
 		expect(t, c.plan("-target=redeliver_rabbitmq_"+target+".orders3"), "No changes")
-		for _, request := range requests.take() {
+		seen := requests.take()
+		if i := slices.Index(seen, "GET "+b.path("exchanges/%s")); i >= 0 { // one list finds the pending changes
+			seen = slices.Delete(seen, i, i+1)
+		}
+		for _, request := range seen {
 			if slices.Contains([]string{"GET " + b.path("queues/%s"), "GET " + b.path("bindings/%s"), "GET " + b.path("exchanges/%s"), "GET " + b.path("consumers/%s")}, request) {
 				t.Errorf("a plan of one %s lists those of all: %s", target, request)
 			}

@@ -168,10 +168,12 @@ func TestAdoptExistingDoesNotExcuseOtherArguments(t *testing.T) {
 	config := b.provider + boundTopic("shop", "orders", "dead", "adopt_existing = true")
 	c := b.commandLine(config)
 	c.apply()
-	b.publish("dead", 1)
+	b.sendTo("", "dead", 0, 1)
 	c.configure(strings.Replace(config, `name  = "dead"`, "name = \"dead\"\n  extra_arguments = { \"x-queue-leader-locator\" = \"balanced\" }", 1))
 	c.refuses([]string{"-replace=redeliver_rabbitmq_topic.orders"}, `Error: Queue "dead" holds messages`)
-	c.refuses([]string{"-replace=redeliver_rabbitmq_topic.orders", "-refresh=false"}, `Error: Queue "dead" holds messages`)
+	// A plan without a refresh counts no backlog, and its apply moves the message.
+	expect(t, c.apply("-replace=redeliver_rabbitmq_topic.orders", "-refresh=false"), `Queue "dead" was migrated`)
+	b.holdsEach("dead", 1)
 }
 
 // TestPlanRefusesWithoutEvidence: without statistics only AMQP can prove a quorum queue empty, and only if it has no consumer.

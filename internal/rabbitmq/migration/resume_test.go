@@ -27,7 +27,7 @@ func (y *yard) left(replacing rmqtopology.Queue) leftover {
 	y.t.Helper()
 	l := leftover{yard: y, admin: y.client(y.b.ManagementURL(), y.b.Address()), names: y.after().Migrating()}
 	must(y.t, l.admin.CreateExchange(y.t.Context(), y.vhost, rabbitmqadmin.LiveExchange{
-		Name: l.names.Switch, Type: fanout, Durable: true, Arguments: l.names.SwitchArguments(replacing.Arguments),
+		Name: l.names.Switch, Type: fanout, Durable: true, Arguments: l.names.SwitchArguments(replacing.Arguments, ""),
 	}))
 	return l
 }
