@@ -125,12 +125,12 @@ func (l *listResource) custom(ctx context.Context, _ *rabbitmqadmin.View, like r
 	return out, nil
 }
 
-// exchanges are those of a vhost that anybody made.
+// exchanges lists a vhost's exchanges, except built-in ones and those of unfinished changes.
 func exchanges(ctx context.Context, admin *rabbitmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error) {
 	all, err := admin.Exchanges(ctx, like.VHost)
 	var out []tfutil.ImportID
 	for _, e := range all {
-		if e.Name != "" && !strings.HasPrefix(e.Name, "amq.") {
+		if e.Name != "" && !strings.HasPrefix(e.Name, "amq.") && migratedFrom(e.Name) == e.Name {
 			out = append(out, tfutil.ImportID{Segments: []string{like.VHost, e.Name}})
 		}
 	}
