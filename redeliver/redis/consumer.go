@@ -21,7 +21,8 @@ import (
 // Config specifies the topic, the handler and the connection to Redis or Valkey.
 type Config struct {
 	// URL is a redis://, rediss:// or unix:// URL, such as "redis://user:password@host:6379/0". In a cluster it names any
-	// node, and the library finds the others.
+	// node, and the library finds the others. With Sentinel it is "redis+sentinel://user:password@a:26379,b:26379/master",
+	// or starts with rediss+sentinel://.
 	//
 	// Required, unless Client is set.
 	URL string
@@ -52,8 +53,8 @@ type Config struct {
 	// Defaults to TLS with the system's roots if the URL starts with rediss://.
 	TLS *tls.Config
 
-	// Client replaces URL and TLS, for Sentinel, token providers or several cluster addresses. It must send all commands to
-	// masters. Each consumer uses two of its connections. The library never closes it.
+	// Client replaces URL and TLS, for sentinels with a password, token providers or several cluster addresses. It must
+	// send all commands to masters. Each consumer uses two of its connections. The library never closes it.
 	//
 	// Defaults to a client of the library's own.
 	Client redis.UniversalClient

@@ -71,13 +71,14 @@ func TestClientsFollowSentinel(t *testing.T) {
 	o := newTopic(t, redistest.Options{}, orders())
 	consuming, publishing := o.config(topology.AccessConsumer), o.config(topology.AccessPublisher)
 	master, replica := o.server, o.server.NewReplica(t, redistest.Options{})
-	sentinel, failover := master.NewSentinel(t)
-	for role, cfg := range map[topology.AccessRole]*redis.Config{topology.AccessConsumer: &consuming, topology.AccessPublisher: &publishing} {
-		cfg.URL, cfg.Client = "", goredis.NewFailoverClient(&goredis.FailoverOptions{
-			MasterName: redistest.MasterName, SentinelAddrs: []string{sentinel}, Username: o.user(role), Password: master.Password(),
-		})
-		t.Cleanup(func() { _ = cfg.Client.Close() })
-	}
+	sentinel, failover := master.NewSentinel(t, "")
+	consuming.URL = fmt.Sprintf("redis+sentinel://%s:%s@%s/%s",
+		o.user(topology.AccessConsumer), master.Password(), sentinel, redistest.MasterName)
+	publishing.URL, publishing.Client = "", goredis.NewFailoverClient(&goredis.FailoverOptions{
+		MasterName: redistest.MasterName, SentinelAddrs: []string{sentinel},
+		Username: o.user(topology.AccessPublisher), Password: master.Password(),
+	})
+	t.Cleanup(func() { _ = publishing.Client.Close() })
 	handler, handled := retryingOnce()
 	consuming.Handler, publishing.Publisher.RetryTimeout = handler, 5*time.Minute
 	o.run(redis.Open(t.Context(), consuming))

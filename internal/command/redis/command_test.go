@@ -280,3 +280,13 @@ func TestUI(t *testing.T) {
 	f.has("orders", "a")
 	f.has(dlq, "c")
 }
+
+func TestSentinel(t *testing.T) {
+	t.Parallel()
+	f := setup(t, redistest.Options{})
+	f.server.NewReplica(t, redistest.Options{})
+	sentinel, _ := f.server.NewSentinel(t, "")
+	f.dead(dlq, "orders", "a")
+	f.Run("dlq replay orders.json --redis-url redis+sentinel://"+sentinel+"/"+redistest.MasterName, 0, "1 replayed")
+	f.has("orders", "a")
+}

@@ -66,7 +66,7 @@ func (f *fixture) url() string { return "redis://" + f.server.Address() }
 func (f *fixture) as(userURL string) { f.As(userURL, f.url(), config.EnvName) }
 
 // discovery has the rules that the operator's note names.
-const discovery = "+scan +config|get %R~*"
+const discovery = "+scan +info %R~*"
 
 // operator gives the user the operator's rules on these topics, and further ones.
 func (f *fixture) operator(rules string, manifests ...topology.Manifest) {

@@ -3,6 +3,7 @@ package redis
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"errors"
 	"sync/atomic"
 	"time"
@@ -46,8 +47,10 @@ var (
 )
 
 func openSession(ctx context.Context, b *Broker, prefetch int) (*session, error) {
+	// The name ends with the lease, which claim.lua reads.
+	owner := fmt.Sprintf("%s%s-%d", redistopology.ConsumerPrefix, rand.Text(), b.lease().Milliseconds())
 	s := &session{
-		b: b, owner: redistopology.ConsumerPrefix + rand.Text(), ended: make(chan struct{}), wake: make(chan struct{}, 1), idle: make(chan struct{}, 1),
+		b: b, owner: owner, ended: make(chan struct{}), wake: make(chan struct{}, 1), idle: make(chan struct{}, 1),
 		leases: leases.New[string, entry](prefetch), schedule: schedule{unread: true}, largest: fetchBytes,
 	}
 	// The first turn fetches nothing. It fails on a replica, and it finds out the queue's health.

@@ -47,7 +47,7 @@ var Kinds = []Kind{
 	{
 		Name: redistopology.Name, Place: "a Redis database",
 		Flags: []Flag{
-			{"redis-url", "Redis server, such as redis://host:6379/0 (or REDELIVER_REDIS_URL); credentials and TLS come from REDELIVER_REDIS_* variables"},
+			{"redis-url", "Redis server, such as redis://host:6379/0 or redis+sentinel://a,b/master (or REDELIVER_REDIS_URL); credentials and TLS come from REDELIVER_REDIS_* variables"},
 		},
 		New:        func(s Settings) Broker { return redis.New(redis.Access{URL: s.Flag("redis-url"), Prefix: s.Prefix}) },
 		AuditRules: redistopology.AuditRules(), ImportConfig: importer(redisconfig.Write),

@@ -112,7 +112,7 @@ func (b *Broker) AuditScope(ctx context.Context, _ string) (ops.Audit, error) {
 	findings, hidden, err := verify.Servers(ctx, conn)
 	var notes []string
 	if len(hidden) > 0 {
-		notes = []string{fmt.Sprintf("Eviction and persistence are not checked, because Redis at %s refuses CONFIG GET.", strings.Join(hidden, ", "))}
+		notes = []string{fmt.Sprintf("Eviction and persistence are not checked, because Redis at %s refuses CONFIG GET and INFO.", strings.Join(hidden, ", "))}
 	}
 	return ops.NewAudit(len(d.Database), append(findings, d.Audit()...), notes, ops.UnreadNotes(d.Unread)), err
 }

@@ -47,7 +47,10 @@ func TestConsumerInspectsAndCannotPublishWork(t *testing.T) {
 
 func TestInvalidURLIsNotQuoted(t *testing.T) {
 	t.Parallel()
-	for _, url := range []string{"", "redis://u:secret/x@host", "redis://u:1#secret@host", "u:secret@host", "redis://u:secret%zz@host", "redis://host?secret=1", "redis://u:p@secret#x@host"} {
+	for _, url := range []string{
+		"", "redis://u:secret/x@host", "redis://u:1#secret@host", "u:secret@host", "redis://u:secret%zz@host", "redis://host?secret=1", "redis://u:p@secret#x@host",
+		"redis+sentinel://u:secret/x@host/m", "redis+sentinel://u:secret@host", "redis+sentinel://u:secret/m", "redis+sentinel://u:secret@a,/m",
+	} {
 		if _, err := (api.Config{URL: url}).Options(); err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: %v", url, err)
 		}
@@ -58,6 +61,14 @@ func TestSettingsAddToTheURL(t *testing.T) {
 	t.Parallel()
 	o, err := api.Config{URL: "rediss://app@redis.test", Password: "p", TLS: &tls.Config{MinVersion: tls.VersionTLS12}}.Options()
 	if err != nil || o.Username != "app" || o.Password != "p" || o.TLSConfig.ServerName != "redis.test" {
+		t.Errorf("got %+v, %v", o, err)
+	}
+}
+
+func TestSentinelURL(t *testing.T) {
+	t.Parallel()
+	o, err := api.Config{URL: "rediss+sentinel://app:p%40@a.test,[::1]:5000/main/2"}.Options()
+	if err != nil || o.Addr != "a.test:26379,[::1]:5000/main" || o.Password != "p@" || o.DB != 2 || o.TLSConfig == nil {
 		t.Errorf("got %+v, %v", o, err)
 	}
 }

@@ -24,10 +24,13 @@ const RequestTimeout = 15 * time.Second
 
 // Config says how to connect.
 type Config struct {
-	// URL is a redis://, rediss:// or unix:// URL, and may hold credentials. In a cluster it names any node.
+	// URL is a redis://, rediss:// or unix:// URL, and may hold credentials. In a cluster it names any node. With
+	// Sentinel it is redis+sentinel://HOST,HOST/MASTER[/DATABASE] or rediss+sentinel://, with the master's credentials.
 	URL string
 	// Username and Password, if set, replace those in URL.
 	Username, Password string
+	// SentinelUsername and SentinelPassword are for sentinels that need credentials.
+	SentinelUsername, SentinelPassword string
 	// TLS, if set, makes TLS mandatory.
 	TLS *tls.Config
 }
@@ -39,22 +42,30 @@ type Conn struct {
 	Address string
 	// Cluster says that the keys of one command must have the same hash tag.
 	Cluster bool
+	// Replica says that the server is a replica outside a cluster, and refuses writes.
+	Replica bool
 
 	borrowed bool
 }
 
 // Options reads the configuration. Its error quotes nothing of the URL, because any part may be a password.
+// With Sentinel, Addr only describes the master.
 func (cfg Config) Options() (*redis.Options, error) {
-	o, err := redis.ParseURL(cfg.URL)
-	if u, _ := url.Parse(cfg.URL); err != nil || u.Fragment != "" || u.Scheme != "unix" && u.Host == "" || u.User == nil && strings.Contains(cfg.URL, "@") {
-		return nil, errors.New("the Redis URL is empty or invalid: use redis://HOST:6379 or rediss://HOST:6379, " +
-			"and percent-encode special characters in a user or password")
+	plain, found := splitSentinels(cfg.URL)
+	o, err := redis.ParseURL(plain)
+	if u, _ := url.Parse(plain); err != nil || u.Fragment != "" || u.Scheme != "unix" && u.Host == "" ||
+		u.User == nil && strings.Contains(cfg.URL, "@") {
+		return nil, errors.New("the Redis URL is empty or invalid: use redis://HOST:6379, rediss://HOST:6379 or " +
+			sentinelForm + ", and percent-encode special characters in a user or password")
 	}
 	o.Username, o.Password = cmp.Or(cfg.Username, o.Username), cmp.Or(cfg.Password, o.Password)
 	if cfg.TLS != nil {
 		host, _, _ := net.SplitHostPort(o.Addr) // a cluster's nodes have the URL's name in their certificates, not their addresses
 		o.TLSConfig = cfg.TLS.Clone()
 		o.TLSConfig.ServerName = cmp.Or(cfg.TLS.ServerName, host)
+	}
+	if found.master != "" {
+		o.Addr = found.String()
 	}
 	// A command that is sent twice could add an entry twice, so callers decide what to repeat.
 	o.MaxRetries, o.DialerRetries, o.DisableIdentity, o.ContextTimeoutEnabled, o.Protocol = -1, 1, true, true, 2
@@ -70,7 +81,12 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	single := redis.NewClient(o)
+	var single *redis.Client
+	if _, found := splitSentinels(cfg.URL); found.master != "" {
+		single = found.client(cfg, o)
+	} else {
+		single = redis.NewClient(o)
+	}
 	c, err := Wrap(ctx, single, o.Addr)
 	if err != nil || c.Cluster {
 		_ = single.Close()
@@ -90,11 +106,17 @@ func Wrap(ctx context.Context, client redis.UniversalClient, address string) (*C
 	if err := client.Process(ctx, hello); err != nil {
 		return nil, fmt.Errorf("cannot connect to Redis at %s: %w%s", address, err, hint(err))
 	}
+	if hello.Val()["mode"] == "sentinel" {
+		return nil, fmt.Errorf("the server at %s is a sentinel: use a URL such as %s", address, sentinelForm)
+	}
 	text, _ := hello.Val()["version"].(string)
 	if have, err := version.NewVersion(text); err == nil && have.LessThan(version.Must(version.NewVersion(redistopology.MinServerVersion))) {
 		return nil, fmt.Errorf("the Redis server at %s has version %s: upgrade it to %s or later", address, have, redistopology.MinServerVersion)
 	}
-	return &Conn{UniversalClient: client, Address: address, Cluster: hello.Val()["mode"] == "cluster"}, nil
+	cluster := hello.Val()["mode"] == "cluster"
+	return &Conn{
+		UniversalClient: client, Address: address, Cluster: cluster, Replica: !cluster && hello.Val()["role"] == "replica",
+	}, nil
 }
 
 // Borrow is [Wrap] for a client that [Conn.Close] leaves open.
@@ -124,6 +146,10 @@ func (c *Conn) Refresh(ctx context.Context) {
 
 func hint(err error) string {
 	switch text := err.Error(); {
+	case strings.Contains(text, "all sentinels") && strings.Contains(text, redis.Nil.Error()):
+		return "; the sentinels know no such master, so check its name"
+	case strings.Contains(text, "all sentinels") && (strings.Contains(text, "WRONGPASS") || strings.Contains(text, "NOAUTH")):
+		return "; check sentinel_username and sentinel_password (REDELIVER_REDIS_SENTINEL_USERNAME and _PASSWORD)"
 	case strings.Contains(text, "WRONGPASS"), strings.Contains(text, "NOAUTH"):
 		return "; check the user and password"
 	case strings.Contains(text, "unknown authority"):

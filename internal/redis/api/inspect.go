@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -104,19 +105,44 @@ func (c *Conn) InspectStream(ctx context.Context, name string) (Key, error) {
 	return key, nil
 }
 
-// ServerSettings reads the settings of each master, by address. A server that forbids CONFIG has none.
+// ServerSettings reads the settings of each master, by address. A server that forbids CONFIG and INFO has none.
 func (c *Conn) ServerSettings(ctx context.Context) (map[string]redistopology.ServerSettings, error) {
 	var mu sync.Mutex
 	all := map[string]redistopology.ServerSettings{}
 	err := c.EachMaster(ctx, func(ctx context.Context, node redis.UniversalClient, address string) error {
-		get := redis.NewMapStringStringCmd(ctx, "config", "get", redistopology.AppendOnly, redistopology.EvictionPolicy, redistopology.MaxMemory)
-		if err := node.Process(ctx, get); err != nil && !redis.HasErrorPrefix(err, "") {
+		get := redis.NewMapStringStringCmd(ctx, "config", "get",
+			redistopology.AppendOnly, redistopology.EvictionPolicy, redistopology.MaxMemory)
+		err := node.Process(ctx, get)
+		settings := get.Val()
+		if settings[redistopology.EvictionPolicy] == "" { // managed services refuse CONFIG, or hide settings
+			var info string
+			info, err = node.Info(ctx).Result()
+			settings = withInfo(settings, info)
+		}
+		if err != nil && !redis.HasErrorPrefix(err, "") {
 			return fmt.Errorf("reading the settings of Redis at %s: %w", address, err)
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		all[address] = get.Val()
+		all[address] = settings
 		return nil
 	})
 	return all, err
+}
+
+// withInfo adds the settings that a reply to INFO shows.
+func withInfo(settings map[string]string, info string) map[string]string {
+	all := map[string]string{}
+	for line := range strings.Lines(info) {
+		switch name, value, _ := strings.Cut(strings.TrimSpace(line), ":"); name {
+		case "maxmemory":
+			all[redistopology.MaxMemory] = value
+		case "maxmemory_policy":
+			all[redistopology.EvictionPolicy] = value
+		case "aof_enabled":
+			all[redistopology.AppendOnly] = map[string]string{"0": "no", "1": "yes"}[value]
+		}
+	}
+	maps.Copy(all, settings)
+	return all
 }

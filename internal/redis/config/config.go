@@ -9,8 +9,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/tlsconfig"
 )
 
-// Settings are the connection settings, by the names of the provider's attributes: url, username, password, ca_cert,
-// client_cert and client_key.
+// Settings are the connection settings, by the names of the provider's attributes: url, username, password,
+// sentinel_username, sentinel_password, ca_cert, client_cert and client_key.
 type Settings struct {
 	// Given are the attributes or flags that are set. The others come from the environment.
 	Given  map[string]string
@@ -30,7 +30,10 @@ func (s Settings) Text(setting string) string {
 
 // Read makes the configuration of a connection. No error quotes a secret.
 func (s Settings) Read() (api.Config, error) {
-	cfg := api.Config{URL: s.Text("url"), Username: s.Text("username"), Password: s.Text("password")}
+	cfg := api.Config{
+		URL: s.Text("url"), Username: s.Text("username"), Password: s.Text("password"),
+		SentinelUsername: s.Text("sentinel_username"), SentinelPassword: s.Text("sentinel_password"),
+	}
 	if cfg.URL == "" {
 		return cfg, fmt.Errorf("no Redis server is configured: set %s, for example to redis://localhost:6379", EnvName("url"))
 	}

@@ -27,7 +27,7 @@ func Manifest(ctx context.Context, conn *api.Conn, m topology.Manifest) (verify.
 		return r, err
 	}
 	if len(hidden) > 0 {
-		r.Notes = append(r.Notes, "Eviction and persistence were not checked, because the server refuses CONFIG GET; allow +config|get.")
+		r.Notes = append(r.Notes, "Eviction and persistence were not checked, because the server refuses CONFIG GET and INFO; allow +info.")
 	}
 	for _, role := range []topology.Role{topology.RoleWork, topology.RoleDeadLetter, topology.RoleParked} {
 		q := redistopology.QueueOf(m, role)

@@ -46,7 +46,7 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 		rules = []string{work[0], connecting, inspecting, scripting, "+xadd"}
 	case topology.AccessOperator:
 		rules = []string{all, connecting, inspecting, scripting, "+time +xadd +xpending +xinfo|stream +xinfo|consumers", only(failure, consuming, "+xrange +xdel")}
-		g.Notes = append(g.Notes, "To find topics without a manifest and to audit, also allow +scan, +config|get and reading all keys (%R~*).")
+		g.Notes = append(g.Notes, "To find topics without a manifest and to audit, also allow +scan, +info and reading all keys (%R~*).")
 	default:
 		return g, fmt.Errorf("role %q does not exist on Redis, where topic %q cannot delay a new message; use %q", role, m.Topic, topology.AccessPublisher)
 	}

@@ -7,9 +7,10 @@ local want, bytes, moves, lease = tonumber(ARGV[3]), tonumber(ARGV[4]), tonumber
 local entries, deleted, foreign, owned, now = {}, {}, '', 0, clock()
 local again = now + ARGV[7]
 
-local function take(p)
+-- take claims a pending entry. The deliveries to another client do not count.
+local function take(p, others)
   if want == 0 then return end
-  local count = math.min(p[4], 2 ^ 30) + 1 -- XNACK FATAL sets the largest int64
+  local count = others and 1 or math.min(p[4], 2 ^ 30) + 1 -- XNACK FATAL sets the largest int64
   local entry = redis.call('XCLAIM', key, group, owner, 0, p[1], 'RETRYCOUNT', count)[1]
   want = want - 1
   if not entry then
@@ -52,12 +53,18 @@ for _, c in ipairs(consumers) do
     local opens = tonumber(name:sub(#waiting + 2)) or 0
     if opens <= now then open(name) else again = math.min(again, opens) end
   elseif lease > 0 then
-    if want > 0 and field(c, 'pending') > 0 then
-      for _, p in ipairs(redis.call('XPENDING', key, group, 'IDLE', lease, '-', '+', want, name)) do take(p) end
+    -- Consumers can have different leases, so each has its own in its name. One from an earlier release does not, but
+    -- it shows itself as alive every second.
+    local others = name:sub(1, #ours) ~= ours
+    local its = not others and name:match('%-(%d+)$', #ours + 1)
+    if want > 0 and field(c, 'pending') > 0 and (others or its or field(c, 'idle') > 3000) then
+      for _, p in ipairs(redis.call('XPENDING', key, group, 'IDLE', its or lease, '-', '+', want, name)) do
+        take(p, others)
+      end
     end
     if field(c, 'idle') > lease then
       retire(name)
-    elseif name:sub(1, #ours) ~= ours then
+    elseif others then
       foreign = name
     end
   end
