@@ -44,7 +44,8 @@ On NATS, each durable consumer becomes a topic, and names link it to its dead-le
 queues. The convention is redeliver, unless you pass --convention shove.
 
 On Redis, each consumer group becomes a topic. A stream becomes an existing_stream, which is never
-trimmed, unless its only group is "redeliver" and it keeps no acked entry older than an hour.
+trimmed, unless its only group is "redeliver" and it keeps no acked entry older than an hour. The
+plan adds a dead-letter queue to each topic that has none, so that no failed message is discarded.
 
 The exit code is 1 if no queue can be imported.`,
 		Example: `  redeliver import-config --vhost / >imported.tf

@@ -38,10 +38,14 @@ func TestImportConfigRedis(t *testing.T) {
 	for _, note := range regexp.MustCompile(`topic "(.*)": its consumers delete acked`).FindAllStringSubmatch(r.out, -1) {
 		trimmed = append(trimmed, note[1])
 	}
-	if got := strings.Join(trimmed, " "); got != "a${b}%é/& orders" || strings.Count(r.out, "  existing_stream ") != 9 || !strings.Contains(r.out, `= "data"`) {
+	if got := strings.Join(trimmed, " "); got != "a${b}%é/& orders" || strings.Count(r.out, "  existing_stream ") != 13 || !strings.Contains(r.out, `= "data"`) {
 		t.Errorf("consumers would trim %q:\n%s", got, r.out)
 	}
-	if out := b.planAt("{}", r.out); !strings.Contains(out, "Plan: 16 to import, 0 to add, 0 to change, 0 to destroy") {
-		t.Errorf("the plan is not clean:\n%s\n%s", out, r.out)
+	if strings.Contains(r.out, "allow_message_loss") {
+		t.Errorf("consumers would discard messages:\n%s", r.out)
+	}
+	// Six topics have no dead-letter queue yet.
+	if out := b.planAt("{}", r.out); !strings.Contains(out, "Plan: 16 to import, 6 to add, 6 to change, 0 to destroy") {
+		t.Errorf("the plan does more than add dead-letter queues:\n%s\n%s", out, r.out)
 	}
 }

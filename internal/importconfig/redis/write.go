@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/importconfig"
+	topicops "github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	ops "github.com/redeliver/terraform-provider-redeliver/internal/ops/redis"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
@@ -31,7 +32,7 @@ func Write(ctx context.Context, broker *ops.Broker, o importconfig.Options) (*im
 		if !slices.Contains(chosen, t.Convention) {
 			t.Convention = chosen[0]
 		}
-		s, err := t.Spec(time.Now())
+		s, err := t.Spec(time.Now(), db.Cluster)
 		if m, _ := s.Manifest(); err == nil && db.Cluster {
 			err = redistopology.CheckCluster(m)
 		}
@@ -49,6 +50,10 @@ func Write(ctx context.Context, broker *ops.Broker, o importconfig.Options) (*im
 		}
 	}
 	for _, s := range specs {
+		_, exists := db.Stream(s.DeadLetterQueue)
+		if !exists && !slices.ContainsFunc(db.Unread, func(u topicops.Unread) bool { return u.Stream == s.DeadLetterQueue }) {
+			newDeadLetterQueue(w, s)
+		}
 		topic(w, s)
 	}
 	return w.Finish(), nil
@@ -64,6 +69,17 @@ func failureQueue(w *importconfig.Streams, s redistopology.Stream, owner redisto
 	body := w.FailureQueue(q.Role, s.Name, q.Names, id)
 	importconfig.SetText(body, "existing_stream", q.ExistingStream)
 	importconfig.SetText(body, "name", q.Name)
+}
+
+func newDeadLetterQueue(w *importconfig.Streams, s redistopology.Spec) {
+	body := w.FailureQueue(topology.RoleDeadLetter, s.DeadLetterQueue, s.Names, "")
+	if s.ExistingStream != s.Topic {
+		importconfig.SetText(body, "existing_stream", s.ExistingStream)
+	}
+	if s.DeadLetterQueue != s.FailureKey(topology.RoleDeadLetter) {
+		importconfig.SetText(body, "name", s.DeadLetterQueue)
+	}
+	w.Note(s.Topic, "it has no dead-letter queue, so the apply creates stream %q", s.DeadLetterQueue)
 }
 
 func topic(w *importconfig.Streams, s redistopology.Spec) {

@@ -23,8 +23,10 @@ type change struct {
 	wanted wanted
 	// model is the plan, or the state in a destroy.
 	model *queueModel
-	// planned is set unless the resource is destroyed.
-	planned bool
+	// planned is set unless the resource is destroyed, and applying if the change is about to be written.
+	planned, applying bool
+	// retired are the earlier queues that stay after the change, and dropped those that it deletes.
+	retired, dropped []topology.RedisQueue
 }
 
 func changeTo(plan model) change {
@@ -41,12 +43,27 @@ func changeTo(plan model) change {
 
 func deletionOf(state model) change {
 	c := changeTo(state)
+	c.dropped = c.model.retiredQueues()
 	c.From, c.To, c.planned, c.wanted.failureQueues = c.To, nil, false, nil
 	return c
 }
 
 // check reports what the server has against a change. Plan and apply both call it.
 func (r *queueResource) check(ctx context.Context, conn *api.Conn, c change, diags *diag.Diagnostics) error {
+	for _, step := range c.steps() {
+		if err := r.checkStep(ctx, conn, step, diags); err != nil {
+			return err
+		}
+	}
+	for _, name := range c.wanted.failureQueues {
+		if err := r.rt.checkFailureQueue(ctx, conn, c, name, diags); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *queueResource) checkStep(ctx context.Context, conn *api.Conn, c change, diags *diag.Diagnostics) error {
 	if c.To == nil && c.planned && !c.Replace {
 		return nil
 	}
@@ -68,7 +85,7 @@ func (r *queueResource) check(ctx context.Context, conn *api.Conn, c change, dia
 		diags.AddWarning(fmt.Sprintf("Stream %q is already gone", stream), fmt.Sprintf("Redis at %s has no such stream, so the destroy only "+
 			"removes the resource from the state. If the stream should exist, check the server and the database in the URL first.", conn.Address))
 	}
-	if others := r.rt.staying(ctx, stream, report.OtherGroups); len(others) > 0 {
+	if others := r.rt.staying(ctx, c, stream, report.OtherGroups); len(others) > 0 {
 		report.Conflicts = append(report.Conflicts, fmt.Sprintf("Stream %q has other groups, which would be deleted with it: %s. "+
 			"Delete them first, or keep the stream with a removed block.", stream, topology.QuotedList(others)))
 	}
@@ -76,6 +93,10 @@ func (r *queueResource) check(ctx context.Context, conn *api.Conn, c change, dia
 		if err := redistopology.CheckSlots(c.To.Stream, c.wanted.failureQueues...); err != nil {
 			report.Conflicts = append(report.Conflicts, tfutil.Sentence(err))
 		}
+	}
+	if conn.Replica {
+		report.Conflicts = append(report.Conflicts, fmt.Sprintf("Redis at %s is a replica. Set redis.url to the master, "+
+			"or to its sentinels (redis+sentinel://).", conn.Address))
 	}
 	streams.RefuseConflicts(stream, report.Conflicts, diags)
 	if len(report.Notes) > 0 {
@@ -99,29 +120,38 @@ func (r *queueResource) refuseTaken(c change, object string, diags *diag.Diagnos
 	c.model.RefuseTaken(r.TypeName, object, cause, id.String(), diags)
 }
 
+// elsewhere reports whether another resource of the plan has a claim on an object. An apply goes by the server alone,
+// and the plans that it repeats leave the decision to it.
+func (rt *runtime) elsewhere(ctx context.Context, c change, key string, what tfutil.Claim) bool {
+	return !c.applying && rt.Claims.Await(ctx, func() bool { return rt.Applying.Load() || rt.Claims.Has(key, what) })
+}
+
 // awaitStream reports whether another resource of the same plan creates or repairs the existing stream.
 func (rt *runtime) awaitStream(ctx context.Context, c change) bool {
 	ownedBefore := c.From != nil && !c.From.Existing && c.From.Stream == c.To.Stream
-	return !ownedBefore && !rt.Applying.Load() && rt.Claims.Await(ctx, func() bool { return rt.Claims.Has(c.To.Stream, tfutil.Creates|tfutil.Keeps) })
+	return !ownedBefore && rt.elsewhere(ctx, c, c.To.Stream, tfutil.Creates|tfutil.Keeps)
 }
 
 // staying lists the groups that the same plan does not destroy.
-func (rt *runtime) staying(ctx context.Context, stream string, groups []string) []string {
+func (rt *runtime) staying(ctx context.Context, c change, stream string, groups []string) []string {
 	return slices.DeleteFunc(groups, func(group string) bool {
-		key := groupKey(stream, group)
-		return !rt.Applying.Load() && rt.Claims.Await(ctx, func() bool { return rt.Claims.Has(key, tfutil.Destroys) })
+		return rt.elsewhere(ctx, c, groupKey(stream, group), tfutil.Destroys)
 	})
 }
 
-// failureQueueCheck refuses a dead-letter or parked queue that is no stream.
-func (c change) failureQueueCheck(ctx context.Context, conn *api.Conn) func(string) error {
-	return func(name string) error {
-		key, err := conn.Inspect(ctx, name)
-		if err == nil && key.Type != api.TypeStream {
-			return fmt.Errorf("topic %q sends failed messages to %q, but no stream has that key; %w", c.wanted.topic.Topic, name, streams.ErrNoFailureQueue)
-		}
+// checkFailureQueue refuses a dead-letter or parked queue that is no stream, unless the plan creates it.
+func (rt *runtime) checkFailureQueue(
+	ctx context.Context, conn *api.Conn, c change, name string, diags *diag.Diagnostics,
+) error {
+	key, err := conn.Inspect(ctx, name)
+	if err != nil || key.Type == api.TypeStream ||
+		key.Type == api.TypeNone && rt.elsewhere(ctx, c, name, tfutil.Creates|tfutil.Keeps) {
 		return err
 	}
+	tfutil.AddError(diags, fmt.Sprintf("Stream %q does not exist", name), fmt.Errorf(
+		"topic %q sends failed messages to %q, but no stream has that key; %w",
+		c.wanted.topic.Topic, name, streams.ErrNoFailureQueue))
+	return nil
 }
 
 // The warnings that only a plan gives.

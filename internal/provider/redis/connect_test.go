@@ -86,3 +86,24 @@ func TestStoppedServer(t *testing.T) {
 		t.Errorf("the client logged %d lines", n)
 	}
 }
+
+func TestSentinel(t *testing.T) {
+	w := full(t)
+	replica := w.server.NewReplica(t, redistest.Options{})
+	sentinel, failover := w.server.NewSentinel(t, "sentinel-secret")
+	connect := func(url, password string, resources ...string) *tftest.Workspace {
+		w.Provider = fmt.Sprintf(`redis = { url = %q, password = %q, sentinel_password = %q }`, url, w.server.Password(), password)
+		return w.Configure(append(resources, topic("a"))...)
+	}
+	url := "redis+sentinel://" + sentinel + "/" + redistest.MasterName
+	connect(url, "sentinel-secret").Apply()
+	w.State().Omits("sentinel-secret")
+	connect(url, "wrong-secret").PlanFails().Says("check sentinel_username").Omits("wrong-secret")
+	connect(url+"-typo", "sentinel-secret").PlanFails().Says("know no such master")
+	connect("redis://"+replica.Address(), "", topic("b")).PlanFails().Says("is a replica")
+
+	w.server.Kill()
+	failover()
+	// The first sentinel of this list does not answer.
+	connect(strings.Replace(url, "//", "//"+w.server.Address()+",", 1), "sentinel-secret", topic("b")).Apply().Says("1 added, 0 changed")
+}

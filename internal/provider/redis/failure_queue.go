@@ -24,7 +24,7 @@ func failureKind(role topology.Role, name string) kind {
 		attributes: func() map[string]schema.Attribute {
 			return map[string]schema.Attribute{
 				"topic": schema.StringAttribute{
-					Required: true, MarkdownDescription: "The topic's name. Changing it replaces the stream, unless `name` stays the same.",
+					Required: true, MarkdownDescription: "The topic's name. The default `name` depends on it.",
 				},
 				"existing_stream": schema.StringAttribute{
 					Optional: true, Validators: streams.NotEmpty(),
@@ -33,7 +33,7 @@ func failureKind(role topology.Role, name string) kind {
 				"name": schema.StringAttribute{
 					Optional: true, Computed: true, Validators: streams.NotEmpty(),
 					MarkdownDescription: fmt.Sprintf("The stream's key. Defaults to the key that the convention derives from the topic, such as `%s`. "+
-						"Changing it replaces the stream.", redistopology.Identity{Names: topology.Names{Topic: "orders"}}.FailureKey(role)),
+						"Changing it creates a stream and retires the old one.", redistopology.Identity{Names: topology.Names{Topic: "orders"}}.FailureKey(role)),
 				},
 				"group": schema.StringAttribute{Computed: true, MarkdownDescription: "The consumer group that handlers of these messages use."},
 			}

@@ -128,10 +128,12 @@ func (m *topicModel) importFrom(ctx context.Context, conn *api.Conn, id tfutil.I
 	}
 	// The server does not know the retry policy, so the lease stands in for its delays.
 	m.Retry = tfutil.RetryValue(types.Int64Null(), []time.Duration{redistopology.DefaultLease})
-	return m.ImportFailureQueues(m.identity().FailureKey(topology.RoleDeadLetter), m.identity().FailureKey(topology.RoleParked), func(name string) (bool, error) {
+	err := m.ImportFailureQueues(m.identity().FailureKey(topology.RoleDeadLetter), m.identity().FailureKey(topology.RoleParked), func(name string) (bool, error) {
 		key, err := conn.Inspect(ctx, name)
 		return key.Type == api.TypeStream, err
 	})
+	m.AllowMessageLoss = types.BoolValue(false) // Terraform generates configuration from this state
+	return err
 }
 
 // impliedTopic is the topic that the queue's key is named after; "" if there is none.

@@ -51,7 +51,7 @@ func TestWrongTypeIsNeverDeleted(t *testing.T) {
 	w := full(t)
 	w.Configure(topic("a", accept), topic("b", accept)).Apply()
 	w.do("SET a x", "SET b x")
-	w.PlanFails().Says(`Key "a" is a string, so nothing can be added`)
+	w.Configure(topic("a"), topic("b", accept)).PlanFails().Says(`Key "a" is a string, so nothing can be added`)
 	w.do("RENAME a saved")
 	w.Configure(topic("a")).Apply().Says("1 changed, 1 destroyed")
 	w.holds(map[string]int64{"a": 0, "b": 0, "saved": 0})
@@ -61,11 +61,14 @@ func TestWrongTypeIsNeverDeleted(t *testing.T) {
 func TestImport(t *testing.T) {
 	w := full(t)
 	w.publish("log", "mine")
-	const rest = "allow_message_loss = true\nretry = { delays = [\"30s\"] }"
+	rest := func(deadLetters string) string {
+		w.do("XGROUP CREATE " + deadLetters + " redeliver 0 MKSTREAM")
+		return `dead_letter_queue = "` + deadLetters + "\"\nretry = { delays = [\"30s\"] }"
+	}
 	resources := []string{
-		dlq(), orders(), block("topic", "billing", `name = "billing"`, onLog, `group = "BILL"`, `convention = "shove"`, `body_field = "data"`, rest),
-		block("parked_queue", "audit", `topic = "audit"`, onLog), block("topic", "own", `name = "own"`, `group = "g"`, rest),
-		block("topic", "mine", `name = "mine"`, `existing_stream = "mine"`, `group = "g"`, rest),
+		dlq(), orders(), block("topic", "billing", `name = "billing"`, onLog, `group = "BILL"`, `convention = "shove"`, `body_field = "data"`, rest("billing-dlq")),
+		block("parked_queue", "audit", `topic = "audit"`, onLog), block("topic", "own", `name = "own"`, `group = "g"`, rest("{own}-dlq")),
+		block("topic", "mine", `name = "mine"`, `existing_stream = "mine"`, `group = "g"`, rest("{mine}-dlq")),
 	}
 	w.Configure(resources...).Apply()
 	w.Must(os.Remove(filepath.Join(w.Dir, "terraform.tfstate")))
@@ -100,9 +103,6 @@ func TestHazardsAreReported(t *testing.T) {
 	w.do("EXPIRE log 86400")
 	w.Configure(topic("a", onLog)).Apply().Says("redis-eviction", "redis-no-persistence", "redis-expiry", "receives the 1 message")
 	w.Configure(topic("a", onLog, `acknowledge_warnings = ["redis-eviction"]`)).Apply().Says("redis-expiry").Omits("deletes whole streams")
-	w.do("DEL log")
-	w.PlanFails().Says(`Stream "log" does not exist`)
-	w.Apply("-destroy", "-refresh=false") // as the guide says
 }
 
 func TestRedeployAdvice(t *testing.T) {
@@ -113,6 +113,7 @@ func TestRedeployAdvice(t *testing.T) {
 	for _, change := range []string{`lease = "5s"`, `keep_acked = "1h"`, `body_field = "data"`} {
 		plan(dlq(), orders(change)).Says(`Consumers of topic "orders" must be redeployed`, "Apply first")
 	}
+	plan(dlq(), orders(`lease = "5s"`)).Says("runs twice at once")
 	plan(dlq(), orders(`existing_stream = "orders"`)).Says("trim a stream that is managed elsewhere", "new manifest first")
 	plan(dlq(), orders(`group = "other"`)).Says("Stop the consumers")
 	plan(dlq(`name = "failed"`), orders()).Says("Stop the consumers", "write permissions")
@@ -136,13 +137,14 @@ func TestUnknownValues(t *testing.T) {
 	w.publish("orders", "orders")
 	config("h", "orders")
 	w.Run(true, "plan", "-out=saved")
-	w.Run(false, "apply", "saved").Says("2 unread")
+	w.Run(true, "apply", "saved")
 	config("g", "orders")
 	w.Apply().Says("0 destroyed")
 	w.Apply("-replace=terraform_data.url").Says("was not checked against Redis", "1 added, 0 changed, 1 destroyed")
 	config("g", "renamed")
-	w.PlanFails().Says("2 unread")
-	w.holds(map[string]int64{"log": 1, "orders": 2, "{orders}-dlq": 0})
+	w.Apply().Omits("replaced")
+	w.PlanIsEmpty().Says(`Stream "orders" is retired`, "2 unread")
+	w.holds(map[string]int64{"log": 1, "orders": 2, "{orders}-dlq": 0, "renamed": 0, "{renamed}-dlq": 0})
 }
 
 func TestFunctions(t *testing.T) {

@@ -9,17 +9,16 @@ func TestLossesFailThePlan(t *testing.T) {
 	w := quick(t)
 	w.publish("log")
 	const end = `start_at = "end"`
-	w.Configure(dlq(), topic("removed"), topic("forced"), topic("moved"), topic("busy"), topic("shared", accept), topic("groupless"), topic("gone", onLog),
+	w.Configure(dlq(), topic("removed"), topic("forced"), topic("shared", accept), topic("groupless"), topic("gone", onLog),
 		topic("gap", onLog, end), topic("log", onLog)).Apply()
-	w.publish("{orders}-dlq", "forced", "moved", "busy", "groupless")
+	w.publish("{orders}-dlq", "forced", "groupless")
 	// After this XDEL the group's lag is unknown.
 	w.do("XADD removed 1 a b", "XADD removed 2 a b", "XADD removed 3 a b", "XDEL removed 2", "XGROUP CREATE shared theirs 0", "XGROUP DESTROY groupless redeliver")
-	w.receives("busy", "redeliver", 1)
 	w.handles("log", "log", 1)
-	w.Configure(topic("forced"), topic("moved", onLog), topic("busy", `group = "new"`), topic("gap", onLog, end), topic("log")).
+	w.Configure(topic("forced"), topic("gap", onLog, end), topic("log")).
 		PlanFails("-replace=redeliver_redis_topic.forced", "-replace=redeliver_redis_topic.gap").Says(
-		`"{orders}-dlq" holds 1 message`, `"removed" has messages: 2 unread`, `"forced" has messages: 1 unread`, `"moved" has messages`,
-		`"busy" has messages: 0 unread, and 1 in progress`, `deleted with it: "theirs"`, `"groupless" holds 1 message`,
+		`"{orders}-dlq" holds 1 message`, `"removed" has messages: 2 unread`, `"forced" has messages: 1 unread`,
+		`deleted with it: "theirs"`, `"groupless" holds 1 message`,
 		`Group "gone" of stream "log" has messages`, `"gap" would skip`, `consumers trim stream "log"`)
 }
 
@@ -30,7 +29,7 @@ func TestApplyChecksAgain(t *testing.T) {
 	w.Configure(topic("busy", `group = "new"`), topic("late")).Run(true, "plan", "-out=saved")
 	w.publish("removed", "busy", "log", "late")
 	w.do("XGROUP CREATE shared theirs 0")
-	w.Run(false, "apply", "saved").Says(`"removed" has messages`, `"busy" has messages`, `"log" has messages`, "has other groups", `Stream "late" with 1 message`)
+	w.Run(false, "apply", "saved").Says(`"removed" has messages`, `"log" has messages`, "has other groups", `Stream "late" with 1 message`)
 	w.holds(map[string]int64{"removed": 1, "busy": 1, "log": 1, "late": 1, "shared": 0})
 }
 
@@ -42,9 +41,9 @@ func TestAcceptedLosses(t *testing.T) {
 	w.Run(true, "taint", "redeliver_redis_topic.a")
 	w.PlanFails().Says(`"a" has messages`).Omits("already exists")
 	w.Run(true, "untaint", "redeliver_redis_topic.a")
-	w.Configure(topic("a", accept), topic("b", `group = "new"`, accept)).Apply("-replace=redeliver_redis_topic.a").Says("so the change is allowed")
+	w.Configure(topic("a", accept), topic("b", `group = "new"`, accept)).Apply("-replace=redeliver_redis_topic.a")
 	w.holds(map[string]int64{"a": 0, "b": 2})
-	w.receives("b", "new", 2)
+	w.receives("b", "new", 0)
 	w.Apply("-destroy")
 	w.holds(nil)
 }
@@ -69,12 +68,12 @@ func TestSafeChangesKeepMessages(t *testing.T) {
 func TestDeadLetterQueueInUseStays(t *testing.T) {
 	w := full(t)
 	spelled := block("topic", "orders", `name = "orders"`, `dead_letter_queue = "{orders}-dlq"`, "retry = { max_retries = 0 }")
-	w.Configure(spelled).Run(false, "apply", "-auto-approve").Says(`Stream "{orders}-dlq" does not exist`, "no stream has that key")
+	w.Configure(spelled).PlanFails().Says(`Stream "{orders}-dlq" does not exist`, "no stream has that key")
 	w.holds(nil)
 	w.Configure(dlq(), orders()).Apply()
 	w.Configure(spelled).PlanFails().Says(`Stream "{orders}-dlq" is still in use`)
-	w.Configure(dlq(`name = "failed"`), spelled).PlanFails().Says(`Stream "{orders}-dlq" is still in use`)
-	w.Configure(dlq(`name = "failed"`), orders()).Apply()
+	w.Configure(dlq(`name = "failed"`, accept), spelled).PlanFails().Says(`Stream "{orders}-dlq" is still in use`)
+	w.Configure(dlq(`name = "failed"`, accept), orders()).Apply()
 	w.holds(map[string]int64{"orders": 0, "failed": 0})
 	w.Configure("removed {\nfrom = redeliver_redis_topic.orders\nlifecycle { destroy = false }\n}", dlq(`name = "failed"`)).Apply()
 	w.Configure().Run(true, "plan").Says(`Stream "failed" may still be in use`)

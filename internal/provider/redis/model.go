@@ -53,6 +53,7 @@ type queueModel struct {
 	streams.Model
 	Group          types.String `tfsdk:"group"`
 	StreamSettings types.Map    `tfsdk:"stream_settings"`
+	Retired        types.List   `tfsdk:"retired"`
 
 	role topology.Role
 }
@@ -66,6 +67,7 @@ func (k kind) schema(ctx context.Context) schema.Schema {
 		MarkdownDescription: "The key's `type`, whether the `group` is present and, unless the stream is managed elsewhere, whether it has an `expiry`. " +
 			"They mirror the server, so a plan shows drift in each.",
 	}
+	attributes["retired"] = retiredAttribute()
 	maps.Copy(attributes, k.attributes())
 	return schema.Schema{MarkdownDescription: k.description, Attributes: attributes}
 }

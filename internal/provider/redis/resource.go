@@ -3,6 +3,7 @@ package redis
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -10,6 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/streams"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/redis/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 // queueResource is the lifecycle of a topic, a dead-letter queue or a parked queue.
@@ -53,7 +55,10 @@ func (r *queueResource) refresh(ctx context.Context, state model, diags *diag.Di
 	key, err := conn.Inspect(ctx, q.Stream)
 	state.shared().StreamSettings = tfutil.StringMap(liveMirror(q, key))
 	r.rt.See(ownedKey(q), groupKey(q.Stream, q.Group))
-	return err
+	if err != nil {
+		return err
+	}
+	return state.shared().refreshRetired(ctx, conn)
 }
 
 func (r *queueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
@@ -67,10 +72,12 @@ func (r *queueResource) Create(ctx context.Context, req resource.CreateRequest, 
 func (r *queueResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	defer r.Identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	plan, state := r.load(ctx, req.Plan.Get, &resp.Diagnostics), r.load(ctx, req.State.Get, &resp.Diagnostics)
-	c := changeTo(plan)
-	c.From = new(state.wanted().RedisQueue)
+	c := updateOf(state, plan)
 	if r.apply(ctx, "update", c, &resp.Diagnostics) {
-		resp.State.Raw = req.Plan.Raw
+		if resp.Diagnostics.HasError() { // the next refresh finds out which were deleted
+			c.model.setRetired(c.dropped)
+		}
+		resp.Diagnostics.Append(resp.State.Set(ctx, plan)...)
 	}
 }
 
@@ -82,7 +89,7 @@ func (r *queueResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	}
 }
 
-// apply repeats the plan's checks, and writes if they pass.
+// apply repeats the plan's checks, and writes if they pass. written is about the resource's current queue.
 func (r *queueResource) apply(ctx context.Context, operation string, c change, diags *diag.Diagnostics) (written bool) {
 	if diags.HasError() {
 		return false
@@ -91,17 +98,22 @@ func (r *queueResource) apply(ctx context.Context, operation string, c change, d
 	ctx, cancel := c.model.WithTimeout(ctx, operation)
 	defer cancel()
 	conn, err := r.rt.connect(ctx)
-	if err == nil {
-		err = streams.AwaitFailureQueues(ctx, c.wanted.failureQueues, c.failureQueueCheck(ctx, conn))
-	}
-	if err == nil {
+	// Literal names give Terraform no order, so another resource may still create a stream or delete a group.
+	c.applying = true
+	for deadline := time.Now().Add(tfutil.RouteWait); err == nil; {
 		var found diag.Diagnostics
 		err = r.check(ctx, conn, c, &found)
-		diags.Append(found.Errors()...) // the plan has shown the warnings
+		if !found.HasError() || time.Now().After(deadline) || sleep.For(ctx, 100*time.Millisecond) != nil {
+			diags.Append(found.Errors()...) // the plan has shown the warnings
+			break
+		}
 	}
-	if err == nil && !diags.HasError() {
-		err = admin.Write(ctx, conn, c.Change)
+	for _, step := range c.steps() {
+		if err == nil && !diags.HasError() {
+			err = admin.Write(ctx, conn, step.Change)
+			written = written || err == nil && step.planned
+		}
 	}
 	tfutil.AddError(diags, "Could not "+operation+" the "+r.noun, err)
-	return !diags.HasError()
+	return written || !diags.HasError()
 }

@@ -35,7 +35,13 @@ func configSchema() schema.Attribute {
 		Optional: true,
 		Attributes: streams.ConnectionAttributes(config.EnvName, streams.Setting{
 			Name: "url", Secret: true,
-			Description: "The server or any node of a cluster, such as `redis://localhost:6379/0` or `rediss://redis.example.com`. It may contain credentials.",
+			Description: "The server or any node of a cluster, such as `redis://localhost:6379/0` or " +
+				"`rediss://redis.example.com`, or sentinels and the name of their master, such as " +
+				"`redis+sentinel://a:26379,b:26379/mymaster`. It may contain the server's credentials.",
+		}, streams.Setting{
+			Name: "sentinel_username", Description: "The user's name on the sentinels, if they need one.",
+		}, streams.Setting{
+			Name: "sentinel_password", Secret: true, Description: "The password of the sentinels, if they need one.",
 		}),
 		MarkdownDescription: "The connection to Redis or Valkey. A configuration without Redis resources does not need it and never contacts Redis.",
 	}

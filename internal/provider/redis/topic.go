@@ -39,7 +39,7 @@ const startAtFirst, startAtEnd = "first", "end"
 
 func topicAttributes() map[string]schema.Attribute {
 	delays := fmt.Sprintf("Each can be at most `%s`, including jitter.", topology.FormatDuration(redistopology.MaxDelay))
-	return streams.TopicAttributes(redistopology.Name, delays, "Each is one line of rules for `ACL SETUSER`.", map[string]schema.Attribute{
+	attributes := streams.TopicAttributes(redistopology.Name, delays, "Each is one line of rules for `ACL SETUSER`.", map[string]schema.Attribute{
 		"existing_stream": schema.StringAttribute{
 			Optional: true, Validators: streams.NotEmpty(),
 			MarkdownDescription: "The key of a stream that is managed elsewhere. The topic adds its group, and never trims or deletes the stream.",
@@ -47,7 +47,7 @@ func topicAttributes() map[string]schema.Attribute {
 		"group": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: streams.NotEmpty(),
 			MarkdownDescription: "The consumer group's name. Defaults to the convention's name or, with `existing_stream` under the `redeliver` " +
-				"convention, to the topic's. If it changes, the new group continues at the old one's position.",
+				"convention, to the topic's. If it changes, the new group takes over the old one's position and pending entries.",
 		},
 		"body_field": schema.StringAttribute{
 			Optional: true, Validators: streams.NotEmpty(),
@@ -69,6 +69,12 @@ func topicAttributes() map[string]schema.Attribute {
 				"Changing it moves no group, and a repaired group always starts at the first entry.",
 		},
 	})
+	attributes["name"] = schema.StringAttribute{
+		Required: true,
+		MarkdownDescription: "The topic's name. Without `existing_stream` it is also the stream's name, " +
+			"so changing it creates a stream and retires the old one.",
+	}
+	return attributes
 }
 
 func (m *topicModel) manifest() types.String { return m.Manifest }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -12,6 +14,8 @@ import (
 // Change turns one queue into another. From is nil if it creates a queue, and To if it deletes one.
 type Change struct {
 	From, To *topology.RedisQueue
+	// Origin is the queue that the resource had until now. It is From, unless the resource moves to another stream.
+	Origin *topology.RedisQueue
 	// Replace deletes From and then creates To. Without it, both have the same stream.
 	Replace bool
 	// Start is where the group starts if it is created on an existing stream.
@@ -41,6 +45,9 @@ type Report struct {
 
 // Check reads what a change would do. It changes nothing.
 func Check(ctx context.Context, conn *api.Conn, c Change) (r Report, err error) {
+	if c, err = c.resume(ctx, conn); err != nil {
+		return r, err
+	}
 	if c.Deletes() {
 		if err := r.checkDelete(ctx, conn, c); err != nil {
 			return r, err
@@ -130,11 +137,14 @@ func (r *Report) checkCreate(key api.Key, c Change) {
 func (r *Report) checkUpdate(ctx context.Context, conn *api.Conn, key api.Key, c Change) error {
 	old, hadGroup := key.Group(c.From.Group)
 	renames := c.From.Group != c.To.Group
-	if _, found := key.Group(c.To.Group); found && renames {
+	switch _, found := key.Group(c.To.Group); {
+	case found && renames && hadGroup:
 		r.Taken = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
 		return nil
-	}
-	if !hadGroup || renames && old.Pending > 0 {
+	case found && renames: // a killed apply has renamed it, and consumers have deleted the marker
+		r.Notes = append(r.Notes, fmt.Sprintf("Group %q exists and group %q does not, so it counts as renamed.",
+			c.To.Group, c.From.Group))
+	case !hadGroup:
 		r.noteRepeats(key, c.To.Group)
 	}
 	adopts := c.From.Existing && !c.To.Existing
@@ -151,8 +161,25 @@ func (r *Report) checkUpdate(ctx context.Context, conn *api.Conn, key api.Key, c
 				"has acked or skipped, and readers without a group would lose them.", key.Name, old.Name))
 		}
 	}
-	if renames {
-		return r.checkBacklog(ctx, conn, key, c.From.Group)
+	if renames && hadGroup {
+		return r.checkRename(ctx, conn, key.Name, old, c.To.Group)
+	}
+	return nil
+}
+
+func (r *Report) checkRename(ctx context.Context, conn *api.Conn, stream string, old redis.XInfoGroup, to string) error {
+	if old.Pending == 0 {
+		return nil
+	}
+	allowed, err := conn.Eval(ctx, "return ("+mayMovePending+") and 1 or 0", []string{stream}).Bool()
+	if err != nil {
+		return fmt.Errorf("checking the permissions on stream %q: %w", stream, err)
+	}
+	moves := fmt.Sprintf("Group %q takes over the %d pending entries of group %q", to, old.Pending, old.Name)
+	if allowed {
+		r.Notes = append(r.Notes, moves+". Those that a handler is working on are delivered again.")
+	} else {
+		r.Conflicts = append(r.Conflicts, moves+". Allow Terraform's user +xpending +xclaim, or drain the group first.")
 	}
 	return nil
 }

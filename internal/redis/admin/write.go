@@ -7,7 +7,12 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
 )
+
+// mayMovePending is a Lua expression that says whether the user may move pending entries to another group.
+const mayMovePending = `not redis.acl_check_cmd or
+  redis.acl_check_cmd('XPENDING', KEYS[1], 'g') and redis.acl_check_cmd('XCLAIM', KEYS[1], 'g', 'c', 0, 0)`
 
 // script checks and writes atomically. It returns why it refuses, or "". It creates before it deletes, because Redis does
 // not undo a script that fails.
@@ -32,22 +37,33 @@ if kind == 'stream' then
     end
   end
 end
-if to ~= '' and taken then return 'the group exists' end
+if to ~= '' and taken and (old or from == '') then return 'the group exists' end
 if from == '' and own and length + others > 0 then return 'the stream exists' end
 if to == '' and own then
   if others > 0 then return 'the stream has other groups' end
   if length > 0 and (byLength or not old) and not force then return 'the stream has messages' end
 end
-if old and from ~= to and not force then
+if old and to == '' and not force then
   if old.pending > 0 or #redis.call('XRANGE', key, '(' .. old['last-delivered-id'], '+', 'COUNT', 1) > 0 then
     return 'the group has messages'
   end
 end
+local pending = old and to ~= '' and from ~= to and old.pending or 0
+if pending > 0 and not (` + mayMovePending + `) then return 'the user may not run XPENDING and XCLAIM' end
 
-if to ~= '' and not (old and from == to) then
+if to ~= '' and not taken and not (old and from == to) then
   if from ~= '' or own then start = '0' end
-  if old and old.pending == 0 then start = old['last-delivered-id'] end
-  redis.call('XGROUP', 'CREATE', key, to, start, 'MKSTREAM')
+  redis.call('XGROUP', 'CREATE', key, to, old and old['last-delivered-id'] or start, 'MKSTREAM')
+  if ARGV[9] ~= '' then redis.pcall('XGROUP', 'CREATECONSUMER', key, to, ARGV[9]) end
+end
+local after = '-'
+for _ = 1, pending, 1000 do
+  for _, p in ipairs(redis.call('XPENDING', key, from, after, '+', 1000)) do
+    local owner, idle = p[2], p[3]
+    if owner == '' then owner, idle = ARGV[7], ARGV[8] end -- XNACK has released it
+    redis.call('XCLAIM', key, to, owner, 0, p[1], 'IDLE', idle, 'RETRYCOUNT', math.min(p[4], 2 ^ 30), 'FORCE', 'JUSTID')
+    after = '(' .. p[1]
+  end
 end
 if to ~= '' and own then redis.call('PERSIST', key) end
 if to == '' and own then
@@ -59,8 +75,13 @@ return ''
 `)
 
 // Write creates, updates or deletes a queue; a replacement is two calls. It refuses, without changing anything, if
-// messages or groups have appeared since [Check]. A group that it repairs or renames skips no message.
+// messages or groups have appeared since [Check]. A group that it repairs skips no message, and one that it renames keeps
+// its position and its pending entries.
 func Write(ctx context.Context, conn *api.Conn, c Change) error {
+	c, err := c.resume(ctx, conn)
+	if err != nil {
+		return err
+	}
 	var from, to string
 	q := c.To
 	if c.From != nil {
@@ -71,7 +92,11 @@ func Write(ctx context.Context, conn *api.Conn, c Change) error {
 	} else {
 		q = c.From
 	}
-	refusal, err := script.Eval(ctx, conn, []string{q.Stream}, from, to, c.Start, !q.Existing, c.FailureQueue, c.AcceptLoss).Text()
+	// An interrupted call could not tell whether the script has run.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), api.RequestTimeout)
+	defer cancel()
+	refusal, err := script.Eval(ctx, conn, []string{q.Stream}, from, to, c.Start, !q.Existing, c.FailureQueue, c.AcceptLoss,
+		redistopology.WaitingPrefix, redistopology.MaxDelay.Milliseconds(), c.marker()).Text()
 	if err != nil {
 		return fmt.Errorf("changing group %q of stream %q: %w", q.Group, q.Stream, err)
 	}

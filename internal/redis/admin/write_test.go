@@ -26,7 +26,7 @@ func TestWriteRefusesByItself(t *testing.T) {
 		}{
 			{create + add, "group has messages", admin.Change{From: own}},
 			{create + add + read, "group has messages", admin.Change{From: existing}},
-			{create + add, "group has messages", admin.Change{From: own, To: renamed}},
+			{create + "XGROUP CREATE k h 0", "group exists", admin.Change{From: own, To: renamed}},
 			{create + add + read + ack, "stream has messages", admin.Change{From: own, FailureQueue: true}},
 			{add, "stream has messages", admin.Change{From: own}},
 			{create, "other groups", admin.Change{From: renamed, AcceptLoss: true}},

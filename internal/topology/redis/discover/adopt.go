@@ -20,10 +20,11 @@ func (t Topic) ownsStream(now time.Time) bool {
 		(!s.Groups[0].AckedFirst || now.Sub(redistopology.AddedAt(s.FirstID)) < history)
 }
 
-// Spec is the configuration that computes the topic's group. The error says why there is none.
-func (t Topic) Spec(now time.Time) (redistopology.Spec, error) {
+// Spec is the configuration that computes the topic's group. The error says why there is none. If the topic has no
+// dead-letter queue, it names a new one: a failed entry stayed pending before, so consumers must not discard it.
+func (t Topic) Spec(now time.Time, cluster bool) (redistopology.Spec, error) {
 	s := redistopology.Spec{
-		Identity: redistopology.Identity{Names: t.Names}, DeadLetterQueue: t.DeadLetterQueue, AllowMessageLoss: t.DeadLetterQueue == "",
+		Identity: redistopology.Identity{Names: t.Names}, DeadLetterQueue: t.DeadLetterQueue,
 		// The server does not know the retry policy. The provider imports this one.
 		Retry: topology.RetryPolicy{MaxRetries: topology.DefaultMaxRetries, Delays: []time.Duration{redistopology.DefaultLease}},
 	}
@@ -32,6 +33,13 @@ func (t Topic) Spec(now time.Time) (redistopology.Spec, error) {
 	}
 	if !t.ownsStream(now) {
 		s.ExistingStream = t.Stream.Name
+	}
+	if s.DeadLetterQueue == "" {
+		id := s.Identity
+		if cluster {
+			id.Convention = topology.Redeliver // its names have a hash tag
+		}
+		s.DeadLetterQueue = id.FailureKey(topology.RoleDeadLetter)
 	}
 	if t.Group != s.DefaultGroup() {
 		s.Group = t.Group
