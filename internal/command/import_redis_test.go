@@ -38,7 +38,7 @@ func TestImportConfigRedis(t *testing.T) {
 	for _, note := range regexp.MustCompile(`topic "(.*)": its consumers delete acked`).FindAllStringSubmatch(r.out, -1) {
 		trimmed = append(trimmed, note[1])
 	}
-	if got := strings.Join(trimmed, " "); got != "a${b}%é/& orders" || strings.Count(r.out, "  existing_stream ") != 13 || !strings.Contains(r.out, `= "data"`) {
+	if got := strings.Join(trimmed, " "); got != "a${b}%é/& orders" || strings.Count(r.out, "  existing_stream ") != 12 || !strings.Contains(r.out, `= "data"`) {
 		t.Errorf("consumers would trim %q:\n%s", got, r.out)
 	}
 	if strings.Contains(r.out, "allow_message_loss") {

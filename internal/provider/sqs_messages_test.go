@@ -30,10 +30,7 @@ func TestSQSMessagesAreKept(t *testing.T) {
 	if b.live(dead) == nil {
 		t.Fatal("the queue is gone")
 	}
-	// A replacement would delete it too.
 	other := b.config(sqsDeadLetters(`name = "TOPIC-graveyard"`))
-	c.configure(other)
-	expect(t, c.planFails(), "It holds about 1 message (1 waiting), and this plan replaces it", "delete_non_empty = true")
 	// Its messages may go as well when it keeps them for a shorter time.
 	shorter := b.config(sqsDeadLetters(`retention = "2d"`))
 	c.configure(shorter)
@@ -46,10 +43,10 @@ func TestSQSMessagesAreKept(t *testing.T) {
 	expect(t, c.apply(), "0 added, 1 changed")
 	c.configure(b.config(sqsDeadLetters("")))
 	c.apply()
-	// In the apply that replaces it, what the configuration says now counts.
+	// In the apply that renames it, what the configuration says now counts.
 	c.configure(strings.Replace(other, "topic ", "delete_non_empty = true\n  topic ", 1))
 	expect(t, c.plan(), "delete_non_empty is true: they will be lost")
-	expect(t, c.apply(), "1 added, 0 changed, 1 destroyed")
+	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
 	if b.live(dead) != nil || b.live(b.name("-graveyard")) == nil {
 		t.Error("the queue was not replaced")
 	}
@@ -60,7 +57,7 @@ func TestSQSMessagesAreKept(t *testing.T) {
 func TestSQSRedrivenTo(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
-	c := b.commandLine(b.config(sqsDeadLetters("")))
+	c := b.commandLine(b.config(sqsDeadLetters(`allowed_sources = "all"`)))
 	c.apply()
 	other := sqsOn(t, b.service)
 	d := other.commandLine(other.config(`
@@ -100,8 +97,7 @@ func TestSQSExists(t *testing.T) {
 	c.apply()
 	other := b.commandLine(b.config(sqsOrders(`visibility_timeout = "2m"`)))
 	id := b.service.QueueARN(b.topic)
-	expect(t, other.plan(), "already exists", "VisibilityTimeout", "to = redeliver_sqs_topic.NAME", id)
-	expect(t, other.applyFails(), "Could not create", "already exists, so it was not created", "import {", "adopt_existing = true")
+	expect(t, other.planFails(), "already exists", "to = redeliver_sqs_dead_letter_queue.NAME", id, "adopt_existing = true")
 	if got := b.live(b.topic)["VisibilityTimeout"]; got != "30" {
 		t.Errorf("the queue was changed: %s", got)
 	}

@@ -74,7 +74,7 @@ resource "redeliver_sqs_topic" "orders" {
   retry             = { delays = ["5s"] }
 }
 `))
-	expect(t, c.plan(), "Dead-letter queue", b.name("-dlq"), "does not exist", "Take the name from the queue's resource")
+	expect(t, c.plan(), b.name("-dlq"), "does not exist", "Take the name from the queue's resource")
 	expect(t, c.applyFails(), "Could not apply the topic", b.name("-dlq"), "does not exist", "was not applied")
 	if b.live(b.topic) != nil {
 		t.Error("the topic was made")
@@ -107,7 +107,7 @@ resource "redeliver_sqs_topic" "orders" {
 	c.apply()
 	b.send(b.name("-failed"))
 	c.configure(config("TOPIC-new", ""))
-	expect(t, c.apply(), "1 added, 1 changed, 1 destroyed")
+	expect(t, c.apply(), "0 added, 2 changed, 0 destroyed", "would refuse dead letters")
 	if visible, _, _ := b.live(b.name("-failed")).Messages(); visible != 1 || !b.live(b.name("-failed")).Allows(b.service.QueueARN(b.name("-new"))) {
 		t.Errorf("%v", b.live(b.name("-failed")))
 	}
@@ -116,7 +116,7 @@ resource "redeliver_sqs_topic" "orders" {
 	c.apply("-destroy")
 }
 
-// TestSQSDeadLetterQueueRenamed: a dead-letter queue is replaced under its topic once the topic redrives elsewhere.
+// TestSQSDeadLetterQueueRenamed: the old dead-letter queue stays, so the topic always has one.
 func TestSQSDeadLetterQueueRenamed(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
@@ -133,14 +133,11 @@ resource "redeliver_sqs_topic" "orders" {
 	c := b.commandLine(config(""))
 	c.apply()
 	c.configure(config(`name = "TOPIC-graveyard"`))
-	expect(t, c.plan(), "is still a redrive target", "create_before_destroy = true")
-	expect(t, c.applyFails(), "is the dead-letter queue of", b.service.QueueARN(b.topic), "create_before_destroy = true")
-	if b.live(b.name("-dlq")) == nil {
-		t.Fatal("the queue is gone")
-	}
-	c.configure(config("name = \"TOPIC-graveyard\"\n  lifecycle { create_before_destroy = true }"))
-	expect(t, c.apply(), "1 added, 1 changed, 1 destroyed")
-	if target, _, _ := b.live(b.topic).RedriveTarget(); target != b.service.QueueARN(b.name("-graveyard")) || b.live(b.name("-dlq")) != nil {
+	b.send(b.name("-dlq"))
+	expect(t, c.apply(), "0 added, 2 changed, 0 destroyed", "is retired")
+	b.drop(b.name("-dlq"))
+	expectNot(t, c.plan(), "is retired")
+	if target, _, _ := b.live(b.topic).RedriveTarget(); target != b.service.QueueARN(b.name("-graveyard")) {
 		t.Errorf("the topic redrives to %s", target)
 	}
 	c.apply("-destroy")

@@ -63,7 +63,7 @@ func TestSQSAddressChanged(t *testing.T) {
 	expect(t, c.apply(), "0 added, 0 changed, 0 destroyed")
 }
 
-// TestSQSRenamedToTaken: a queue is not deleted for a name that is taken, unless the plan frees or adopts that name.
+// TestSQSRenamedToTaken: a queue is not renamed to a name that is taken, unless it adopts that name.
 func TestSQSRenamedToTaken(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
@@ -75,27 +75,24 @@ func TestSQSRenamedToTaken(t *testing.T) {
 	b.create(b.name("-taken"), nil)
 	c.configure(config("TOPIC-taken", "TOPIC-b", ""))
 	for _, refresh := range []string{"-refresh=true", "-refresh=false"} {
-		expect(t, c.planFails(refresh), b.name("-taken"), "already exists", b.name("-a"), "adopt_existing = true")
+		expect(t, c.planFails(refresh), b.name("-taken"), "already exists", "adopt_existing = true")
 	}
 	c.configure(config("TOPIC-c", "TOPIC-c", ""))
 	expect(t, c.planFails(), "Two resources have")
 	c.configure(config("TOPIC-b", "TOPIC-a", ""))
-	expect(t, c.plan(), "2 to add, 0 to change, 2 to destroy")
-	c.configure(b.config(sqsTopic("one", "TOPIC-b", "")))
-	expect(t, c.plan(), "1 to add, 0 to change, 2 to destroy")
+	expect(t, c.planFails(), "Two resources have")
 	c.configure(config("TOPIC-taken", "TOPIC-b", "adopt_existing = true"))
-	expect(t, c.apply(), "1 added, 0 changed, 1 destroyed")
+	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
 
 	// The name is taken between plan and apply.
 	c.configure(config("TOPIC-late", "TOPIC-b", ""))
 	c.plan("-out=saved")
 	b.create(b.name("-late"), nil)
-	out := c.applyFails("saved")
-	expect(t, out, "already exists", "This apply has already deleted", b.name("-taken"))
-	expectNot(t, out, "nothing was changed")
+	expect(t, c.applyFails("saved"), "already exists")
+	b.exist(true, "-taken")
 }
 
-// TestSQSReplacedWithMisspelledQueue: a topic is not replaced if it misses the queue that the configuration has for it.
+// TestSQSReplacedWithMisspelledQueue: a topic is not changed if it misses the queue that the configuration has for it.
 func TestSQSReplacedWithMisspelledQueue(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
@@ -112,24 +109,23 @@ func TestSQSReplacedWithMisspelledQueue(t *testing.T) {
 	c.configure(config("TOPIC", sqsRedriven+"\nparked_queue = \"TOPIC-praked\""))
 	expect(t, c.planFails("-replace=redeliver_sqs_topic.orders"), b.name("-praked"), "does not exist", b.name("-parked"))
 	c.configure(config("TOPIC-new", `dead_letter_queue = "TOPIC-new-dlq"`))
-	expect(t, c.plan(), "3 to add, 0 to change, 3 to destroy")
+	expect(t, c.plan(), "0 to add, 3 to change, 0 to destroy")
 }
 
-// TestSQSReplacedWithForeignQueue: another provider may create the dead-letter queue, so the plan only warns. If none does, apply
-// says what it has deleted.
+// TestSQSReplacedWithForeignQueue: another provider may create the dead-letter queue, so the plan only warns. If none does, the
+// topic keeps its queue.
 func TestSQSReplacedWithForeignQueue(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsTopic("orders", "TOPIC", "")))
 	c.apply()
 	c.configure(b.config(sqsTopic("orders", "TOPIC-b", `dead_letter_queue = "TOPIC-failed"`)))
-	expect(t, c.plan("-out=saved"), "does not exist", "deletes the old queue first")
+	expect(t, c.plan("-out=saved"), "does not exist", "will not write the topic")
 	b.create(b.name("-failed"), nil)
 	c.apply("saved")
 	c.configure(b.config(sqsTopic("orders", "TOPIC-c", `dead_letter_queue = "TOPIC-fialed"`)))
-	out := c.applyFails()
-	expect(t, out, "Could not apply the topic", "This apply has already deleted", b.name("-b"))
-	expectNot(t, out, "nothing was changed")
+	expect(t, c.applyFails(), "Could not apply the topic")
+	b.exist(true, "-b")
 }
 
 // TestSQSDestroyedUnderForeignSource: a topic is not destroyed with a dead-letter queue that another queue still needs.

@@ -137,6 +137,8 @@ func (w *configWriter) topic(body *hclwrite.Body, s sqstopology.Spec) {
 	switch target := w.v.Queues[s.DeadLetterQueue]; {
 	case s.DeadLetterQueue == "":
 		body.SetAttributeValue("allow_message_loss", cty.True)
+		w.Note(s.Topic, "it has no dead-letter queue, so the Go consumer deletes rejected and unreadable messages: "+
+			"set dead_letter_queue before you run it")
 	case target == nil:
 		w.Note(s.Topic, "it redrives to queue %q, which does not exist or cannot be read", s.DeadLetterQueue)
 	case !target.Allows(s.ARN(s.WorkQueueName())):

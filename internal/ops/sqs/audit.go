@@ -48,11 +48,12 @@ func (b *Broker) AuditScope(ctx context.Context, name string) (ops.Audit, error)
 		return ops.Audit{}, err
 	}
 	var findings []topology.Finding
-	for name, target := range targets {
-		if r.denied[target] != "" {
-			continue
+	for name, url := range urls {
+		found := sqstopology.AuditSenders(name, r.queues[url])
+		if r.denied[targets[name]] == "" {
+			found = append(found, sqstopology.Audit(name, r.queues[url], r.queues[targets[name]])...)
 		}
-		for _, f := range sqstopology.Audit(name, r.queues[urls[name]], r.queues[target]) {
+		for _, f := range found {
 			f.Scope = region.Name
 			findings = append(findings, f)
 		}

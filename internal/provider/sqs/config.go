@@ -18,8 +18,8 @@ import (
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
-// runtime is what the SQS resources of one run share. Its client is made by the first that needs it: a configuration without
-// any never touches AWS.
+// runtime is what the SQS resources of one run share. The first resource that needs the client creates it, so a
+// configuration without SQS resources never contacts AWS.
 type runtime struct {
 	*tfutil.Run
 
@@ -33,23 +33,26 @@ type runtime struct {
 	client *sqsadmin.Client
 	err    error
 	mu     sync.Mutex
-	// attributes are those of queues, by ARN, as this run read or plans them.
-	attributes map[string]sqstopology.Attributes
-	// serving are the names of the dead-letter and parked queues that this run plans.
+	// live has the queues that this run has refreshed, and planned those that it has planned, by ARN. Planned
+	// attributes are nil if they are unknown.
+	live, planned map[string]sqstopology.Attributes
+	// needs has the checks of the topics that redrive to a queue, by its ARN.
+	needs map[string][]deadLetterCheck
+	// serving has the names of the planned dead-letter and parked queues.
 	serving map[served]string
 
 	claims tfutil.Claims
 	gone   tfutil.Gone
 
-	// said: why SQS cannot be used was reported. unchecked: that a plan could not ask was said.
-	said, unchecked sync.Once
+	// unusable and unchecked limit their diagnostics to one for each run.
+	unusable, unchecked sync.Once
 }
 
 var errUnknown = errors.New("the provider's SQS configuration is not known yet: " +
 	"it depends on a resource that has not been applied; apply that first (terraform apply -target=...)")
 
-// configureSQS reads the configuration. It looks for nothing: what it leaves out the client looks for, once there is one.
-func (rt *runtime) configureSQS(ctx context.Context, object types.Object, version string) diag.Diagnostics {
+// configure reads the configuration. The client resolves unset values later.
+func (rt *runtime) configure(ctx context.Context, object types.Object, version string) diag.Diagnostics {
 	var diags diag.Diagnostics
 	rt.defaultTags = types.MapNull(types.StringType)
 	if object.IsUnknown() {
@@ -65,7 +68,7 @@ func (rt *runtime) configureSQS(ctx context.Context, object types.Object, versio
 	}
 	switch {
 	case !tfutil.FullyKnown(m.IgnoreTags):
-		rt.defaultTags = types.MapUnknown(types.StringType) // nor are the tags of any queue known
+		rt.defaultTags = types.MapUnknown(types.StringType) // so every queue's tags are unknown
 	case !m.IgnoreTags.IsNull():
 		var ignored ignoreTagsModel
 		diags.Append(m.IgnoreTags.As(ctx, &ignored, basetypes.ObjectAsOptions{})...)
@@ -102,13 +105,13 @@ func (rt *runtime) configureSQS(ctx context.Context, object types.Object, versio
 // location is where queues are, and the client that reaches them.
 type location struct {
 	client *sqsadmin.Client
-	// where has region, account and partition; nothing of a topic.
+	// where has only the region, account and partition.
 	where    sqstopology.Identity
 	endpoint string
 }
 
-// sqsPlace says where queues are. Who only plans can go on without.
-func (rt *runtime) sqsPlace(ctx context.Context) (location, error) {
+// locate returns the client, region and account. A plan can continue without them.
+func (rt *runtime) locate(ctx context.Context) (location, error) {
 	if rt.unknown {
 		return location{}, errUnknown
 	}
@@ -127,19 +130,19 @@ func (rt *runtime) sqsPlace(ctx context.Context) (location, error) {
 	}, nil
 }
 
-// address is that of a queue.
+// address returns a queue's URL and ARN.
 func (p location) address(queue string) sqsadmin.Address {
 	return sqsadmin.Address{Name: queue, URL: p.where.URL(queue, p.endpoint), ARN: p.where.ARN(queue)}
 }
 
-// in is an identity at this place.
+// in adds the region and account to an identity.
 func (p location) in(id sqstopology.Identity) sqstopology.Identity {
 	id.Region, id.Account, id.Partition = p.where.Region, p.where.Account, p.where.Partition
 	return id
 }
 
-// refuseElsewhere refuses a queue that the state has at another place: it would be orphaned there, or another one of its
-// name be taken for it.
+// refuseElsewhere refuses a queue whose state names another region or account. The provider would orphan it, or
+// mistake a local queue of the same name for it.
 func (p location) refuseElsewhere(arn string) error {
 	if arn == "" {
 		return nil // it is being imported
@@ -158,29 +161,29 @@ func (p location) refuseElsewhere(arn string) error {
 		queue, was.Region, was.Account, p.where.Region, p.where.Account)
 }
 
-// saySQS says once why SQS cannot be used, which every resource needs.
-func (rt *runtime) saySQS(diags *diag.Diagnostics, err error) {
-	rt.said.Do(func() { tfutil.AddError(diags, "SQS cannot be used", err) })
+// reportUnusable reports why SQS cannot be used, once for all resources.
+func (rt *runtime) reportUnusable(diags *diag.Diagnostics, err error) {
+	rt.unusable.Do(func() { tfutil.AddError(diags, "SQS cannot be used", err) })
 }
 
-// sqsReader returns where queues are for a refresh. While that is not known, or cannot be, the state is kept as it is.
-func (rt *runtime) sqsReader(ctx context.Context, diags *diag.Diagnostics) (location, bool) {
+// locateForRead is locate for a refresh. If it returns false, the state stays as it is.
+func (rt *runtime) locateForRead(ctx context.Context, diags *diag.Diagnostics) (location, bool) {
 	rt.Refreshed.Store(true)
-	place, err := rt.sqsPlace(ctx)
+	place, err := rt.locate(ctx)
 	switch {
 	case errors.Is(err, errUnknown):
 		diags.AddWarning("Not compared with SQS", "The provider's SQS configuration is not known yet, "+
 			"so this plan uses the last known state.")
 	case err != nil:
-		rt.saySQS(diags, err)
+		rt.reportUnusable(diags, err)
 	default:
 		return place, true
 	}
 	return place, false
 }
 
-// mergedTags are the default tags with a resource's own over them, without those that are ignored; unknown while any is
-// not known.
+// mergedTags are the default tags overridden by the resource's own, without ignored ones. The result is unknown if
+// any tag is.
 func (rt *runtime) mergedTags(own types.Map) types.Map {
 	if !tfutil.FullyKnown(own) || !tfutil.FullyKnown(rt.defaultTags) {
 		return types.MapUnknown(types.StringType)
@@ -188,7 +191,7 @@ func (rt *runtime) mergedTags(own types.Map) types.Map {
 	merged := map[string]attr.Value{}
 	for _, tags := range []types.Map{rt.defaultTags, own} {
 		for key, value := range tags.Elements() {
-			if !value.IsNull() && !rt.cfg.IgnoreTags.Match(key) { // as if it were not written, so that a condition can leave out a tag
+			if !value.IsNull() && !rt.cfg.IgnoreTags.Match(key) { // null lets a condition leave out a tag
 				merged[key] = value
 			}
 		}
@@ -196,7 +199,7 @@ func (rt *runtime) mergedTags(own types.Map) types.Map {
 	return types.MapValueMust(types.StringType, merged)
 }
 
-// configured is what the framework hands every resource.
+// configured gives a resource the provider's runtime.
 type configured struct{ rt *runtime }
 
 func (c *configured) configure(data any, diags *diag.Diagnostics) {

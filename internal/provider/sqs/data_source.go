@@ -22,7 +22,7 @@ func (d *dataSource) Configure(_ context.Context, req datasource.ConfigureReques
 
 // place returns the provider's region and account, with their client.
 func (d *dataSource) place(ctx context.Context, diags *diag.Diagnostics) (location, bool) {
-	place, err := d.rt.sqsPlace(ctx)
+	place, err := d.rt.locate(ctx)
 	tfutil.AddError(diags, "Could not read from SQS", err)
 	return place, err == nil
 }

@@ -15,12 +15,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
-// failureQueueResource is the dead-letter queue or the parked queue of a topic on SQS. The two differ in nothing but their role.
+// failureQueueResource is a topic's dead-letter or parked queue. The two differ only in their role.
 type failureQueueResource struct {
 	configured
 	role topology.Role
@@ -41,8 +40,8 @@ func newParkedQueueResource() resource.Resource {
 	return &failureQueueResource{role: topology.RoleParked}
 }
 
-type sqsFailureQueueModel struct {
-	partModel
+type failureQueueModel struct {
+	queueModel
 	Topic          types.String `tfsdk:"topic"`
 	Name           types.String `tfsdk:"name"`
 	SourceQueue    types.String `tfsdk:"source_queue"`
@@ -59,7 +58,7 @@ func (r *failureQueueResource) typeName() string {
 
 func (r *failureQueueResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
 	resp.TypeName = r.typeName()
-	resp.ResourceBehavior.MutableIdentity = true // which names the topic
+	resp.ResourceBehavior.MutableIdentity = true // the queue and the topic change in place
 }
 
 func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
@@ -75,15 +74,15 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 	}
 	resp.Schema = schema.Schema{
 		MarkdownDescription: description,
-		Attributes: sqsPartAttributes(ctx, "the "+r.noun(), "convention=...&consumer_group=...&topic=...", sqstopology.MaxRetention, map[string]schema.Attribute{
+		Attributes: queueAttributes(ctx, "the "+r.noun(), "convention=...&consumer_group=...&topic=...", sqstopology.MaxRetention, map[string]schema.Attribute{
 			"topic": schema.StringAttribute{
-				Optional: true, MarkdownDescription: "The topic's name. Required unless the convention is `custom`. Changing it replaces the queue, unless `name` stays the same.",
+				Optional: true, MarkdownDescription: "The topic's name. Required unless the convention is `custom`. The default `name` depends on it.",
 			},
 			"name": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1)},
 				MarkdownDescription: "The queue's name, with the suffix `.fifo` for a FIFO queue. " +
 					"Defaults to the name that the convention derives from the topic, such as `" + derived +
-					"`; required under `custom`. Changing it replaces the queue.",
+					"`; required under `custom`. " + retires,
 			},
 			"source_queue": schema.StringAttribute{
 				Optional: true,
@@ -111,61 +110,59 @@ func (r *failureQueueResource) Configure(_ context.Context, req resource.Configu
 	r.configure(req.ProviderData, &resp.Diagnostics)
 }
 
-// spec is what is asked for, but for its settings, at a place that need not be known.
-func (r *failureQueueResource) spec(ctx context.Context, m *sqsFailureQueueModel, place location) sqstopology.FailureQueue {
+// spec converts the model, without its settings. place may be empty.
+func (r *failureQueueResource) spec(ctx context.Context, m *failureQueueModel, place location) sqstopology.FailureQueue {
 	return sqstopology.FailureQueue{
 		Identity: place.in(m.identityOf(m.Topic)), Role: r.role, Name: m.Name.ValueString(),
 		SourceQueue: m.SourceQueue.ValueString(), SourceQueues: tfutil.StringsOf(ctx, m.SourceQueues), Sources: sqstopology.Sources(m.AllowedSources.ValueString()),
 	}
 }
 
-func (r *failureQueueResource) importID(m *sqsFailureQueueModel) string {
+func (r *failureQueueResource) importID(m *failureQueueModel) string {
 	params := m.params()
 	if topic, role, _, ok := sqstopology.TopicOf(topology.Convention(m.Convention.ValueString()), m.ConsumerGroup.ValueString(), m.Name.ValueString()); !ok || role != r.role || topic != m.Topic.ValueString() {
 		params["topic"] = m.Topic.ValueString()
 	}
-	return sqsID(m.ARN, params)
+	return formatImportID(m.ARN, params)
 }
 
 func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	config, plan, state := tfutil.PlanModels[sqsFailureQueueModel](ctx, req, &resp.Diagnostics)
+	config, plan, state := tfutil.PlanModels[failureQueueModel](ctx, req, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
 	if plan == nil {
-		r.rt.planDestroy(ctx, &state.partModel, &resp.Diagnostics)
-		if r.role == topology.RoleDeadLetter {
-			r.rt.refuseRedriven(ctx, &state.partModel, state.Name.ValueString(), state.identityOf(state.Topic).WorkQueueName(), &resp.Diagnostics)
-		}
+		own := state.identityOf(state.Topic).WorkQueueName()
+		r.rt.planDestroy(ctx, &state.queueModel, r.role == topology.RoleDeadLetter, own, &resp.Diagnostics)
 		return
 	}
 	plan.Name = config.Name
-	var before *partModel
+	var before *queueModel
 	if state != nil {
-		before = &state.partModel
+		before = &state.queueModel
 	}
-	p := r.rt.beginSQSPlan(ctx, req, resp, &config.partModel, &plan.partModel, before, r.typeName())
-	settings, settled := plan.settings(ctx, &resp.Diagnostics)
+	p := r.rt.beginPlan(ctx, req, resp, &config.queueModel, &plan.queueModel, before, r.typeName())
+	settings, settingsKnown := plan.settings(ctx, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
 	var attributes sqstopology.Attributes
 	if known := p.known && tfutil.AllKnown([]attr.Value{plan.Topic, plan.Name, plan.SourceQueue, plan.SourceQueues, plan.AllowedSources}); known {
-		end := r.spec(ctx, plan, p.place)
-		if settled {
-			end.QueueSettings = settings
+		queue := r.spec(ctx, plan, p.place)
+		if settingsKnown {
+			queue.QueueSettings = settings
 		}
-		if err := end.Validate(); err != nil {
+		if err := queue.Validate(); err != nil {
 			tfutil.AddError(&resp.Diagnostics, "Invalid "+r.noun(), err)
 			return
 		}
-		plan.Name = types.StringValue(end.QueueName())
-		for _, source := range end.SourceQueueNames() {
-			r.rt.noteServing(served{source, r.role}, end.QueueName())
+		plan.Name = types.StringValue(queue.QueueName())
+		for _, source := range queue.SourceQueueNames() {
+			r.rt.noteServing(served{source, r.role}, queue.QueueName())
 		}
-		if settled && p.placed {
+		if settingsKnown && p.placed {
 			var err error
-			if attributes, err = end.Attributes(); err != nil {
+			if attributes, err = queue.Attributes(); err != nil {
 				tfutil.AddError(&resp.Diagnostics, "Invalid "+r.noun(), err)
 				return
 			}
@@ -173,8 +170,8 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 	} else if plan.Name.IsNull() {
 		plan.Name = types.StringUnknown()
 	}
-	p.nameKnown(plan.Name, func() string { return r.importID(plan) })
-	p.settle(ctx, plan.Name.ValueString(), attributes)
+	p.planAddress(ctx, plan.Name, func() string { return r.importID(plan) })
+	p.planAttributes(ctx, plan.Name.ValueString(), attributes)
 	if attributes != nil && r.role == topology.RoleDeadLetter {
 		if !plan.FIFO.ValueBool() && !plan.custom() { // a custom topic has a warning that can be acknowledged
 			for _, source := range r.spec(ctx, plan, p.place).SourceQueueNames() {
@@ -184,64 +181,53 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 		p.warnOfExcluded(ctx, plan.Name.ValueString(), attributes)
 	}
 	if state != nil {
-		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"name": {state.Name, plan.Name}})
 		was := r.spec(ctx, state, p.place)
 		was.QueueSettings, _ = state.settings(ctx, &diag.Diagnostics{})
 		configured, _ := was.Attributes()
-		p.end(ctx, attributes, configured)
-		if len(resp.RequiresReplace) > 0 && r.role == topology.RoleDeadLetter {
-			r.rt.warnOfRedriving(ctx, &resp.Diagnostics, state.Name.ValueString(), plan.DeleteNonEmpty.ValueBool())
-		}
+		p.explainDrift(ctx, attributes, configured)
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 }
 
-// finish computes, with everything known, what a plan may have left unknown.
-func (r *failureQueueResource) finish(ctx context.Context, plan *sqsFailureQueueModel, diags *diag.Diagnostics) (queue sqsadmin.Queue, place location, ok bool) {
-	place, err := r.rt.finishSQS(ctx, &plan.partModel)
+// apply creates or updates the queue. It reports whether plan is the new state.
+func (r *failureQueueResource) apply(ctx context.Context, w write, plan *failureQueueModel, diags *diag.Diagnostics) bool {
+	place, err := r.rt.beginWrite(ctx, &plan.queueModel)
 	if r.rt.addFailure(diags, "Could not apply the "+r.noun(), err); err != nil {
-		return queue, place, false
+		return false
 	}
 	if plan.Name.IsUnknown() {
 		plan.Name = types.StringNull()
 	}
-	end := r.spec(ctx, plan, place)
-	end.QueueSettings, _ = plan.settings(ctx, diags)
-	attributes, err := end.Attributes()
+	spec := r.spec(ctx, plan, place)
+	spec.QueueSettings, _ = plan.settings(ctx, diags)
+	attributes, err := spec.Attributes()
 	if tfutil.AddError(diags, "Invalid "+r.noun(), err); diags.HasError() {
-		return queue, place, false
+		return false
 	}
-	plan.Name = types.StringValue(end.QueueName())
-	queue = plan.finished(ctx, place.address(end.QueueName()), attributes)
+	plan.Name = types.StringValue(spec.QueueName())
+	w.place, w.plan, w.noun, w.resourceType = place, &plan.queueModel, r.noun(), r.typeName()
+	w.queue = plan.setComputed(ctx, place.address(spec.QueueName()), attributes)
 	plan.ID = types.StringValue(r.importID(plan))
-	return queue, place, true
+	return r.rt.write(ctx, w, diags)
 }
 
 func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	var plan sqsFailureQueueModel
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
-		return
-	}
-	queue, place, ok := r.finish(ctx, &plan, &resp.Diagnostics)
-	if !ok {
-		return
-	}
-	made, err := r.rt.createSQS(ctx, place, &plan.partModel, queue, r.typeName())
-	r.rt.addFailure(&resp.Diagnostics, "Could not create the "+r.noun(), err)
-	if made {
+	var plan failureQueueModel
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	if !resp.Diagnostics.HasError() && r.apply(ctx, write{}, &plan, &resp.Diagnostics) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
 }
 
 func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer failureQueueForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
-	var state sqsFailureQueueModel
+	var state failureQueueModel
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
 	imported := state.Attributes.IsNull()
-	live, place, found, ok := r.rt.readSQS(ctx, &state.partModel, state.Name.ValueString(), &resp.Diagnostics)
+	live, place, found, ok := r.rt.read(ctx, &state.queueModel, state.Name.ValueString(), &resp.Diagnostics)
 	if !ok {
 		return
 	}
@@ -250,12 +236,12 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 		return
 	}
 	if imported {
-		end := sqstopology.FailureQueueOf(place.in(state.identityOf(state.Topic)), r.role, state.Name.ValueString(), live.Attributes)
-		state.recogniseSettings(end.QueueSettings)
-		state.AllowedSources = tfutil.OptionalText(string(end.Sources))
-		state.recogniseTags(r.rt, live.Tags)
+		queue := sqstopology.FailureQueueOf(place.in(state.identityOf(state.Topic)), r.role, state.Name.ValueString(), live.Attributes)
+		state.importSettings(queue.QueueSettings)
+		state.AllowedSources = tfutil.OptionalText(string(queue.Sources))
+		state.importTags(r.rt, live.Tags)
 		markImported(ctx, !state.AccessPolicy.IsNull(), resp)
-		switch sources := end.SourceQueues; len(sources) {
+		switch sources := queue.SourceQueues; len(sources) {
 		case 0:
 		case 1:
 			state.SourceQueue = types.StringValue(sources[0])
@@ -274,29 +260,23 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 
 func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	var plan sqsFailureQueueModel
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
-		return
-	}
-	queue, place, ok := r.finish(ctx, &plan, &resp.Diagnostics)
-	if !ok {
-		return
-	}
-	disownPolicy(ctx, req, plan.AccessPolicy, queue.Attributes, &resp.Diagnostics)
-	err := r.rt.updateSQS(ctx, place, &plan.partModel, queue)
-	if r.rt.addFailure(&resp.Diagnostics, "Could not update the "+r.noun(), err); err == nil {
+	var plan, state failureQueueModel
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	w := write{before: &state.queueModel, private: req.Private}
+	if !resp.Diagnostics.HasError() && r.apply(ctx, w, &plan, &resp.Diagnostics) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
 }
 
 func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	var state sqsFailureQueueModel
+	var state failureQueueModel
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
-	err := r.rt.deleteSQS(ctx, &state.partModel, state.Name.ValueString(), tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
+	err := r.rt.destroy(ctx, &state.queueModel, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
 	if err != nil {
-		r.rt.addSQSRefusal(&resp.Diagnostics, "Could not delete the "+r.noun(), err)
+		r.rt.addDeleteError(&resp.Diagnostics, "Could not delete the "+r.noun(), err)
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
@@ -310,8 +290,8 @@ func (r *failureQueueResource) ImportState(ctx context.Context, req resource.Imp
 }
 
 // imported is the state of an import before its first refresh.
-func (r *failureQueueResource) imported(q importedQueue) *sqsFailureQueueModel {
-	m := &sqsFailureQueueModel{partModel: q.part(), Topic: tfutil.OptionalText(q.Topic), Name: types.StringValue(q.name), SourceQueues: types.SetNull(types.StringType)}
+func (r *failureQueueResource) imported(q importedQueue) *failureQueueModel {
+	m := &failureQueueModel{queueModel: q.model(), Topic: tfutil.OptionalText(q.Topic), Name: types.StringValue(q.name), SourceQueues: types.SetNull(types.StringType)}
 	m.ID = types.StringValue(r.importID(m))
 	return m
 }

@@ -29,8 +29,8 @@ func (*failureQueueResource) IdentitySchema(_ context.Context, _ resource.Identi
 	resp.IdentitySchema = failureQueueForm.Schema()
 }
 
-// sqsID is the import id of a queue: its ARN and parameters. Nothing in an ARN has to be encoded.
-func sqsID(arn types.String, params map[string]string) string {
+// formatImportID is the import id of a queue: its ARN and parameters. Nothing in an ARN has to be encoded.
+func formatImportID(arn types.String, params map[string]string) string {
 	return strings.ReplaceAll(tfutil.ImportID{Segments: []string{arn.ValueString()}, Params: params}.String(), "%3A", ":")
 }
 
@@ -98,9 +98,9 @@ type importedQueue struct {
 	name string
 }
 
-// part is a model that has only the queue's identity.
-func (q importedQueue) part() partModel {
-	m := nullSQSPart()
+// model is a model that has only the queue's identity.
+func (q importedQueue) model() queueModel {
+	m := emptyQueueModel()
 	m.Convention, m.ConsumerGroup = types.StringValue(string(q.Convention)), tfutil.OptionalText(q.ConsumerGroup)
 	m.FIFO, m.ARN = types.BoolValue(q.FIFO), types.StringValue(q.ARN(q.name))
 	return m
@@ -120,7 +120,7 @@ func (rt *runtime) resolveImport(ctx context.Context, text string, role topology
 	if err != nil {
 		return q, err
 	}
-	place, err := rt.sqsPlace(ctx)
+	place, err := rt.locate(ctx)
 	if err != nil {
 		return q, err
 	}

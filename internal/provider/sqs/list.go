@@ -105,9 +105,9 @@ func (l *listResource) find(ctx context.Context, config tfsdk.Config, diags *dia
 	if diags.Append(config.Get(ctx, &m)...); diags.HasError() {
 		return nil
 	}
-	part := nullSQSPart()
+	part := emptyQueueModel()
 	part.Convention, part.ConsumerGroup = m.Convention, m.ConsumerGroup
-	place, ok := l.rt.sqsReader(ctx, diags)
+	place, ok := l.rt.locateForRead(ctx, diags)
 	if !ok || !part.resolve(l.rt, nil) {
 		if !diags.HasError() {
 			tfutil.AddError(diags, "Could not list", errUnknown)
@@ -134,7 +134,7 @@ func (l *listResource) find(ctx context.Context, config tfsdk.Config, diags *dia
 			!slices.Contains(names, id.DeadLetterQueueName()) && !slices.Contains(names, id.ParkedQueueName()) {
 			continue // a queue, and no topic that can be told
 		}
-		found = append(found, sqsFound{id: sqsID(types.StringValue(place.where.ARN(name)), of.params()), name: name})
+		found = append(found, sqsFound{id: formatImportID(types.StringValue(place.where.ARN(name)), of.params()), name: name})
 	}
 	return found
 }

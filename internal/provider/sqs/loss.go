@@ -2,8 +2,8 @@ package sqs
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -11,98 +11,116 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
-// What a plan does to a queue, for its errors.
+// The verbs for [loss.fate].
 const (
 	destroys = "destroys"
 	replaces = "replaces"
 )
 
-// loss is what a plan does to a queue whose messages would be lost.
+// loss describes the planned deletion of a queue.
 type loss struct {
-	arn, fate string
-	// accepted: delete_non_empty is true.
+	fate string
+	// accepted says that delete_non_empty is true.
 	accepted bool
-	// stays: with create_before_destroy, which only an apply sees, the replacement adopts the queue.
-	stays bool
+	// adopted says that the replacement adopts the queue under create_before_destroy, which a plan cannot see.
+	adopted bool
 }
 
-// refuseLoss refuses to plan the end of a queue that holds messages.
-func (rt *runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, l loss) {
-	depth, name := rt.depth(ctx, l.arn, diags)
+// planDestroy checks the deletion of a resource's queue and of its retired ones. isTarget says that other queues may
+// redrive to them, and own is the work queue of the resource's topic.
+func (rt *runtime) planDestroy(ctx context.Context, state *queueModel, isTarget bool, own string, diags *diag.Diagnostics) {
+	accepted := state.DeleteNonEmpty.ValueBool()
+	for _, name := range state.queueNames(ctx) {
+		arn := state.siblingARN(name)
+		rt.claim(arn, tfutil.Destroys, diags)
+		rt.claimUse(namedByTopic, arn, tfutil.Destroys, diags)
+		if !accepted {
+			rt.claimUse(redriveTarget, arn, tfutil.Destroys, diags)
+		}
+	}
+	place, err := rt.locate(ctx)
+	if err != nil || rt.Applying.Load() || place.refuseElsewhere(state.ARN.ValueString()) != nil {
+		return // the apply reports or checks it
+	}
+	for _, name := range state.queueNames(ctx) {
+		rt.refuseLoss(ctx, diags, name, loss{fate: destroys, accepted: accepted})
+		if isTarget && !accepted {
+			rt.refuseRedriven(ctx, place, name, own, diags)
+		}
+	}
+}
+
+// refuseLoss refuses to plan the deletion of a queue that has messages.
+func (rt *runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, name string, l loss) {
+	depth := rt.depth(ctx, name, diags)
 	if depth.Total() == 0 {
 		return
 	}
-	summary, detail := fmt.Sprintf("Queue %q holds messages", name), fmt.Sprintf("It holds %s, and this plan %s it. ", depth, l.fate)
+	summary := fmt.Sprintf("Queue %q holds messages", name)
+	detail := fmt.Sprintf("It holds %s, and this plan %s it. ", depth, l.fate)
 	switch {
 	case l.accepted:
 		diags.AddWarning(summary, detail+"delete_non_empty is true: they will be lost.")
-	case l.stays:
-		diags.AddWarning(summary, detail+"With create_before_destroy the new resource adopts the queue and its messages. Without it apply refuses: drain the queue first.")
+	case l.adopted:
+		diags.AddWarning(summary, detail+"With create_before_destroy the new resource adopts the queue and its messages. "+
+			"Without it apply refuses: drain the queue first.")
 	case l.fate == destroys:
-		diags.AddError(summary, detail+"Drain it first. If only the resource's address changed, add a moved block instead. To lose the messages, set delete_non_empty = true in an apply before the destroy.")
+		diags.AddError(summary, detail+"Drain it first. If only the resource's address changed, add a moved block "+
+			"instead. To lose the messages, set delete_non_empty = true in an apply before the destroy.")
 	default:
 		diags.AddError(summary, detail+"Drain it first, or set delete_non_empty = true to lose the messages.")
 	}
 }
 
-// depth is what a queue holds while a plan can ask; nothing otherwise, which an apply looks at again.
-func (rt *runtime) depth(ctx context.Context, arn string, diags *diag.Diagnostics) (depth sqsadmin.Depth, name string) {
-	place, err := rt.sqsPlace(ctx)
-	if err != nil || rt.Applying.Load() || place.refuseElsewhere(arn) != nil {
-		return depth, ""
-	}
-	_, name, err = sqstopology.ParseARN(arn)
+// depth counts a queue's messages. It is zero if they cannot be counted; an apply counts again.
+func (rt *runtime) depth(ctx context.Context, name string, diags *diag.Diagnostics) sqsadmin.Depth {
+	place, err := rt.locate(ctx)
 	if err != nil {
-		return depth, ""
+		return sqsadmin.Depth{}
 	}
 	live, err := place.client.KnownAttributes(ctx, place.address(name))
-	if err != nil {
-		if !errors.Is(err, sqsadmin.ErrNotFound) {
-			rt.saySQSUnchecked(diags, err)
-		}
-		return depth, name
-	}
-	return live.Depth(), name
+	rt.warnUnchecked(diags, err)
+	return live.Depth()
 }
 
-// refuseShorterRetention refuses to plan a retention after which SQS deletes messages that the queue holds.
-func (p *planning) refuseShorterRetention(ctx context.Context, planned sqstopology.Attributes) {
-	had := sqstopology.Attributes(tfutil.MapOf(ctx, p.before.Attributes)).Retention()
-	if planned.Retention() >= had {
-		return
+// checkRetention refuses a shorter retention while the queue has messages, and warns if their loss is accepted.
+func (p *planning) checkRetention(queue sqsadmin.Queue, live sqsadmin.LiveQueue) {
+	accepted, summary := queue.DeleteNonEmpty, fmt.Sprintf("Queue %q would lose messages", queue.Name)
+	queue.DeleteNonEmpty = false
+	switch err := queue.CheckRetention(live); {
+	case err == nil:
+	case accepted:
+		p.resp.Diagnostics.AddAttributeWarning(path.Root("retention"), summary, fmt.Sprintf(
+			"It holds %s, and this plan lowers its retention. delete_non_empty is true: they may be lost.", live.Depth()))
+	default:
+		p.resp.Diagnostics.AddAttributeError(path.Root("retention"), summary, tfutil.Sentence(err))
 	}
-	depth, name := p.rt.depth(ctx, p.plan.ARN.ValueString(), &p.resp.Diagnostics)
-	if depth.Total() == 0 {
-		return
-	}
-	summary := fmt.Sprintf("Queue %q would lose messages", name)
-	detail := fmt.Sprintf("It holds %s, and this plan lowers its retention from %s to %s. SQS silently deletes older messages. ", depth, topology.FormatDuration(had), topology.FormatDuration(planned.Retention()))
-	if p.plan.DeleteNonEmpty.ValueBool() {
-		p.resp.Diagnostics.AddAttributeWarning(path.Root("retention"), summary, detail+"delete_non_empty is true: they may be lost.")
-		return
-	}
-	p.resp.Diagnostics.AddAttributeError(path.Root("retention"), summary, detail+fmt.Sprintf("Drain it first, set retention = %q, or set delete_non_empty = true to lose the messages.", topology.FormatDuration(had)))
 }
 
-// explainDrift says what it means for messages that a queue is not as the configuration of the last apply made it. What the
-// configuration changes now explains itself.
-func (p *planning) explainDrift(ctx context.Context, planned, configured sqstopology.Attributes) {
-	live := sqstopology.Attributes(tfutil.MapOf(ctx, p.before.Attributes))
-	was, is := configured.ManagedOn(live), planned.ManagedOn(live)
-	var lines []string
-	for _, d := range sqstopology.DiffAttributes(planned, live) {
-		if configured != nil && was[d.Key] == is[d.Key] {
-			lines = append(lines, "  "+d.String())
-		}
+// refuseRedriven refuses to destroy a dead-letter queue and its topic if another queue still redrives to it, because
+// the topic would be deleted first. Without a topic at stake it only warns: another provider may destroy that queue.
+func (rt *runtime) refuseRedriven(ctx context.Context, place location, name, own string, diags *diag.Diagnostics) {
+	sources, err := place.client.PointingAt(ctx, place.address(name))
+	rt.warnUnchecked(diags, err)
+	if len(sources) == 0 || slices.Equal(sources, []string{place.address(own).ARN}) {
+		return // its own topic is destroyed too, or refuses the plan
 	}
-	if len(lines) == 0 {
+	var staying []string
+	if rt.claims.Await(ctx, func() bool {
+		staying = slices.DeleteFunc(slices.Clone(sources), rt.deletes)
+		return len(staying) == 0
+	}) {
 		return
 	}
-	_, name, _ := sqstopology.ParseARN(p.before.ARN.ValueString())
-	p.resp.Diagnostics.AddAttributeWarning(path.Root("attributes"), fmt.Sprintf("Queue %q differs from the configuration", name),
-		fmt.Sprintf("Queue %q was changed outside of this configuration, and apply will revert the change:\n%s", name, strings.Join(lines, "\n")))
+	summary := fmt.Sprintf("Queue %q is still a redrive target", name)
+	detail := fmt.Sprintf("This plan destroys it, and these queues redrive to it: %s. ", strings.Join(staying, ", "))
+	const advice = "Delete or change these queues first; use -target if this configuration has them. " +
+		"To accept losing their dead letters, set delete_non_empty = true in an apply before the destroy."
+	if slices.ContainsFunc(sources, rt.deletes) {
+		diags.AddError(summary, detail+"Apply would delete its topic and then refuse to delete this queue. "+advice)
+	} else {
+		diags.AddWarning(summary, detail+"Apply refuses to delete it while they do. "+advice)
+	}
 }

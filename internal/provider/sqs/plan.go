@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
-	"time"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -16,65 +13,62 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
-// planning is the plan of one queue on its way.
+// planning is the plan of one resource in progress.
 type planning struct {
 	rt   *runtime
 	resp *resource.ModifyPlanResponse
-	// plan is the queue's part of what is planned, and before that of the state; nil where there is none.
-	plan, before *partModel
-	// place is where the queue is, if placed; that may be told by the state alone, and then nobody can be asked.
+	// before is the state, or nil in a create.
+	plan, before *queueModel
+	// place is valid if placed is set. It has no client if it was taken from the state.
 	place  location
 	placed bool
-	// known: what names depend on is, but for what the resource has of its own.
+	// known says that the convention, consumer group and queue type are known.
 	known bool
-	// ownsPolicy: the queue's access policy is the resource's.
+	// ownsPolicy says that the resource manages the queue's access policy.
 	ownsPolicy bool
-	// replacing: this is the create of a replacement.
+	// replacing says that this is the create of a replacement, which only the user can ask for.
 	replacing bool
-	// resourceType is for the import block that a diagnostic shows.
+	// resourceType is for the import block in a diagnostic.
 	resourceType string
 }
 
-// beginSQSPlan computes anew from the configuration what all queues have in common, so that removing an attribute unsets
-// it, and asks for a replacement where the queue becomes another one.
-func (rt *runtime) beginSQSPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse, config, plan, before *partModel, resourceType string) *planning {
-	p := &planning{rt: rt, resp: resp, plan: plan, before: before, resourceType: resourceType, replacing: before == nil && tfutil.IsSecondPlan(ctx, req.Private)}
+// beginPlan recomputes the shared attributes from the configuration, so that removing one unsets it.
+func (rt *runtime) beginPlan(
+	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
+	config, plan, before *queueModel, resourceType string,
+) *planning {
+	p := &planning{
+		rt: rt, resp: resp, plan: plan, before: before, resourceType: resourceType,
+		replacing: before == nil && tfutil.IsSecondPlan(ctx, req.Private),
+	}
 	tfutil.PassToDelete(ctx, resp.Private, plan.DeleteNonEmpty, &resp.Diagnostics)
 	plan.Convention, plan.ConsumerGroup = config.Convention, config.ConsumerGroup
 	plan.TagsAll = rt.mergedTags(plan.Tags)
 	p.known = plan.resolve(rt, before)
-	if before != nil {
-		replacing := map[string][2]attr.Value{"fifo": {before.FIFO, plan.FIFO}}
-		if !before.custom() && !plan.custom() { // a queue enters or leaves a convention in place, if its name stays
-			replacing["convention"] = [2]attr.Value{before.Convention, plan.Convention}
-			replacing["consumer_group"] = [2]attr.Value{before.ConsumerGroup, plan.ConsumerGroup}
-		}
-		tfutil.ReplaceChanged(resp, replacing)
-		if sameAccessPolicy(before.AccessPolicy, plan.AccessPolicy) {
-			plan.AccessPolicy = before.AccessPolicy // it is written in another way
-		}
+	if before != nil && sameAccessPolicy(before.AccessPolicy, plan.AccessPolicy) {
+		plan.AccessPolicy = before.AccessPolicy // only the spelling differs
 	}
 	p.planPolicy(ctx, req)
-	p.findPlace(ctx)
+	p.locate(ctx)
 	return p
 }
 
-// findPlace finds out where the queue is. While the provider's configuration is not known that is where the state has it, or
-// every queue would be another one.
-func (p *planning) findPlace(ctx context.Context) {
-	place, err := p.rt.sqsPlace(ctx)
+// locate finds the queue's region and account. If the provider's configuration is unknown, it takes them from the
+// state, so that the queue does not look renamed.
+func (p *planning) locate(ctx context.Context) {
+	place, err := p.rt.locate(ctx)
 	switch {
 	case err == nil:
 		p.place, p.placed = place, true
 		if p.before != nil {
-			tfutil.AddError(&p.resp.Diagnostics, "The queue is in another region or account", place.refuseElsewhere(p.before.ARN.ValueString()))
+			err := place.refuseElsewhere(p.before.ARN.ValueString())
+			tfutil.AddError(&p.resp.Diagnostics, "The queue is in another region or account", err)
 		}
 	case !errors.Is(err, errUnknown):
-		p.rt.saySQS(&p.resp.Diagnostics, err)
+		p.rt.reportUnusable(&p.resp.Diagnostics, err)
 	case p.before != nil:
 		where, queue, err := sqstopology.ParseARN(p.before.ARN.ValueString())
 		if endpoint, ok := strings.CutSuffix(p.before.URL.ValueString(), "/"+where.Account+"/"+queue); err == nil && ok {
@@ -83,111 +77,127 @@ func (p *planning) findPlace(ctx context.Context) {
 	}
 }
 
-// sameAccessPolicy reports whether two access policies mean the same.
-func sameAccessPolicy(a, b types.String) bool {
-	if a.IsNull() != b.IsNull() || a.IsUnknown() || b.IsUnknown() {
-		return false
-	}
-	one, errOne := sqstopology.CanonicalPolicy(a.ValueString())
-	other, errOther := sqstopology.CanonicalPolicy(b.ValueString())
-	return errOne == nil && errOther == nil && one == other
+// renames reports whether an existing resource gets, or may get, another queue.
+func (p *planning) renames() bool { return p.before != nil && !p.before.ARN.Equal(p.plan.ARN) }
+
+// asksLive reports whether the plan may send requests.
+func (p *planning) asksLive() bool {
+	return p.place.client != nil && p.rt.AsksLive(p.before != nil && !p.renames())
 }
 
-// nameKnown sets what follows from the queue's name, and claims the queue: name is null while that is not known.
-func (p *planning) nameKnown(name types.String, id func() string) {
-	defer p.claim()
-	if !p.placed || name.IsNull() || name.IsUnknown() {
-		p.plan.ID, p.plan.ARN, p.plan.URL = types.StringUnknown(), types.StringUnknown(), types.StringUnknown()
-		return
+// planAddress sets the attributes that follow from the queue's name, which may be null or unknown.
+func (p *planning) planAddress(ctx context.Context, name types.String, id func() string) {
+	p.plan.ID, p.plan.ARN, p.plan.URL = types.StringUnknown(), types.StringUnknown(), types.StringUnknown()
+	if p.placed && !name.IsNull() && !name.IsUnknown() {
+		address := p.place.address(name.ValueString())
+		p.plan.ARN, p.plan.URL = types.StringValue(address.ARN), types.StringValue(address.URL)
+		p.plan.ID = types.StringValue(id())
 	}
-	address := p.place.address(name.ValueString())
-	p.plan.ARN, p.plan.URL = types.StringValue(address.ARN), types.StringValue(address.URL)
-	p.plan.ID = types.StringValue(id())
+	p.claim()
+	p.planRetired(ctx)
 }
 
-// settle plans the queue's attributes: nil are those that are not known yet. Where they are, all of them, it is held against
-// the live account.
-func (p *planning) settle(ctx context.Context, name string, attributes sqstopology.Attributes) {
-	if attributes == nil {
-		p.rt.noteSQS(p.plan.ARN.ValueString(), nil)
-		p.plan.Attributes = types.MapUnknown(types.StringType)
-		return
-	}
+// planAttributes plans the queue's attributes, which are nil if they are unknown, and checks them against SQS.
+func (p *planning) planAttributes(ctx context.Context, name string, attributes sqstopology.Attributes) {
 	if !p.ownsPolicy {
 		delete(attributes, sqstopology.AttrPolicy)
 	}
-	p.rt.noteSQS(p.plan.ARN.ValueString(), attributes)
+	p.notePlanned(attributes)
+	if p.plan.Attributes = types.MapUnknown(types.StringType); attributes == nil {
+		return
+	}
+	p.checkSenders(ctx, name, attributes)
+	if p.place.client != nil && !p.rt.Applying.Load() {
+		p.checkWrite(ctx, sqsadmin.Queue{
+			Address: p.place.address(name), Attributes: attributes, DeleteNonEmpty: p.plan.DeleteNonEmpty.ValueBool(),
+		})
+	}
 	if p.plan.AccessPolicy.IsUnknown() {
-		p.plan.Attributes = types.MapUnknown(types.StringType)
 		return
 	}
 	managed := attributes.Managed()
-	if p.before != nil {
+	if p.before != nil && !p.renames() {
 		had := tfutil.MapOf(ctx, p.before.Attributes)
 		managed = attributes.ManagedOn(had)
 		const allow = sqstopology.AttrRedriveAllowPolicy
-		if _, set := attributes[allow]; !set && p.plan.custom() && had[allow] != "" && len(p.resp.RequiresReplace) == 0 {
-			managed[allow] = had[allow] // shown, and left as it is
+		if _, set := attributes[allow]; !set && p.plan.custom() && had[allow] != "" {
+			managed[allow] = had[allow] // shown, but not changed
 		}
 	}
 	p.plan.Attributes = tfutil.StringMap(managed)
-	if p.place.client == nil || p.before != nil || !p.rt.AsksLive(false) {
-		return
-	}
-	if p.recreates() {
-		p.rt.refuseLoss(ctx, &p.resp.Diagnostics, loss{
-			arn: p.plan.ARN.ValueString(), fate: replaces, accepted: p.plan.DeleteNonEmpty.ValueBool(), stays: p.plan.AdoptExisting.ValueBool(),
-		})
-		return
-	}
-	if p.replacing {
-		return
-	}
-	live, err := p.place.client.Attributes(ctx, p.place.address(name))
-	switch {
-	case errors.Is(err, sqsadmin.ErrNotFound):
-	case err != nil:
-		p.rt.saySQSUnchecked(&p.resp.Diagnostics, err)
-	case p.plan.AdoptExisting.ValueBool():
-		p.resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q exists and is adopted", name),
-			"adopt_existing is true: apply adopts the queue with its messages and consumers, and updates its attributes.\n"+
-				comparedSQS(attributes, live.Attributes))
-	default:
-		p.resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q already exists", name),
-			fmt.Sprintf("Apply will refuse to create it.\n%s\n%s\nTo manage the existing queue, "+
-				"import it:\n%s\nor set adopt_existing = true.",
-				comparedSQS(attributes, live.Attributes), tfutil.ExistsCause, tfutil.ImportBlock(p.resourceType, p.plan.ID.ValueString())))
-	}
 }
 
-// recreates reports whether this plan of a create replaces a queue of the same name, as for -replace or a tainted resource.
+// checkWrite refuses what the write of the queue would refuse: a name that is taken, and a shorter retention.
+func (p *planning) checkWrite(ctx context.Context, queue sqsadmin.Queue) {
+	diags, owned := &p.resp.Diagnostics, p.before.owns(ctx, queue.Name)
+	read := p.place.client.Attributes
+	switch {
+	case p.recreates():
+		p.rt.refuseLoss(ctx, diags, queue.Name, loss{
+			fate: replaces, accepted: queue.DeleteNonEmpty, adopted: p.plan.AdoptExisting.ValueBool(),
+		})
+		return
+	case p.replacing: // its first plan has checked the name
+		return
+	case owned && !p.renames():
+		if queue.Attributes.Retention() >= sqstopology.Attributes(tfutil.MapOf(ctx, p.before.Attributes)).Retention() {
+			return
+		}
+		read = p.place.client.KnownAttributes
+	}
+	live, err := read(ctx, queue.Address)
+	switch {
+	case err != nil:
+		p.rt.warnUnchecked(diags, err)
+		return
+	case owned, p.plan.AdoptExisting.IsUnknown():
+	case p.plan.AdoptExisting.ValueBool():
+		diags.AddWarning(fmt.Sprintf("Queue %q exists and is adopted", queue.Name),
+			"adopt_existing is true: apply adopts the queue with its messages and consumers, and updates its attributes.\n"+
+				describeDifferences(queue.Attributes, live.Attributes))
+	default:
+		err := existsError(queue, live, tfutil.ExistsCause, p.resourceType, p.plan.ID.ValueString())
+		tfutil.AddError(diags, fmt.Sprintf("Queue %q already exists", queue.Name), err)
+		return
+	}
+	p.checkRetention(queue, live)
+}
+
+// recreates reports whether this create replaces a queue of the same name, as for -replace or a tainted resource.
 func (p *planning) recreates() bool {
-	key := sqsKey(p.plan.ARN.ValueString())
+	key := queueKey(p.plan.ARN.ValueString())
 	if p.replacing {
 		return p.rt.claims.Has(key, tfutil.Keeps)
 	}
 	return p.before == nil && p.rt.WasSeen(key)
 }
 
-// end writes what there is to say about a queue that is there. attributes are planned, nil if they are not known yet, and
-// configured are those that the configuration of the last apply gave it.
-func (p *planning) end(ctx context.Context, attributes, configured sqstopology.Attributes) {
-	if len(p.resp.RequiresReplace) > 0 {
-		p.rt.refuseLoss(ctx, &p.resp.Diagnostics, loss{
-			arn: p.before.ARN.ValueString(), fate: replaces, accepted: p.plan.DeleteNonEmpty.ValueBool(), stays: p.plan.AdoptExisting.ValueBool() && p.before.ARN.Equal(p.plan.ARN),
-		})
-		p.refuseTaken(ctx)
+// explainDrift warns of the attributes in which the queue differs from the last apply's configuration, unless the
+// plan changes them anyway.
+func (p *planning) explainDrift(ctx context.Context, planned, configured sqstopology.Attributes) {
+	if planned == nil || configured == nil || p.renames() {
 		return
 	}
-	if attributes == nil {
+	live := sqstopology.Attributes(tfutil.MapOf(ctx, p.before.Attributes))
+	was, is := configured.ManagedOn(live), planned.ManagedOn(live)
+	var lines []string
+	for _, d := range sqstopology.DiffAttributes(planned, live) {
+		if was[d.Key] == is[d.Key] {
+			lines = append(lines, "  "+d.String())
+		}
+	}
+	if len(lines) == 0 {
 		return
 	}
-	p.explainDrift(ctx, attributes, configured)
-	p.refuseShorterRetention(ctx, attributes)
+	name := p.before.queueName()
+	p.resp.Diagnostics.AddAttributeWarning(path.Root("attributes"),
+		fmt.Sprintf("Queue %q differs from the configuration", name),
+		fmt.Sprintf("Queue %q was changed outside of this configuration, and apply will revert the change:\n%s",
+			name, strings.Join(lines, "\n")))
 }
 
-// comparedSQS says how a queue that is there differs from the one that is wanted.
-func comparedSQS(want, live sqstopology.Attributes) string {
+// describeDifferences compares a live queue with its configuration.
+func describeDifferences(want, live sqstopology.Attributes) string {
 	differences := sqstopology.DiffAttributes(want, live)
 	if len(differences) == 0 {
 		return "Its attributes match the configuration."
@@ -199,112 +209,14 @@ func comparedSQS(want, live sqstopology.Attributes) string {
 	return strings.Join(lines, "\n")
 }
 
-// sqsKey names a queue across the run.
-func sqsKey(arn string) string { return tfutil.ObjectKey("sqs", "", arn) }
-
-// saySQSUnchecked says once what a plan could not look at, and why.
-func (rt *runtime) saySQSUnchecked(diags *diag.Diagnostics, err error) {
-	if rt.Applying.Load() {
-		return // said by whatever is written
+// warnUnchecked warns once that a plan's request failed. A queue that does not exist is no failure.
+func (rt *runtime) warnUnchecked(diags *diag.Diagnostics, err error) {
+	if err == nil || errors.Is(err, sqsadmin.ErrNotFound) || rt.Applying.Load() {
+		return
 	}
 	rt.unchecked.Do(func() {
-		diags.AddWarning("The plan was not checked against SQS", tfutil.Sentence(err)+" This plan may not show whether its queues "+
-			"already exist or have messages. Apply still refuses to adopt an existing queue or to delete one that has messages.")
+		diags.AddWarning("The plan was not checked against SQS", tfutil.Sentence(err)+" This plan may not show whether "+
+			"its queues already exist or have messages. Apply still refuses to adopt an existing queue or to delete one "+
+			"that has messages.")
 	})
-}
-
-// warnOfRedriving says which queues still redrive to one that is to be replaced. They may be led elsewhere before it is
-// deleted, which a plan of one resource cannot know.
-func (rt *runtime) warnOfRedriving(ctx context.Context, diags *diag.Diagnostics, name string, deleteNonEmpty bool) {
-	place, err := rt.sqsPlace(ctx)
-	if err != nil || deleteNonEmpty || rt.Applying.Load() {
-		return
-	}
-	by, err := place.client.PointingAt(ctx, place.address(name))
-	if err != nil || len(by) == 0 {
-		return
-	}
-	diags.AddWarning(fmt.Sprintf("Queue %q is being replaced but is still a redrive target", name),
-		fmt.Sprintf("These queues use it as their dead-letter queue: %s. Apply will refuse to delete it while they do. %s", strings.Join(by, ", "), ledElsewhere))
-}
-
-// warnOfExcluded names the queues whose dead letters SQS would no longer move here.
-func (p *planning) warnOfExcluded(ctx context.Context, name string, planned sqstopology.Attributes) {
-	_, managed := planned[sqstopology.AttrRedriveAllowPolicy]
-	if !managed || p.before == nil || p.place.client == nil || !p.rt.AsksLive(true) ||
-		planned.Managed()[sqstopology.AttrRedriveAllowPolicy] == tfutil.MapOf(ctx, p.before.Attributes)[sqstopology.AttrRedriveAllowPolicy] {
-		return
-	}
-	by, err := p.place.client.PointingAt(ctx, p.place.address(name))
-	if by = slices.DeleteFunc(by, planned.Allows); err != nil || len(by) == 0 {
-		return
-	}
-	p.resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q would refuse dead letters from other queues", name),
-		fmt.Sprintf("These queues use it as their dead-letter queue and would no longer be allowed to: %s. "+
-			"Their failed messages would be redelivered until their retention ends. Name all of them in source_queues, "+
-			"or set allowed_sources = %q.", strings.Join(by, ", "), sqstopology.SourcesAll))
-}
-
-// noteSQS notes what this run read or plans of a queue, for the topics that point at it.
-func (rt *runtime) noteSQS(arn string, attributes sqstopology.Attributes) {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	if rt.attributes == nil {
-		rt.attributes = map[string]sqstopology.Attributes{}
-	}
-	rt.attributes[arn] = attributes
-}
-
-// notedSQS is what noteSQS noted. The attributes are nil if the plan does not know them yet.
-func (rt *runtime) notedSQS(arn string) (attributes sqstopology.Attributes, ok bool) {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	attributes, ok = rt.attributes[arn]
-	return attributes, ok
-}
-
-// warnOfRetention says of a dead-letter queue that it is to keep messages for a shorter time than the live queue that redrives
-// to it. The topic may be changed by the same apply, which the plan of the dead-letter queue, made before, cannot know.
-func (p *planning) warnOfRetention(ctx context.Context, source string, retention time.Duration) {
-	if p.place.client == nil || !p.rt.AsksLive(p.before != nil) {
-		return
-	}
-	live, err := p.place.client.Attributes(ctx, p.place.address(source))
-	if err != nil {
-		return // there is none, or what cannot be asked is said elsewhere
-	}
-	target, _, _ := live.Attributes.RedriveTarget()
-	if target != p.plan.ARN.ValueString() || live.Attributes.Retention() <= retention {
-		return
-	}
-	p.resp.Diagnostics.AddAttributeWarning(path.Root("retention"), "A dead letter may be deleted as it arrives",
-		fmt.Sprintf("Queue %q redrives here and keeps messages for %s, but this queue would keep them for %s. "+
-			"SQS counts retention from the first send, so it silently deletes older messages on arrival. "+
-			"Raise retention to %s or more, or lower the topic's retention first.", source, topology.FormatDuration(live.Attributes.Retention()), topology.FormatDuration(retention), topology.FormatDuration(live.Attributes.Retention())))
-}
-
-// deadLetterQueue are the attributes of a topic's dead-letter queue, as this run plans them or as they are; nil if they are not
-// known. A queue that is not there is warned about.
-func (p *planning) deadLetterQueue(ctx context.Context, queue string) sqstopology.Attributes {
-	address := p.place.address(queue)
-	if noted, ok := p.rt.notedSQS(address.ARN); ok {
-		return noted
-	}
-	if p.place.client == nil || !p.rt.AsksLive(p.before != nil) {
-		return nil
-	}
-	live, err := p.place.client.Attributes(ctx, address)
-	switch {
-	case errors.Is(err, sqsadmin.ErrNotFound):
-		p.resp.Diagnostics.AddAttributeWarning(path.Root("dead_letter_queue"), fmt.Sprintf("Dead-letter queue %q does not exist", queue),
-			fmt.Sprintf("Queue %q does not exist in region %s of account %s, "+
-				"and no resource planned before this one creates it. Apply will refuse to redrive to it; "+
-				"if this plan replaces the topic, apply deletes the old queue first. "+
-				"Take the name from the queue's resource, so that the queue is created first.", queue, p.place.where.Region, p.place.where.Account))
-	case err != nil:
-		p.rt.saySQSUnchecked(&p.resp.Diagnostics, err)
-	default:
-		return live.Attributes
-	}
-	return nil
 }

@@ -3,6 +3,8 @@ package sqs
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -14,10 +16,10 @@ import (
 )
 
 // foundPolicyKey marks, in the private state, that the access policy in the state was found by an import. Until the
-// configuration has one, it is somebody else's.
+// configuration has one, another resource may manage it.
 const foundPolicyKey = "policy_found"
 
-// markImported marks what an import found. A list keeps no state.
+// markImported records whether an import found a policy. A list has no private state.
 func markImported(ctx context.Context, found bool, resp *resource.ReadResponse) {
 	if resp.Private != nil {
 		markPolicy(ctx, resp.Private, found, &resp.Diagnostics)
@@ -42,7 +44,7 @@ func ownsPolicy(ctx context.Context, private tfutil.PrivateState, before, planne
 	return !before.IsNull() && string(found) != "true"
 }
 
-// planPolicy takes the access policy out of the planned attributes where it is not the resource's.
+// planPolicy takes the access policy out of the planned attributes if the resource does not own it.
 func (p *planning) planPolicy(ctx context.Context, req resource.ModifyPlanRequest) {
 	before := types.StringNull()
 	if p.before != nil {
@@ -60,11 +62,38 @@ func (p *planning) planPolicy(ctx context.Context, req resource.ModifyPlanReques
 	}
 }
 
-// disownPolicy leaves the queue's access policy out of what an update sets, where it is not the resource's.
-func disownPolicy(ctx context.Context, req resource.UpdateRequest, planned types.String, attributes sqstopology.Attributes, diags *diag.Diagnostics) {
-	var before types.String
-	diags.Append(req.State.GetAttribute(ctx, path.Root("policy"), &before)...)
-	if !ownsPolicy(ctx, req.Private, before, planned) {
-		delete(attributes, sqstopology.AttrPolicy)
+// sameAccessPolicy reports whether two access policies are equivalent.
+func sameAccessPolicy(a, b types.String) bool {
+	if a.IsNull() != b.IsNull() || a.IsUnknown() || b.IsUnknown() {
+		return false
+	}
+	one, errOne := sqstopology.CanonicalPolicy(a.ValueString())
+	other, errOther := sqstopology.CanonicalPolicy(b.ValueString())
+	return errOne == nil && errOther == nil && one == other
+}
+
+// checkSenders refuses a key that the services in the access policy cannot use. It only warns if the queue has that
+// fault already, so that it can be imported and edited.
+func (p *planning) checkSenders(ctx context.Context, name string, planned sqstopology.Attributes) {
+	if p.plan.AccessPolicy.IsUnknown() && planned.HasManagedKey() {
+		p.resp.Diagnostics.AddAttributeWarning(path.Root("kms_key"), fmt.Sprintf("Queue %q has the AWS managed key", name),
+			"Its policy is not known yet. Apply refuses the queue if the policy is for an AWS service such as SNS, "+
+				"which cannot use that key. "+sqstopology.ManagedKeyFix)
+		return
+	}
+	had, planned := sqstopology.Attributes{}, maps.Clone(planned)
+	if p.before != nil {
+		maps.Copy(had, tfutil.MapOf(ctx, p.before.Attributes))
+		if !p.ownsPolicy && !p.renames() {
+			attached := p.rt.refreshed(p.before.ARN.ValueString())[sqstopology.AttrPolicy]
+			had[sqstopology.AttrPolicy], planned[sqstopology.AttrPolicy] = attached, attached
+		}
+	}
+	for _, f := range sqstopology.AuditSenders(name, planned) {
+		report := p.resp.Diagnostics.AddAttributeError
+		if slices.Equal(had.BlockedServices(), planned.BlockedServices()) {
+			report = p.resp.Diagnostics.AddAttributeWarning
+		}
+		report(path.Root("kms_key"), fmt.Sprintf("AWS services cannot send to queue %q", name), f.Consequence+" "+f.Fix)
 	}
 }

@@ -1,6 +1,7 @@
 package sqs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,110 +15,167 @@ import (
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
-// finishSQS computes, with everything known, what a plan may have left unknown of what all queues have in common, and says
-// where the queue is. Whoever calls it is about to write.
-func (rt *runtime) finishSQS(ctx context.Context, plan *partModel) (location, error) {
+// write is the create or update of one resource.
+type write struct {
+	place location
+	// before and private are nil in a create.
+	plan, before *queueModel
+	private      tfutil.PrivateState
+	queue        sqsadmin.Queue
+	// noun and resourceType name the resource in errors.
+	noun, resourceType string
+}
+
+// beginWrite marks the run as an apply, resolves the shared values that the plan left unknown, and locates the queue.
+func (rt *runtime) beginWrite(ctx context.Context, plan *queueModel) (location, error) {
 	rt.Applying.Store(true)
 	plan.TagsAll = rt.mergedTags(plan.Tags)
-	if !plan.settle(rt) || plan.TagsAll.IsUnknown() {
+	if !plan.resolveUnknown(rt) || plan.TagsAll.IsUnknown() {
 		return location{}, errUnknown
 	}
-	place, err := rt.sqsPlace(ctx)
+	place, err := rt.locate(ctx)
 	if err != nil {
 		return place, fmt.Errorf("SQS cannot be used: %w", err)
 	}
 	return place, nil
 }
 
-// finished sets the computed attributes that follow from the configuration alone, and returns the queue as it is to be.
-func (m *partModel) finished(ctx context.Context, address sqsadmin.Address, attributes sqstopology.Attributes) sqsadmin.Queue {
+// setComputed sets the attributes that follow from the configuration, and returns the queue to write.
+func (m *queueModel) setComputed(ctx context.Context, address sqsadmin.Address, attributes sqstopology.Attributes) sqsadmin.Queue {
 	m.ARN, m.URL = types.StringValue(address.ARN), types.StringValue(address.URL)
 	if m.Attributes.IsUnknown() {
 		m.Attributes = tfutil.StringMap(attributes.Managed())
 	}
-	return sqsadmin.Queue{Address: address, Attributes: attributes, Tags: tfutil.MapOf(ctx, m.TagsAll), DeleteNonEmpty: m.DeleteNonEmpty.ValueBool()}
+	return sqsadmin.Queue{
+		Address: address, Attributes: attributes, Tags: tfutil.MapOf(ctx, m.TagsAll),
+		DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(),
+	}
 }
 
-// createSQS makes a queue, or takes over the one that is there. made says that it is the resource's now, whatever else failed.
-func (rt *runtime) createSQS(ctx context.Context, place location, m *partModel, queue sqsadmin.Queue, resourceType string) (made bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(m.Timeouts, "create", sqsTimeout))
-	defer cancel()
-	if m.AccessPolicy.IsNull() {
-		delete(queue.Attributes, sqstopology.AttrPolicy)
+// write creates, adopts or updates the planned queue, and then retires or deletes the earlier ones. It reports whether
+// the plan is the new state, which can be true after an error.
+func (rt *runtime) write(ctx context.Context, w write, diags *diag.Diagnostics) (save bool) {
+	operation, hadPolicy := "create", types.StringNull()
+	if w.before != nil {
+		operation, hadPolicy = "update", w.before.AccessPolicy
 	}
-	key := sqsKey(queue.ARN)
+	if w.plan.AccessPolicy.IsNull() && (hadPolicy.IsNull() || !ownsPolicy(ctx, w.private, hadPolicy, w.plan.AccessPolicy)) {
+		delete(w.queue.Attributes, sqstopology.AttrPolicy)
+	}
+	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(w.plan.Timeouts, operation, defaultTimeout))
+	defer cancel()
+	created, err := rt.ensure(ctx, w)
+	if created && err != nil && w.before == nil {
+		// An error would taint the resource, and the next apply would replace a queue that may be in use by then.
+		diags.AddWarning(fmt.Sprintf("Queue %q was created, but could not be confirmed", w.queue.Name),
+			tfutil.Sentence(err)+" The next plan reads it again.")
+		err = nil
+	}
+	save = created || err == nil
+	retired := w.before.queuesBeside(ctx, w.queue.Name)
+	for w.queue.DeleteNonEmpty && err == nil && len(retired) > 0 {
+		if err = rt.deleteQueue(ctx, w.place, retired[0], true); err == nil {
+			retired = retired[1:]
+		}
+	}
+	w.plan.setRetired(retired)
+	rt.addFailure(diags, "Could not "+operation+" the "+w.noun, err)
+	return save
+}
+
+// ensure makes the planned queue exist with the planned settings. created can be true despite an error.
+func (rt *runtime) ensure(ctx context.Context, w write) (created bool, err error) {
+	client, queue, key := w.place.client, w.queue, queueKey(w.queue.ARN)
 	defer rt.Locks.Lock(key)()
-	// SQS does not tell whether it made a queue or found one that has the same attributes.
-	missing, live, err := place.client.Missing(ctx, queue.Address)
+	if w.before != nil {
+		if err := w.place.refuseElsewhere(w.before.ARN.ValueString()); err != nil {
+			return false, err
+		}
+		if w.before.queueName() == queue.Name {
+			return false, client.Update(ctx, queue)
+		}
+	}
+	// CreateQueue also succeeds if a queue with the same attributes exists.
+	missing, live, err := client.Missing(ctx, queue.Address)
 	switch {
 	case missing:
-		made, err = place.client.Create(ctx, queue)
-		if made {
+		if w.before != nil {
+			// IAM may forbid the tag. Only the recovery from a killed apply needs it, and adopt_existing does that too.
+			_ = client.Tag(ctx, w.place.address(w.before.queueName()), map[string]string{successorTag: queue.Name})
+		}
+		if created, err = client.Create(ctx, queue); created {
 			rt.NoteCreated(key)
 			rt.gone.Restored(queue.ARN)
 		}
-		return made, err
+		return created, err
 	case err != nil:
 		return false, err
-	case m.AdoptExisting.ValueBool() && !rt.WasCreated(key):
-		if err = place.client.Update(ctx, queue); err == nil {
-			rt.NoteCreated(key) // it has an owner now
+	case w.before.owns(ctx, queue.Name):
+		return false, client.Update(ctx, queue)
+	case w.plan.AdoptExisting.ValueBool() && !rt.WasCreated(key):
+		if err = client.Update(ctx, queue); err == nil {
+			rt.NoteCreated(key) // no second resource may adopt it
 			rt.NoteAdopted(key)
 		}
-		return err == nil, err
-	case m.AdoptExisting.ValueBool():
+		return false, err
+	case w.plan.AdoptExisting.ValueBool():
 		return false, fmt.Errorf("queue %q was not adopted, because this apply already created or adopted it for "+
 			"another resource. Two resources with one name would overwrite each other's settings. "+
 			"Give one of them another name, or remove it", queue.Name)
 	}
 	cause := tfutil.ExistsCause
 	if rt.WasCreated(key) {
-		cause = "This apply created it for another resource: two resources have one name. Give one of them another name, or remove it."
+		cause = "This apply created it for another resource: two resources have one name. " +
+			"Give one of them another name, or remove it."
 	}
-	return false, fmt.Errorf("queue %q already exists, so it was not created.\n%s\n%s\nTo manage the existing queue, "+
-		"import it:\n%s\nor set adopt_existing = true", queue.Name, comparedSQS(queue.Attributes, live.Attributes), cause, tfutil.ImportBlock(resourceType, m.ID.ValueString()))
+	return false, existsError(queue, live, cause, w.resourceType, w.plan.ID.ValueString())
 }
 
-// updateSQS sets what differs.
-func (rt *runtime) updateSQS(ctx context.Context, place location, m *partModel, queue sqsadmin.Queue) error {
-	if err := place.refuseElsewhere(m.ARN.ValueString()); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(m.Timeouts, "update", sqsTimeout))
-	defer cancel()
-	defer rt.Locks.Lock(sqsKey(queue.ARN))()
-	return place.client.Update(ctx, queue)
+// existsError refuses a queue that the resource does not manage, in a plan and in an apply.
+func existsError(queue sqsadmin.Queue, live sqsadmin.LiveQueue, cause, resourceType, id string) error {
+	return fmt.Errorf("queue %q already exists, so it cannot be created.\n%s\n%s\nChoose another name. To manage the "+
+		"existing queue, import it:\n%s\nor set adopt_existing = true",
+		queue.Name, describeDifferences(queue.Attributes, live.Attributes), cause, tfutil.ImportBlock(resourceType, id))
 }
 
-// deleteSQS deletes the queue that the state has.
-func (rt *runtime) deleteSQS(ctx context.Context, state *partModel, name string, deleteNonEmpty bool) error {
+// destroy deletes a resource's retired queues and then its current one.
+func (rt *runtime) destroy(ctx context.Context, state *queueModel, deleteNonEmpty bool) error {
 	rt.Applying.Store(true)
-	place, err := rt.sqsPlace(ctx)
+	place, err := rt.locate(ctx)
 	if err != nil {
 		return fmt.Errorf("SQS cannot be used: %w", err)
 	}
-	if err := place.refuseElsewhere(state.ARN.ValueString()); err != nil {
-		return err
+	err = place.refuseElsewhere(state.ARN.ValueString())
+	for _, name := range state.queueNames(ctx) {
+		if err == nil {
+			ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(state.Timeouts, "delete", defaultTimeout))
+			err = rt.deleteQueue(ctx, place, name, deleteNonEmpty)
+			cancel()
+		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(state.Timeouts, "delete", sqsTimeout))
-	defer cancel()
+	return err
+}
+
+func (rt *runtime) deleteQueue(ctx context.Context, place location, name string, deleteNonEmpty bool) error {
 	address := place.address(name)
-	defer rt.Locks.Lock(sqsKey(address.ARN))()
-	if rt.WasAdopted(sqsKey(address.ARN)) {
+	key := queueKey(address.ARN)
+	defer rt.Locks.Lock(key)()
+	if rt.WasAdopted(key) {
 		return nil
 	}
 	if err := place.client.Delete(ctx, sqsadmin.Deletion{Address: address, DeleteNonEmpty: deleteNonEmpty}); err != nil {
 		return err
 	}
-	rt.ForgetCreated(sqsKey(address.ARN))
+	rt.ForgetCreated(key)
 	rt.gone.Add(address.ARN)
 	return nil
 }
 
-// readSQS reads the queue that the state has and shows it there. found is false where it is gone, ok where nothing was read.
-func (rt *runtime) readSQS(ctx context.Context, m *partModel, name string, diags *diag.Diagnostics) (live sqsadmin.LiveQueue, place location, found, ok bool) {
-	place, ok = rt.sqsReader(ctx, diags)
-	if !ok {
+// read refreshes the shared attributes. found is false if the queue is gone, and ok if it could not be read.
+func (rt *runtime) read(
+	ctx context.Context, m *queueModel, name string, diags *diag.Diagnostics,
+) (live sqsadmin.LiveQueue, place location, found, ok bool) {
+	if place, ok = rt.locateForRead(ctx, diags); !ok {
 		return live, place, false, false
 	}
 	summary := fmt.Sprintf("Could not read queue %q", name)
@@ -125,45 +183,49 @@ func (rt *runtime) readSQS(ctx context.Context, m *partModel, name string, diags
 		tfutil.AddError(diags, summary, err)
 		return live, place, false, false
 	}
-	address := place.address(name)
-	rt.See(sqsKey(address.ARN))
+	address, imported := place.address(name), m.Attributes.IsNull()
+	rt.See(queueKey(address.ARN))
 	live, err := place.client.KnownQueue(ctx, address)
 	if errors.Is(err, sqsadmin.ErrNotFound) {
 		return live, place, false, true
 	}
-	if err == nil && live.Attributes.ARN() == "" {
-		err = fmt.Errorf("the response has no ARN for queue %q, so it did not come from SQS; check sqs.endpoint and any proxy", name)
-	}
-	if err == nil && live.Attributes.ARN() != address.ARN {
-		err = fmt.Errorf("SQS reports queue %q as %s, but the provider's configuration gives %s; correct sqs.account_id and sqs.region", name, live.Attributes.ARN(), address.ARN)
+	m.ARN, m.URL = types.StringValue(address.ARN), types.StringValue(address.URL)
+	if err = cmp.Or(err, checkARN(address, live.Attributes.ARN())); err == nil && !imported {
+		err = m.refreshRetired(ctx, place, live.Tags)
 	}
 	if err != nil {
 		tfutil.AddError(diags, summary, err)
 		return live, place, false, false
 	}
-	rt.noteSQS(address.ARN, live.Attributes)
-	m.ARN, m.URL = types.StringValue(address.ARN), types.StringValue(address.URL)
+	rt.mu.Lock()
+	rt.live[address.ARN] = live.Attributes
+	rt.mu.Unlock()
 	shown := live.Attributes.Managed()
-	importsPolicy := m.Attributes.IsNull() && sqstopology.SettingsOf(live.Attributes, topology.RoleWork).Policy != ""
+	importsPolicy := imported && sqstopology.SettingsOf(live.Attributes, topology.RoleWork).Policy != ""
 	if m.AccessPolicy.IsNull() && !importsPolicy {
-		delete(shown, sqstopology.AttrPolicy) // somebody else's
+		delete(shown, sqstopology.AttrPolicy) // another resource may manage it
 	}
 	m.Attributes, m.TagsAll = tfutil.StringMap(shown), tfutil.StringMap(live.Tags)
 	return live, place, true, true
 }
 
-// ledElsewhere is how a dead-letter queue is replaced under its topics.
-const ledElsewhere = "If those queues are topics in this configuration, give the new queue another name and set " +
-	"lifecycle { create_before_destroy = true } on this resource. Apply then creates the new queue, " +
-	"updates the topics and deletes the old queue last."
+// checkARN refuses a response that is about another queue.
+func checkARN(want sqsadmin.Address, got string) error {
+	switch got {
+	case want.ARN:
+		return nil
+	case "":
+		return fmt.Errorf("the response has no ARN for queue %q, so it did not come from SQS; "+
+			"check sqs.endpoint and any proxy", want.Name)
+	}
+	return fmt.Errorf("SQS reports queue %q as %s, but the provider's configuration gives %s; "+
+		"correct sqs.account_id and sqs.region", want.Name, got, want.ARN)
+}
 
-// addSQSRefusal adds the error of a Delete, and what a refusal of it takes.
-func (rt *runtime) addSQSRefusal(diags *diag.Diagnostics, summary string, err error) {
+// addDeleteError adds the error of a Delete, with the way to override a refusal.
+func (rt *runtime) addDeleteError(diags *diag.Diagnostics, summary string, err error) {
 	var notEmpty *sqsadmin.NotEmptyError
 	var pointedAt *sqsadmin.PointedAtError
-	if errors.As(err, &pointedAt) {
-		err = fmt.Errorf("%w.\n%s", err, ledElsewhere)
-	}
 	if errors.As(err, &notEmpty) || errors.As(err, &pointedAt) {
 		err = fmt.Errorf("%w.\nTo accept the loss, set delete_non_empty = true. "+
 			"A replacement can set it in the same apply; a destroy needs a separate apply first (terraform apply "+
@@ -172,7 +234,7 @@ func (rt *runtime) addSQSRefusal(diags *diag.Diagnostics, summary string, err er
 	rt.addFailure(diags, summary, err)
 }
 
-// addFailure adds the error of a write, and what the apply has deleted so far.
+// addFailure adds the error of a write, and the queues that the apply has deleted so far.
 func (rt *runtime) addFailure(diags *diag.Diagnostics, summary string, err error) {
 	tfutil.AddError(diags, summary, err, rt.gone.String())
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 // Service is Amazon SQS's part of the provider.
@@ -16,8 +17,12 @@ func Service() tfutil.Service {
 	return tfutil.Service{
 		Name: "sqs", Schema: configSchema,
 		Configure: func(ctx context.Context, object types.Object, s tfutil.Setup) (any, diag.Diagnostics) {
-			rt := &runtime{Run: tfutil.NewRun(s.Convention, s.ConsumerGroup), serving: map[served]string{}}
-			return rt, rt.configureSQS(ctx, object, s.Version)
+			rt := &runtime{
+				Run:  tfutil.NewRun(s.Convention, s.ConsumerGroup),
+				live: map[string]sqstopology.Attributes{}, planned: map[string]sqstopology.Attributes{},
+				needs: map[string][]deadLetterCheck{}, serving: map[served]string{},
+			}
+			return rt, rt.configure(ctx, object, s.Version)
 		},
 		Resources:     []func() resource.Resource{newTopicResource, newDeadLetterQueueResource, newParkedQueueResource},
 		DataSources:   []func() datasource.DataSource{newQueueDataSource, newTopologyDataSource},

@@ -2,20 +2,15 @@ package sqs
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"time"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
-	sqsadmin "github.com/redeliver/terraform-provider-redeliver/internal/sqs/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
@@ -35,14 +30,14 @@ func newTopicResource() resource.Resource { return &topicResource{} }
 
 func (*topicResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
 	resp.TypeName = topicTypeName
-	resp.ResourceBehavior.MutableIdentity = true // which names the convention
+	resp.ResourceBehavior.MutableIdentity = true // the queue and the convention change in place
 }
 
 func (r *topicResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
 	r.configure(req.ProviderData, &resp.Diagnostics)
 }
 
-func (r *topicResource) importID(m *topicModel) string { return sqsID(m.ARN, m.params()) }
+func (r *topicResource) importID(m *topicModel) string { return formatImportID(m.ARN, m.params()) }
 
 func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	config, plan, state := tfutil.PlanModels[topicModel](ctx, req, &resp.Diagnostics)
@@ -50,60 +45,52 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		return
 	}
 	if plan == nil {
-		r.rt.planDestroy(ctx, &state.partModel, &resp.Diagnostics)
-		if state.custom() { // it may be the dead-letter queue of other topics
-			r.rt.refuseRedriven(ctx, &state.partModel, state.workQueue().ValueString(), "", &resp.Diagnostics)
-		}
+		// A custom topic may be the dead-letter queue of other topics.
+		r.rt.planDestroy(ctx, &state.queueModel, state.custom(), "", &resp.Diagnostics)
 		return
 	}
-	var before *partModel
+	var before *queueModel
 	if state != nil {
-		before = &state.partModel
-		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"name": {state.Name, plan.Name}})
+		before = &state.queueModel
 	}
-	p := r.rt.beginSQSPlan(ctx, req, resp, &config.partModel, &plan.partModel, before, topicTypeName)
+	p := r.rt.beginPlan(ctx, req, resp, &config.queueModel, &plan.queueModel, before, topicTypeName)
 	spec, known := plan.spec(ctx, p.place, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
 	name := plan.workQueue()
-	p.nameKnown(name, func() string { return r.importID(plan) })
+	p.planAddress(ctx, name, func() string { return r.importID(plan) })
 	var attributes sqstopology.Attributes
 	plan.Manifest = types.StringUnknown()
-	switch {
-	case !p.known || !known:
-	case !p.placed:
-		if err := spec.Validate(); err != nil {
-			tfutil.AddError(&resp.Diagnostics, "Invalid topic", err)
+	if p.known && known {
+		if tfutil.AddError(&resp.Diagnostics, "Invalid topic", spec.Validate()); resp.Diagnostics.HasError() {
 			return
 		}
-	default:
-		if spec.DeadLetterQueue != "" && spec.Validate() == nil {
-			if dead := p.deadLetterQueue(ctx, spec.DeadLetterQueue); dead != nil {
-				spec.DeadLetterRetention, spec.DeadLetterMessageSize = dead.Retention(), dead.MaxMessageSize()
-			}
+	}
+	if p.known && known && p.placed {
+		if spec = p.checkFailureQueues(ctx, spec); resp.Diagnostics.HasError() {
+			return
 		}
-		if attributes = r.fill(plan, spec, &resp.Diagnostics); attributes == nil {
+		if attributes = r.setManifest(plan, spec, &resp.Diagnostics); attributes == nil {
 			return
 		}
 		plan.warn(ctx, spec, state == nil, &resp.Diagnostics)
-		if p.replacing || p.recreates() {
-			p.refuseMisnamed(ctx, "dead_letter_queue", spec.DeadLetterQueue, served{name.ValueString(), topology.RoleDeadLetter})
-			p.refuseMisnamed(ctx, "parked_queue", spec.ParkedQueue, served{name.ValueString(), topology.RoleParked})
-		}
 	}
-	p.settle(ctx, name.ValueString(), attributes)
+	p.planAttributes(ctx, name.ValueString(), attributes)
 	if state != nil {
+		p.claimRedriveTarget(ctx)
 		was, _ := state.spec(ctx, p.place, &diag.Diagnostics{})
 		configured, _ := was.Attributes()
-		p.end(ctx, attributes, configured)
-		tfutil.WarnOfRedeploy(ctx, req.Private, sqstopology.Broker, state.Manifest, plan.Manifest, &resp.Diagnostics)
+		p.explainDrift(ctx, attributes, configured)
+		if !p.renames() || plan.DeleteNonEmpty.ValueBool() { // a retired queue has advice of its own
+			tfutil.WarnOfRedeploy(ctx, req.Private, sqstopology.Broker, state.Manifest, plan.Manifest, &resp.Diagnostics)
+		}
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 }
 
-// fill computes the queue's attributes and the manifest; nil where they cannot be had.
-func (r *topicResource) fill(m *topicModel, spec sqstopology.Spec, diags *diag.Diagnostics) sqstopology.Attributes {
+// setManifest sets the manifest and returns the queue's attributes, or nil if the topic is invalid.
+func (r *topicResource) setManifest(m *topicModel, spec sqstopology.Spec, diags *diag.Diagnostics) sqstopology.Attributes {
 	attributes, err := spec.Attributes()
 	if err != nil {
 		tfutil.AddError(diags, "Invalid topic", err)
@@ -139,75 +126,33 @@ func (m *topicModel) warn(ctx context.Context, spec sqstopology.Spec, creating b
 	}
 }
 
-// finish computes, with everything known, what a plan may have left unknown.
-func (r *topicResource) finish(ctx context.Context, plan *topicModel, diags *diag.Diagnostics) (queue sqsadmin.Queue, place location, ok bool) {
-	place, err := r.rt.finishSQS(ctx, &plan.partModel)
+// apply creates or updates the topic. It reports whether plan is the new state.
+func (r *topicResource) apply(ctx context.Context, w write, plan *topicModel, diags *diag.Diagnostics) (save bool) {
+	place, err := r.rt.beginWrite(ctx, &plan.queueModel)
 	if r.rt.addFailure(diags, "Could not apply the topic", err); err != nil {
-		return queue, place, false
+		return false
 	}
 	spec, known := plan.spec(ctx, place, diags)
 	if !known {
-		return queue, place, false
+		return false
 	}
-	attributes := r.fill(plan, spec, diags)
+	attributes := r.setManifest(plan, spec, diags)
 	if attributes == nil {
-		return queue, place, false
+		return false
 	}
-	queue = plan.finished(ctx, place.address(spec.WorkQueueName()), attributes)
+	w.place, w.plan, w.noun, w.resourceType = place, &plan.queueModel, "topic", topicTypeName
+	w.queue = plan.setComputed(ctx, place.address(spec.WorkQueueName()), attributes)
 	plan.ID = types.StringValue(r.importID(plan))
-	err = awaitSQSFailureQueues(ctx, place, spec)
+	err = awaitFailureQueues(ctx, place, spec, retargets(ctx, w.before, spec))
 	r.rt.addFailure(diags, "Could not apply the topic", err)
-	return queue, place, err == nil
-}
-
-// awaitSQSFailureQueues refuses a topic whose dead-letter or parked queue is not there. It waits for one that the same apply makes
-// at the same time, because the configuration spells its name instead of referring to it, or gives a longer retention: the
-// plan may have seen neither.
-func awaitSQSFailureQueues(ctx context.Context, place location, spec sqstopology.Spec) error {
-	for _, queue := range []string{spec.DeadLetterQueue, spec.ParkedQueue} {
-		if queue == "" {
-			continue
-		}
-		for deadline := time.Now().Add(tfutil.RouteWait); ; {
-			live, err := place.client.Attributes(ctx, place.address(queue))
-			if err == nil && queue == spec.DeadLetterQueue {
-				spec.DeadLetterRetention, spec.DeadLetterMessageSize = live.Attributes.Retention(), live.Attributes.MaxMessageSize()
-				err = spec.Validate()
-			} else if err != nil && !errors.Is(err, sqsadmin.ErrNotFound) {
-				return err
-			}
-			if err == nil {
-				break
-			}
-			if time.Now().After(deadline) {
-				if !errors.Is(err, sqsadmin.ErrNotFound) {
-					return err
-				}
-				return fmt.Errorf("queue %q does not exist in region %s of account %s, so topic %q was not applied: "+
-					"messages sent there would be lost. Correct the name, or take it from the queue's resource, "+
-					"so that the queue is created first", queue, place.where.Region, place.where.Account, spec.Topic)
-			}
-			if err := sleep.For(ctx, 250*time.Millisecond); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return err == nil && r.rt.write(ctx, w, diags)
 }
 
 func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan topicModel
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
-		return
-	}
-	queue, place, ok := r.finish(ctx, &plan, &resp.Diagnostics)
-	if !ok {
-		return
-	}
-	made, err := r.rt.createSQS(ctx, place, &plan.partModel, queue, topicTypeName)
-	r.rt.addFailure(&resp.Diagnostics, "Could not create the topic", err)
-	if made {
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	if !resp.Diagnostics.HasError() && r.apply(ctx, write{}, &plan, &resp.Diagnostics) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
 }
@@ -220,7 +165,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	}
 	imported := state.Attributes.IsNull()
 	tfutil.NoteImported(ctx, imported, resp)
-	live, place, found, ok := r.rt.readSQS(ctx, &state.partModel, state.workQueue().ValueString(), &resp.Diagnostics)
+	live, place, found, ok := r.rt.read(ctx, &state.queueModel, state.workQueue().ValueString(), &resp.Diagnostics)
 	if !ok {
 		return
 	}
@@ -229,22 +174,21 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		return
 	}
 	if imported {
-		state.recognise(live.Attributes)
-		state.recogniseTags(r.rt, live.Tags)
+		state.importAttributes(live.Attributes)
+		state.importTags(r.rt, live.Tags)
 		markImported(ctx, !state.AccessPolicy.IsNull(), resp)
-		r.recogniseParked(ctx, place, &state)
-		r.recogniseDeadLetterKey(ctx, place, &state)
+		r.importParkedQueue(ctx, place, &state)
+		r.importDeadLetterKey(ctx, place, &state)
 		if spec, known := state.spec(ctx, place, &resp.Diagnostics); known && spec.Validate() == nil {
-			r.fill(&state, spec, &resp.Diagnostics)
+			r.setManifest(&state, spec, &resp.Diagnostics)
 		}
 	}
 	state.ID = types.StringValue(r.importID(&state))
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
-// recogniseParked finds the parked queue of a topic that is being imported, where there is one of the name that the
-// convention gives it.
-func (r *topicResource) recogniseParked(ctx context.Context, place location, state *topicModel) {
+// importParkedQueue sets an imported topic's parked queue, if one has the convention's name.
+func (r *topicResource) importParkedQueue(ctx context.Context, place location, state *topicModel) {
 	parked := state.identityOf(state.Name).ParkedQueueName()
 	if parked == "" {
 		return
@@ -254,8 +198,8 @@ func (r *topicResource) recogniseParked(ctx context.Context, place location, sta
 	}
 }
 
-// recogniseDeadLetterKey finds the KMS key of the dead-letter queue of a custom topic that is being imported.
-func (r *topicResource) recogniseDeadLetterKey(ctx context.Context, place location, state *topicModel) {
+// importDeadLetterKey sets the KMS key of an imported custom topic's dead-letter queue.
+func (r *topicResource) importDeadLetterKey(ctx context.Context, place location, state *topicModel) {
 	if !state.custom() || state.DeadLetterQueue.IsNull() {
 		return
 	}
@@ -266,17 +210,11 @@ func (r *topicResource) recogniseDeadLetterKey(ctx context.Context, place locati
 
 func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	var plan topicModel
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
-		return
-	}
-	queue, place, ok := r.finish(ctx, &plan, &resp.Diagnostics)
-	if !ok {
-		return
-	}
-	disownPolicy(ctx, req, plan.AccessPolicy, queue.Attributes, &resp.Diagnostics)
-	err := r.rt.updateSQS(ctx, place, &plan.partModel, queue)
-	if r.rt.addFailure(&resp.Diagnostics, "Could not update the topic", err); err == nil {
+	var plan, state topicModel
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	w := write{before: &state.queueModel, private: req.Private}
+	if !resp.Diagnostics.HasError() && r.apply(ctx, w, &plan, &resp.Diagnostics) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
 }
@@ -286,9 +224,9 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
-	err := r.rt.deleteSQS(ctx, &state.partModel, state.workQueue().ValueString(), tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
+	err := r.rt.destroy(ctx, &state.queueModel, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
 	if err != nil {
-		r.rt.addSQSRefusal(&resp.Diagnostics, "Could not delete the topic", err)
+		r.rt.addDeleteError(&resp.Diagnostics, "Could not delete the topic", err)
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
@@ -304,7 +242,7 @@ func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStat
 // imported is the state of an import before its first refresh.
 func (r *topicResource) imported(q importedQueue) *topicModel {
 	m := &topicModel{
-		partModel: q.part(), Name: types.StringValue(q.Topic), Retry: types.ObjectNull(tfutil.RetryTypes),
+		queueModel: q.model(), Name: types.StringValue(q.Topic), Retry: types.ObjectNull(tfutil.RetryTypes),
 		AllowMessageLoss: types.BoolValue(false), AcknowledgeWarnings: types.SetNull(types.StringType),
 	}
 	m.ID = types.StringValue(r.importID(m))

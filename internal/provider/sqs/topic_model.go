@@ -17,7 +17,7 @@ import (
 )
 
 type topicModel struct {
-	partModel
+	queueModel
 	Name                types.String `tfsdk:"name"`
 	DeadLetterQueue     types.String `tfsdk:"dead_letter_queue"`
 	ParkedQueue         types.String `tfsdk:"parked_queue"`
@@ -37,10 +37,10 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages a topic on Amazon SQS: the work queue for one message type, " +
 			"with its redrive policy. Consumers read its `manifest`.",
-		Attributes: sqsPartAttributes(ctx, "the work queue", "convention=...&consumer_group=...", sqstopology.DefaultRetention, map[string]schema.Attribute{
+		Attributes: queueAttributes(ctx, "the work queue", "convention=...&consumer_group=...", sqstopology.DefaultRetention, map[string]schema.Attribute{
 			"name": schema.StringAttribute{
 				Required: true, MarkdownDescription: "The name of the topic and its work queue; " +
-					"a FIFO queue adds the suffix `.fifo`. Changing it replaces the queue.",
+					"a FIFO queue adds the suffix `.fifo`. " + retires,
 			},
 			"dead_letter_queue": schema.StringAttribute{
 				Optional: true,
@@ -97,8 +97,8 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 	}
 }
 
-// spec reads the model as what is asked for, at a place that need not be known. known is false while anything that
-// attributes depend on is not known.
+// spec converts the model. place may be empty. known is false if a value that the queue's attributes depend on is
+// unknown.
 func (m *topicModel) spec(ctx context.Context, place location, diags *diag.Diagnostics) (spec sqstopology.Spec, known bool) {
 	settings, known := m.settings(ctx, diags)
 	for _, value := range []attr.Value{m.Name, m.DeadLetterQueue, m.ParkedQueue, m.DeadLetterKMSKey, m.ParkedKMSKey, m.DeadLetterVia, m.Retry, m.Park, m.HandlerTimeout, m.AllowMessageLoss} {
@@ -125,10 +125,10 @@ func (m *topicModel) workQueue() types.String {
 	return types.StringValue(m.identityOf(m.Name).WorkQueueName())
 }
 
-// recognise fills in what SQS tells about a topic that is being imported.
-func (m *topicModel) recognise(live sqstopology.Attributes) {
+// importAttributes sets an imported topic's attributes from its live queue.
+func (m *topicModel) importAttributes(live sqstopology.Attributes) {
 	spec := sqstopology.SpecOf(m.identityOf(m.Name), live)
-	m.recogniseSettings(spec.QueueSettings)
+	m.importSettings(spec.QueueSettings)
 	m.DeadLetterQueue, m.AllowMessageLoss = tfutil.OptionalText(spec.DeadLetterQueue), types.BoolValue(spec.AllowMessageLoss)
 	m.Retry = tfutil.RetryValue(types.Int64Value(int64(spec.Retry.MaxRetries)), spec.Retry.Delays[:min(1, len(spec.Retry.Delays))])
 }

@@ -33,6 +33,8 @@ type Client struct {
 	answered atomic.Bool
 	// unconfirmed: nothing has shown yet that the credentials belong to the configured account.
 	unconfirmed atomic.Bool
+	// tagged has the time at which this client last created or tagged a queue, by ARN.
+	tagged sync.Map
 
 	account struct {
 		sync.Mutex

@@ -132,6 +132,11 @@ func oneLine(text string) string {
 	return strings.TrimSpace(strings.TrimSuffix(first, "."))
 }
 
+func isDenial(code string) bool {
+	return code == "AccessDenied" || code == "AccessDeniedException" || code == "AuthorizationError" ||
+		code == "UnauthorizedOperation"
+}
+
 // advice is what to do about an error.
 func advice(action, arn string, err error) string {
 	var answer smithy.APIError
@@ -154,7 +159,7 @@ func advice(action, arn string, err error) string {
 	switch c := code(answer); {
 	case strings.HasPrefix(c, "Kms"):
 		return adviceKMS(c)
-	case c == "AccessDenied" || c == "AccessDeniedException" || c == "AuthorizationError" || c == "UnauthorizedOperation":
+	case isDenial(c):
 		if action == "" {
 			return ""
 		}

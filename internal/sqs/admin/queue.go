@@ -81,8 +81,12 @@ func (c *Client) Attributes(ctx context.Context, q Address) (LiveQueue, error) {
 }
 
 func (c *Client) attributes(ctx context.Context, q Address) (sqstopology.Attributes, error) {
-	answer, err := c.sqs.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
-		QueueUrl: aws.String(q.URL), AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
+	var answer *sqs.GetQueueAttributesOutput
+	err := c.awaitAccess(ctx, q.ARN, func() (err error) {
+		answer, err = c.sqs.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
+			QueueUrl: aws.String(q.URL), AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
+		})
+		return err
 	})
 	if err != nil {
 		return nil, refused("read", q.ARN, sqstopology.ActionGetAttributes, err)
@@ -104,7 +108,11 @@ func (c *Client) Missing(ctx context.Context, q Address) (bool, LiveQueue, error
 }
 
 func (c *Client) tags(ctx context.Context, q Address) (map[string]string, error) {
-	answer, err := c.sqs.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: aws.String(q.URL)})
+	var answer *sqs.ListQueueTagsOutput
+	err := c.awaitAccess(ctx, q.ARN, func() (err error) {
+		answer, err = c.sqs.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: aws.String(q.URL)})
+		return err
+	})
 	if err != nil {
 		return nil, refused("read the tags of", q.ARN, sqstopology.ActionListTags, err)
 	}

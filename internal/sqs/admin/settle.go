@@ -35,6 +35,23 @@ func (c *Client) repeat(ctx context.Context, do func(context.Context) error) err
 	}
 }
 
+// awaitAccess repeats a read that IAM denies soon after the queue got its tags. A policy with a condition on
+// aws:ResourceTag sees them only after some seconds.
+func (c *Client) awaitAccess(ctx context.Context, arn string, read func() error) error {
+	for pause := c.pace.first; ; pause = min(pause*3/2, c.pace.longest) {
+		err := read()
+		var answer smithy.APIError
+		at, tagged := c.tagged.Load(arn)
+		if !tagged || !errors.As(err, &answer) || !isDenial(code(answer)) || time.Since(at.(time.Time)) >= c.pace.known {
+			return err
+		}
+		c.cfg.Progressf(ctx, "waiting until IAM sees the queue's tags", map[string]any{"queue": arn, "said": reason(err)})
+		if sleep.For(ctx, pause) != nil {
+			return err
+		}
+	}
+}
+
 // settle writes attributes, and writes them again while SQS refuses them because it does not know yet what they name: a role
 // that IAM has just made, or a dead-letter queue.
 func (c *Client) settle(ctx context.Context, arn string, attributes sqstopology.Attributes, write func(context.Context) error) error {

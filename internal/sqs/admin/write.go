@@ -30,14 +30,14 @@ type Queue struct {
 	DeleteNonEmpty bool
 }
 
-// checkRetention refuses a shorter retention while the queue holds messages: SQS deletes those that are older.
-func (q Queue) checkRetention(live LiveQueue) error {
+// CheckRetention refuses a shorter retention while the queue holds messages: SQS deletes those that are older.
+func (q Queue) CheckRetention(live LiveQueue) error {
 	had, wanted := live.Attributes.Retention(), q.Attributes.Retention()
 	if q.DeleteNonEmpty || wanted >= had || live.Depth().Total() == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s holds %s, and was not changed: its retention would be lowered from %s to %s, "+
-		"and SQS silently deletes older messages. Drain it first, or set delete_non_empty = true to lose the messages",
+	return fmt.Errorf("%s holds %s, and SQS silently deletes older messages if its retention is lowered from %s to %s. "+
+		"Drain it first, set retention = %[3]q, or set delete_non_empty = true to lose the messages",
 		object(q.ARN), live.Depth(), topology.FormatDuration(had), topology.FormatDuration(wanted))
 }
 
@@ -56,6 +56,7 @@ func (c *Client) Create(ctx context.Context, q Queue) (made bool, err error) {
 	for start := time.Now(); ; {
 		var answer *sqs.CreateQueueOutput
 		err := c.settle(ctx, q.ARN, q.Attributes, func(ctx context.Context) (err error) {
+			c.tagged.Store(q.ARN, time.Now())
 			answer, err = c.sqs.CreateQueue(ctx, in)
 			return err
 		})
@@ -121,7 +122,7 @@ func (c *Client) Update(ctx context.Context, q Queue) error {
 	if err != nil {
 		return err
 	}
-	if err := q.checkRetention(live); err != nil {
+	if err := q.CheckRetention(live); err != nil {
 		return err
 	}
 	set := q.Attributes.Repair(live.Attributes)
@@ -167,14 +168,21 @@ func (c *Client) updateTags(ctx context.Context, q Queue, live map[string]string
 			return refused("remove tags of", q.ARN, sqstopology.ActionUntag, err)
 		}
 	}
-	if len(set) > 0 {
-		err := c.insist(ctx, func(ctx context.Context) error {
-			_, err := c.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: aws.String(q.URL), Tags: set})
-			return err
-		})
-		if err != nil {
-			return refused("set tags of", q.ARN, sqstopology.ActionTag, err)
-		}
+	if len(set) == 0 {
+		return nil
+	}
+	c.tagged.Store(q.ARN, time.Now())
+	return c.Tag(ctx, q.Address, set)
+}
+
+// Tag adds tags to a queue. It does not wait until they can be read.
+func (c *Client) Tag(ctx context.Context, q Address, tags map[string]string) error {
+	err := c.insist(ctx, func(ctx context.Context) error {
+		_, err := c.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: aws.String(q.URL), Tags: tags})
+		return err
+	})
+	if err != nil {
+		return refused("set tags of", q.ARN, sqstopology.ActionTag, err)
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func SpecOf(id Identity, live Attributes) Spec {
 	case redrives:
 		_, s.DeadLetterQueue, _ = ParseARN(arn)
 		s.Retry.MaxRetries = count - 1
-	case id.Custom(): // SQS redelivers until the retention ends, so a consumer must not discard sooner
+	default: // SQS redelivers until the retention ends, so a consumer must not discard sooner
 		s.Retry.MaxRetries = live.retriesInRetention(s.Retry.Jitter)
 	}
 	if s.Retry.MaxRetries > 0 {

@@ -12,11 +12,12 @@ const (
 	RuleRedriveDenied    topology.AuditRule = "redrive-denied"
 	RuleRetentionShorter topology.AuditRule = "dlq-retention-below-source"
 	RuleRetentionShort   topology.AuditRule = "dlq-retention-short"
+	RuleManagedKey       topology.AuditRule = "managed-key-blocks-service"
 )
 
 // AuditRules lists the audit rules of SQS.
 func AuditRules() []topology.AuditRule {
-	return []topology.AuditRule{RuleTargetMissing, RuleRedriveDenied, RuleRetentionShorter, RuleRetentionShort}
+	return []topology.AuditRule{RuleTargetMissing, RuleRedriveDenied, RuleRetentionShorter, RuleRetentionShort, RuleManagedKey}
 }
 
 // Audit checks the redrive policy of a queue. target has the attributes of its dead-letter queue, and is nil if that
