@@ -55,7 +55,7 @@ func TestSQSDrift(t *testing.T) {
 		{"-n", fifo, "DeduplicationScope", map[string]string{"DeduplicationScope": "messageGroup"}},
 		{"-o", fifo, "FifoThroughputLimit", map[string]string{"DeduplicationScope": "messageGroup", "FifoThroughputLimit": "perMessageGroupId"}},
 	}
-	config := sqsDeadLetters("delete_non_empty = true")
+	config := sqsDeadLetters("delete_non_empty = true\nallowed_sources = \"all\"")
 	for _, d := range cases {
 		config += fmt.Sprintf(`
 resource "redeliver_sqs_topic" "on%s" {

@@ -107,7 +107,7 @@ resource "redeliver_sqs_topic" "orders" {
 	c.apply()
 	b.send(b.name("-failed"))
 	c.configure(config("TOPIC-new", ""))
-	expect(t, c.apply(), "0 added, 2 changed, 0 destroyed", "would refuse dead letters")
+	expect(t, c.apply(), "would refuse dead letters", "0 added, 2 changed, 0 destroyed")
 	if visible, _, _ := b.live(b.name("-failed")).Messages(); visible != 1 || !b.live(b.name("-failed")).Allows(b.service.QueueARN(b.name("-new"))) {
 		t.Errorf("%v", b.live(b.name("-failed")))
 	}
@@ -134,7 +134,7 @@ resource "redeliver_sqs_topic" "orders" {
 	c.apply()
 	c.configure(config(`name = "TOPIC-graveyard"`))
 	b.send(b.name("-dlq"))
-	expect(t, c.apply(), "0 added, 2 changed, 0 destroyed", "is retired")
+	expect(t, c.apply(), "is retired", "0 added, 2 changed, 0 destroyed")
 	b.drop(b.name("-dlq"))
 	expectNot(t, c.plan(), "is retired")
 	if target, _, _ := b.live(b.topic).RedriveTarget(); target != b.service.QueueARN(b.name("-graveyard")) {

@@ -88,7 +88,7 @@ resource "redeliver_sqs_dead_letter_queue" "all" {
 	}
 	lets("-pay", "-mail")
 	c.configure(with(`source_queue = "TOPIC-pay"`))
-	expect(t, c.plan(), "would refuse dead letters from other queues", b.service.QueueARN(b.name("-mail")), "source_queues")
+	expect(t, c.planFails(), "would refuse dead letters from other queues", b.service.QueueARN(b.name("-mail")), "does not allow")
 	c.configure(with(`allowed_sources = "all"`))
 	expect(t, c.apply(), "0 added, 1 changed")
 	lets("-pay", "-mail", "-other")

@@ -43,7 +43,7 @@ func TestSQSRenameKeepsTheOldQueues(t *testing.T) {
 	c.apply()
 	b.send(b.topic)
 	c.configure(b.config(sqsPair("TOPIC", "fifo = true")))
-	expect(t, c.apply(), "0 added, 2 changed, 0 destroyed", "is retired", "about 1 message")
+	expect(t, c.apply(), "is retired", "about 1 message", "0 added, 2 changed, 0 destroyed")
 	b.exist(true, "", "-dlq", ".fifo", "-dlq.fifo")
 	expect(t, c.plan(), "No changes", "is retired")
 	expect(t, c.planFails("-destroy"), "holds messages")
@@ -124,7 +124,8 @@ func TestSQSManagedKeyBlocksServices(t *testing.T) {
 	c.configure(b.config(sqsTopic("orders", "TOPIC", "")))
 	c.apply()
 	b.set(b.topic, map[string]string{
-		"Policy": `{"Statement":[{"Effect":"Allow","Principal":{"Service":"s3.amazonaws.com"},"Action":"sqs:*"}]}`,
+		"Policy": `{"Version":"2012-10-17","Statement":[` +
+			`{"Effect":"Allow","Principal":{"Service":"s3.amazonaws.com"},"Action":"sqs:SendMessage","Resource":"*"}]}`,
 	})
 	c.configure(b.config(sqsTopic("orders", "TOPIC", key)))
 	expect(t, c.planFails(), "s3.amazonaws.com")

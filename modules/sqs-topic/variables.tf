@@ -73,7 +73,7 @@ variable "acknowledge_warnings" {
 }
 
 variable "delete_non_empty" {
-  description = "Whether queues are deleted or replaced even if they hold messages. Those messages are lost."
+  description = "Whether queues are deleted even if they hold messages. Those messages are lost."
   type        = bool
   default     = false
   nullable    = false

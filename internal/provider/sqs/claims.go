@@ -36,10 +36,10 @@ func (rt *runtime) claim(arn string, what tfutil.Claim, diags *diag.Diagnostics)
 func (p *planning) claim() {
 	what := tfutil.Creates
 	switch {
-	case p.replacing: // its first plan has claimed the queue
-		return
 	case p.before != nil && !p.renames():
 		what = tfutil.Keeps
+	case p.replacing: // its first plan has claimed the queue, unless the refresh found the queue deleted
+		what = tfutil.Ensures
 	case p.plan.AdoptExisting.ValueBool() || p.plan.AdoptExisting.IsUnknown():
 		what = tfutil.Ensures
 	}

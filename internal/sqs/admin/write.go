@@ -116,11 +116,20 @@ func tail(url string) string {
 	return strings.Join(parts[max(0, len(parts)-2):], "/")
 }
 
+// retentionTries is how often an update counts the messages again before it refuses a shorter retention.
+const retentionTries = 40
+
 // Update sets what differs from what the queue is to be, and waits until it can be seen.
 func (c *Client) Update(ctx context.Context, q Queue) error {
 	live, err := c.KnownQueue(ctx, q.Address)
 	if err != nil {
 		return err
+	}
+	// The plan saw the queue empty. If its consumers keep up, it is empty again soon, and then holds no old message.
+	for try := 0; try < retentionTries && q.CheckRetention(live) != nil && sleep.For(ctx, c.pace.first) == nil; try++ {
+		if live, err = c.KnownQueue(ctx, q.Address); err != nil {
+			return err
+		}
 	}
 	if err := q.CheckRetention(live); err != nil {
 		return err
