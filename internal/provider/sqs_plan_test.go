@@ -107,7 +107,9 @@ resource "redeliver_sqs_topic" "orders" {
 	c.apply()
 	b.send(b.name("-failed"))
 	c.configure(config("TOPIC-new", ""))
-	expect(t, c.apply(), "would refuse dead letters", "0 added, 2 changed, 0 destroyed")
+	expect(t, c.planFails(), "does not allow queue", "source_queues") // the retired queue still redrives
+	c.configure(config("TOPIC-new", `source_queues = ["TOPIC", "TOPIC-new"]`))
+	expect(t, c.apply(), "0 added, 2 changed, 0 destroyed")
 	if visible, _, _ := b.live(b.name("-failed")).Messages(); visible != 1 || !b.live(b.name("-failed")).Allows(b.service.QueueARN(b.name("-new"))) {
 		t.Errorf("%v", b.live(b.name("-failed")))
 	}

@@ -160,3 +160,12 @@ func TestSQSCreateIsNeverTainted(t *testing.T) {
 	denyUntil.Store(0)
 	expect(t, c.plan(), "No changes")
 }
+
+// A literal name gives Terraform no order, and SQS blocks the dead-letter queue's name for a minute.
+func TestSQSTopicWaitsForASlowDeadLetterQueue(t *testing.T) {
+	testtier.Full(t)
+	b := setupSQS(t)
+	b.create(b.name("-dlq"), nil)
+	b.drop(b.name("-dlq"))
+	b.commandLine(b.config(sqsDeadLetters("") + sqsTopic("orders", "TOPIC", `dead_letter_queue = "TOPIC-dlq"`))).apply()
+}

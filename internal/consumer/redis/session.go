@@ -3,8 +3,8 @@ package redis
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 

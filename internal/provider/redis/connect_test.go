@@ -92,7 +92,8 @@ func TestSentinel(t *testing.T) {
 	replica := w.server.NewReplica(t, redistest.Options{})
 	sentinel, failover := w.server.NewSentinel(t, "sentinel-secret")
 	connect := func(url, password string, resources ...string) *tftest.Workspace {
-		w.Provider = fmt.Sprintf(`redis = { url = %q, password = %q, sentinel_password = %q }`, url, w.server.Password(), password)
+		w.Provider = fmt.Sprintf(`redis = { url = %q, password = %q, sentinel_password = %q }`,
+			url, w.server.Password(), password)
 		return w.Configure(append(resources, topic("a"))...)
 	}
 	url := "redis+sentinel://" + sentinel + "/" + redistest.MasterName
@@ -105,5 +106,6 @@ func TestSentinel(t *testing.T) {
 	w.server.Kill()
 	failover()
 	// The first sentinel of this list does not answer.
-	connect(strings.Replace(url, "//", "//"+w.server.Address()+",", 1), "sentinel-secret", topic("b")).Apply().Says("1 added, 0 changed")
+	url = strings.Replace(url, "//", "//"+w.server.Address()+",", 1)
+	connect(url, "sentinel-secret", topic("b")).Apply().Says("1 added, 0 changed")
 }

@@ -63,7 +63,8 @@ func TestRenamedGroupKeepsItsMessages(t *testing.T) {
 	_, err := pipe.Exec(t.Context())
 	w.Must(err)
 	ids := w.receives("a", "redeliver", many)
-	w.do("XCLAIM a redeliver redeliver-waiting-1 0 "+ids[0]+" IDLE 3600000 RETRYCOUNT 7 JUSTID", "XACK a redeliver "+ids[1])
+	w.do("XCLAIM a redeliver redeliver-waiting-1 0 "+ids[0]+" IDLE 3600000 RETRYCOUNT 7 JUSTID",
+		"XACK a redeliver "+ids[1])
 	w.publish("a")
 	w.Configure(topic("a", `group = "new"`)).Apply().Says("2499 pending")
 	w.hasGroups("a", "new")

@@ -27,22 +27,25 @@ func withDeadLetterQueue(spec sqstopology.Spec, dead sqstopology.Attributes) sqs
 	return spec
 }
 
-// checkFor is a topic's check, in a plan and in an apply. mustAllow includes the redrive allow policy.
-func checkFor(spec sqstopology.Spec, mustAllow bool) deadLetterCheck {
+// checkFor is a topic's check, in a plan and in an apply. sources are the queues that must be allowed to redrive.
+func checkFor(spec sqstopology.Spec, sources []string) deadLetterCheck {
 	return func(dead sqstopology.Attributes) error {
-		if name := spec.WorkQueueName(); mustAllow && !dead.Allows(spec.ARN(name)) {
-			return fmt.Errorf("dead-letter queue %q does not allow queue %q to redrive to it; add that name to the "+
-				"dead-letter queue's source_queues, or set its allowed_sources = %q",
-				spec.DeadLetterQueue, name, sqstopology.SourcesAll)
+		if i := slices.IndexFunc(sources, func(name string) bool { return !dead.Allows(spec.ARN(name)) }); i >= 0 {
+			return fmt.Errorf("dead-letter queue %q does not allow queue %q to redrive to it, so failed messages would "+
+				"expire in that queue; include %s in the dead-letter queue's source_queues, or set its allowed_sources = %q",
+				spec.DeadLetterQueue, sources[i], topology.QuotedList(sources), sqstopology.SourcesAll)
 		}
 		return withDeadLetterQueue(spec, dead).Validate()
 	}
 }
 
-// retargets reports whether the topic's queue does not yet redrive to its dead-letter queue. before may be nil.
-func retargets(ctx context.Context, before *queueModel, spec sqstopology.Spec) bool {
-	return before == nil || before.queueName() != spec.WorkQueueName() ||
-		before.redriveTarget(ctx) != spec.ARN(spec.DeadLetterQueue)
+// newSources has the topic's queue, unless that already redrives to the dead-letter queue. before may be nil.
+func newSources(ctx context.Context, before *queueModel, spec sqstopology.Spec) []string {
+	if before != nil && before.queueName() == spec.WorkQueueName() &&
+		before.redriveTarget(ctx) == spec.ARN(spec.DeadLetterQueue) {
+		return nil
+	}
+	return []string{spec.WorkQueueName()}
 }
 
 func (m *queueModel) redriveTarget(ctx context.Context) string {
@@ -68,8 +71,16 @@ func (p *planning) checkFailureQueues(ctx context.Context, spec sqstopology.Spec
 	}
 	arn, topic := spec.ARN(spec.DeadLetterQueue), served{spec.WorkQueueName(), topology.RoleDeadLetter}
 	live := p.findFailureQueue(ctx, "dead_letter_queue", spec.DeadLetterQueue, topic)
-	// A topic that is excluded already can still be imported and edited.
-	check := checkFor(spec, retargets(ctx, p.before, spec) || live != nil && live.Allows(spec.ARN(topic.workQueue)))
+	// Queues that can redrive now must keep that, retired ones too. One that is excluded already can be imported as it is.
+	sources := newSources(ctx, p.before, spec)
+	for _, name := range p.before.queueNames(ctx) {
+		target, _, _ := p.rt.refreshed(spec.ARN(name)).RedriveTarget()
+		stays := name == topic.workQueue || !p.plan.DeleteNonEmpty.ValueBool()
+		if stays && target == arn && live.Allows(spec.ARN(name)) && !slices.Contains(sources, name) {
+			sources = append(sources, name)
+		}
+	}
+	check := checkFor(spec, sources)
 	var dead sqstopology.Attributes
 	// If a literal name gives Terraform no order, the queue may be planned later, and runs the check then.
 	p.rt.claims.Await(ctx, func() bool {
@@ -114,6 +125,12 @@ func (rt *runtime) refreshed(arn string) sqstopology.Attributes {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	return rt.live[arn]
+}
+
+func (rt *runtime) noteRefreshed(arn string, attributes sqstopology.Attributes) {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	rt.live[arn] = attributes
 }
 
 // served is a topic's work queue, and the role that another queue has for it.
@@ -162,9 +179,11 @@ func (p *planning) findFailureQueue(ctx context.Context, attribute, queue string
 
 // awaitFailureQueues refuses a topic whose dead-letter or parked queue is missing or unfit. It waits for a queue that
 // the same apply is still writing, because a literal name gives Terraform no order.
-func awaitFailureQueues(ctx context.Context, place location, spec sqstopology.Spec, mustAllow bool) error {
+func (rt *runtime) awaitFailureQueues(ctx context.Context, w write, spec sqstopology.Spec) error {
+	place := w.place
 	for _, queue := range []string{spec.DeadLetterQueue, spec.ParkedQueue} {
 		for deadline := time.Now().Add(tfutil.RouteWait); queue != ""; {
+			rt.Locks.Lock(queueKey(spec.ARN(queue)))() // its write can take a minute
 			live, err := place.client.Attributes(ctx, place.address(queue))
 			switch {
 			case errors.Is(err, sqsadmin.ErrNotFound):
@@ -174,7 +193,7 @@ func awaitFailureQueues(ctx context.Context, place location, spec sqstopology.Sp
 			case err != nil:
 				return err
 			case queue == spec.DeadLetterQueue:
-				err = checkFor(spec, mustAllow)(live.Attributes)
+				err = checkFor(spec, newSources(ctx, w.before, spec))(live.Attributes)
 			}
 			if err == nil {
 				break

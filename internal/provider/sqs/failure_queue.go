@@ -190,7 +190,9 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 }
 
 // apply creates or updates the queue. It reports whether plan is the new state.
-func (r *failureQueueResource) apply(ctx context.Context, w write, plan *failureQueueModel, diags *diag.Diagnostics) bool {
+func (r *failureQueueResource) apply(
+	ctx context.Context, w write, plan *failureQueueModel, diags *diag.Diagnostics,
+) bool {
 	place, err := r.rt.beginWrite(ctx, &plan.queueModel)
 	if r.rt.addFailure(diags, "Could not apply the "+r.noun(), err); err != nil {
 		return false

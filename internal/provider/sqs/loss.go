@@ -30,7 +30,9 @@ type loss struct {
 
 // planDestroy checks the deletion of a resource's queue and of its retired ones. isTarget says that other queues may
 // redrive to them, and own is the work queue of the resource's topic.
-func (rt *runtime) planDestroy(ctx context.Context, state *queueModel, isTarget bool, own string, diags *diag.Diagnostics) {
+func (rt *runtime) planDestroy(
+	ctx context.Context, state *queueModel, isTarget bool, own string, diags *diag.Diagnostics,
+) {
 	accepted := state.DeleteNonEmpty.ValueBool()
 	for _, name := range state.queueNames(ctx) {
 		arn := state.siblingARN(name)

@@ -37,11 +37,11 @@ func markPolicy(ctx context.Context, private tfutil.PrivateState, found bool, di
 // ownsPolicy reports whether the queue's access policy is the resource's: it is configured, or was and is to be removed.
 // Any other one is left alone: an aws_sqs_queue_policy may have attached it.
 func ownsPolicy(ctx context.Context, private tfutil.PrivateState, before, planned types.String) bool {
-	if !planned.IsNull() {
-		return true
+	if !planned.IsNull() || before.IsNull() {
+		return !planned.IsNull()
 	}
 	found, _ := private.GetKey(ctx, foundPolicyKey)
-	return !before.IsNull() && string(found) != "true"
+	return string(found) != "true"
 }
 
 // planPolicy takes the access policy out of the planned attributes if the resource does not own it.

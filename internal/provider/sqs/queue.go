@@ -41,7 +41,9 @@ func (rt *runtime) beginWrite(ctx context.Context, plan *queueModel) (location, 
 }
 
 // setComputed sets the attributes that follow from the configuration, and returns the queue to write.
-func (m *queueModel) setComputed(ctx context.Context, address sqsadmin.Address, attributes sqstopology.Attributes) sqsadmin.Queue {
+func (m *queueModel) setComputed(
+	ctx context.Context, address sqsadmin.Address, attributes sqstopology.Attributes,
+) sqsadmin.Queue {
 	m.ARN, m.URL = types.StringValue(address.ARN), types.StringValue(address.URL)
 	if m.Attributes.IsUnknown() {
 		m.Attributes = tfutil.StringMap(attributes.Managed())
@@ -59,7 +61,7 @@ func (rt *runtime) write(ctx context.Context, w write, diags *diag.Diagnostics) 
 	if w.before != nil {
 		operation, hadPolicy = "update", w.before.AccessPolicy
 	}
-	if w.plan.AccessPolicy.IsNull() && (hadPolicy.IsNull() || !ownsPolicy(ctx, w.private, hadPolicy, w.plan.AccessPolicy)) {
+	if !ownsPolicy(ctx, w.private, hadPolicy, w.plan.AccessPolicy) {
 		delete(w.queue.Attributes, sqstopology.AttrPolicy)
 	}
 	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(w.plan.Timeouts, operation, defaultTimeout))
@@ -191,15 +193,13 @@ func (rt *runtime) read(
 	}
 	m.ARN, m.URL = types.StringValue(address.ARN), types.StringValue(address.URL)
 	if err = cmp.Or(err, checkARN(address, live.Attributes.ARN())); err == nil && !imported {
-		err = m.refreshRetired(ctx, place, live.Tags)
+		err = rt.refreshRetired(ctx, m, place, live.Tags)
 	}
 	if err != nil {
 		tfutil.AddError(diags, summary, err)
 		return live, place, false, false
 	}
-	rt.mu.Lock()
-	rt.live[address.ARN] = live.Attributes
-	rt.mu.Unlock()
+	rt.noteRefreshed(address.ARN, live.Attributes)
 	shown := live.Attributes.Managed()
 	importsPolicy := imported && sqstopology.SettingsOf(live.Attributes, topology.RoleWork).Policy != ""
 	if m.AccessPolicy.IsNull() && !importsPolicy {

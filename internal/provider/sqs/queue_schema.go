@@ -27,7 +27,9 @@ const retires = "Changing it creates a queue and retires the old one."
 
 // queueAttributes adds the attributes of [queueModel] to a resource's own. object names the queue in the
 // documentation, and retention is its default retention.
-func queueAttributes(ctx context.Context, object, params string, retention time.Duration, own map[string]schema.Attribute) map[string]schema.Attribute {
+func queueAttributes(
+	ctx context.Context, object, params string, retention time.Duration, own map[string]schema.Attribute,
+) map[string]schema.Attribute {
 	length := func(what string, otherwise time.Duration) schema.Attribute {
 		text := what
 		if otherwise > 0 {
@@ -121,8 +123,8 @@ func queueAttributes(ctx context.Context, object, params string, retention time.
 		},
 		"adopt_existing": schema.BoolAttribute{
 			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-			MarkdownDescription: "On a create or rename, adopts " + object + " if it already exists and updates its attributes, " +
-				"instead of failing. Defaults to `false`.",
+			MarkdownDescription: "On a create or rename, adopts " + object + " if it already exists " +
+				"and updates its attributes, instead of failing. Defaults to `false`.",
 		},
 		"retired": schema.SetAttribute{
 			Computed: true, ElementType: types.StringType,

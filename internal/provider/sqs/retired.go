@@ -56,7 +56,7 @@ func (m *queueModel) setRetired(names []string) {
 }
 
 // refreshRetired forgets the retired queues that were deleted, and adds a queue that a killed rename has created.
-func (m *queueModel) refreshRetired(ctx context.Context, place location, tags map[string]string) error {
+func (rt *runtime) refreshRetired(ctx context.Context, m *queueModel, place location, tags map[string]string) error {
 	names := m.queuesBeside(ctx, m.queueName())
 	// An import copies the tag into tags, so that another resource's successor is not taken over.
 	_, configured := m.Tags.Elements()[successorTag]
@@ -65,9 +65,10 @@ func (m *queueModel) refreshRetired(ctx context.Context, place location, tags ma
 	}
 	var left []string
 	for _, name := range names {
-		switch _, err := place.client.KnownAttributes(ctx, place.address(name)); {
+		switch live, err := place.client.KnownAttributes(ctx, place.address(name)); {
 		case err == nil:
 			left = append(left, name)
+			rt.noteRefreshed(place.address(name).ARN, live.Attributes)
 		case !errors.Is(err, sqsadmin.ErrNotFound):
 			return err
 		}

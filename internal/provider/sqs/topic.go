@@ -71,7 +71,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		if spec = p.checkFailureQueues(ctx, spec); resp.Diagnostics.HasError() {
 			return
 		}
-		if attributes = r.setManifest(plan, spec, &resp.Diagnostics); attributes == nil {
+		if attributes = setManifest(plan, spec, &resp.Diagnostics); attributes == nil {
 			return
 		}
 		plan.warn(ctx, spec, state == nil, &resp.Diagnostics)
@@ -90,7 +90,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 }
 
 // setManifest sets the manifest and returns the queue's attributes, or nil if the topic is invalid.
-func (r *topicResource) setManifest(m *topicModel, spec sqstopology.Spec, diags *diag.Diagnostics) sqstopology.Attributes {
+func setManifest(m *topicModel, spec sqstopology.Spec, diags *diag.Diagnostics) sqstopology.Attributes {
 	attributes, err := spec.Attributes()
 	if err != nil {
 		tfutil.AddError(diags, "Invalid topic", err)
@@ -136,14 +136,14 @@ func (r *topicResource) apply(ctx context.Context, w write, plan *topicModel, di
 	if !known {
 		return false
 	}
-	attributes := r.setManifest(plan, spec, diags)
+	attributes := setManifest(plan, spec, diags)
 	if attributes == nil {
 		return false
 	}
 	w.place, w.plan, w.noun, w.resourceType = place, &plan.queueModel, "topic", topicTypeName
 	w.queue = plan.setComputed(ctx, place.address(spec.WorkQueueName()), attributes)
 	plan.ID = types.StringValue(r.importID(plan))
-	err = awaitFailureQueues(ctx, place, spec, retargets(ctx, w.before, spec))
+	err = r.rt.awaitFailureQueues(ctx, w, spec)
 	r.rt.addFailure(diags, "Could not apply the topic", err)
 	return err == nil && r.rt.write(ctx, w, diags)
 }
@@ -180,7 +180,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		r.importParkedQueue(ctx, place, &state)
 		r.importDeadLetterKey(ctx, place, &state)
 		if spec, known := state.spec(ctx, place, &resp.Diagnostics); known && spec.Validate() == nil {
-			r.setManifest(&state, spec, &resp.Diagnostics)
+			setManifest(&state, spec, &resp.Diagnostics)
 		}
 	}
 	state.ID = types.StringValue(r.importID(&state))

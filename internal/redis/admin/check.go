@@ -167,7 +167,9 @@ func (r *Report) checkUpdate(ctx context.Context, conn *api.Conn, key api.Key, c
 	return nil
 }
 
-func (r *Report) checkRename(ctx context.Context, conn *api.Conn, stream string, old redis.XInfoGroup, to string) error {
+func (r *Report) checkRename(
+	ctx context.Context, conn *api.Conn, stream string, old redis.XInfoGroup, to string,
+) error {
 	if old.Pending == 0 {
 		return nil
 	}

@@ -75,8 +75,8 @@ return ''
 `)
 
 // Write creates, updates or deletes a queue; a replacement is two calls. It refuses, without changing anything, if
-// messages or groups have appeared since [Check]. A group that it repairs skips no message, and one that it renames keeps
-// its position and its pending entries.
+// messages or groups have appeared since [Check]. A group that it repairs skips no message, and one that it renames
+// keeps its position and its pending entries.
 func Write(ctx context.Context, conn *api.Conn, c Change) error {
 	c, err := c.resume(ctx, conn)
 	if err != nil {
@@ -95,8 +95,8 @@ func Write(ctx context.Context, conn *api.Conn, c Change) error {
 	// An interrupted call could not tell whether the script has run.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), api.RequestTimeout)
 	defer cancel()
-	refusal, err := script.Eval(ctx, conn, []string{q.Stream}, from, to, c.Start, !q.Existing, c.FailureQueue, c.AcceptLoss,
-		redistopology.WaitingPrefix, redistopology.MaxDelay.Milliseconds(), c.marker()).Text()
+	refusal, err := script.Eval(ctx, conn, []string{q.Stream}, from, to, c.Start, !q.Existing, c.FailureQueue,
+		c.AcceptLoss, redistopology.WaitingPrefix, redistopology.MaxDelay.Milliseconds(), c.marker()).Text()
 	if err != nil {
 		return fmt.Errorf("changing group %q of stream %q: %w", q.Group, q.Stream, err)
 	}

@@ -48,8 +48,10 @@ func TestConsumerInspectsAndCannotPublishWork(t *testing.T) {
 func TestInvalidURLIsNotQuoted(t *testing.T) {
 	t.Parallel()
 	for _, url := range []string{
-		"", "redis://u:secret/x@host", "redis://u:1#secret@host", "u:secret@host", "redis://u:secret%zz@host", "redis://host?secret=1", "redis://u:p@secret#x@host",
-		"redis+sentinel://u:secret/x@host/m", "redis+sentinel://u:secret@host", "redis+sentinel://u:secret/m", "redis+sentinel://u:secret@a,/m",
+		"", "redis://u:secret/x@host", "redis://u:1#secret@host", "u:secret@host", "redis://u:secret%zz@host",
+		"redis://host?secret=1", "redis://u:p@secret#x@host",
+		"redis+sentinel://u:secret/x@host/m", "redis+sentinel://u:secret@host",
+		"redis+sentinel://u:secret/m", "redis+sentinel://u:secret@a,/m",
 	} {
 		if _, err := (api.Config{URL: url}).Options(); err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: %v", url, err)

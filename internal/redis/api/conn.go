@@ -145,12 +145,15 @@ func (c *Conn) Refresh(ctx context.Context) {
 }
 
 func hint(err error) string {
-	switch text := err.Error(); {
-	case strings.Contains(text, "all sentinels") && strings.Contains(text, redis.Nil.Error()):
+	text := err.Error()
+	sentinels := strings.Contains(text, "all sentinels")
+	refused := strings.Contains(text, "WRONGPASS") || strings.Contains(text, "NOAUTH")
+	switch {
+	case sentinels && strings.Contains(text, redis.Nil.Error()):
 		return "; the sentinels know no such master, so check its name"
-	case strings.Contains(text, "all sentinels") && (strings.Contains(text, "WRONGPASS") || strings.Contains(text, "NOAUTH")):
+	case sentinels && refused:
 		return "; check sentinel_username and sentinel_password (REDELIVER_REDIS_SENTINEL_USERNAME and _PASSWORD)"
-	case strings.Contains(text, "WRONGPASS"), strings.Contains(text, "NOAUTH"):
+	case refused:
 		return "; check the user and password"
 	case strings.Contains(text, "unknown authority"):
 		return "; provide the server's CA certificate"

@@ -17,7 +17,9 @@ const (
 
 // AuditRules lists the audit rules of SQS.
 func AuditRules() []topology.AuditRule {
-	return []topology.AuditRule{RuleTargetMissing, RuleRedriveDenied, RuleRetentionShorter, RuleRetentionShort, RuleManagedKey}
+	return []topology.AuditRule{
+		RuleTargetMissing, RuleRedriveDenied, RuleRetentionShorter, RuleRetentionShort, RuleManagedKey,
+	}
 }
 
 // Audit checks the redrive policy of a queue. target has the attributes of its dead-letter queue, and is nil if that

@@ -75,7 +75,8 @@ func (b *broker) proxy(ctx context.Context, client net.Conn, address string) {
 	var writing atomic.Bool
 	go func() {
 		defer server.Close()
-		_, _ = io.Copy(tap{server, func(p []byte) { writing.CompareAndSwap(false, bytes.Contains(p, []byte("XGROUP"))) }}, client)
+		sees := func(p []byte) { writing.CompareAndSwap(false, bytes.Contains(p, []byte("XGROUP"))) }
+		_, _ = io.Copy(tap{server, sees}, client)
 	}()
 	_, _ = io.Copy(tap{client, func([]byte) {
 		if writing.Swap(false) {

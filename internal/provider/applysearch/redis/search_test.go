@@ -81,8 +81,19 @@ func reference(resourceType string) search.Generator {
 	}}
 }
 
+func without(attribute string) func(search.Target) bool {
+	return func(at search.Target) bool { return at.Get(attribute) == "" }
+}
+
+// rarely edits a timeout, so that these nine attributes do not crowd out the others.
+func rarely(t *rapid.T, at search.Target) []search.Change {
+	if search.Chance(t, 80) {
+		return nil
+	}
+	return at.Other(t, "", `"10m"`)
+}
+
 func generators() map[string]search.Generator {
-	existing := func(at search.Target) bool { return at.Get("existing_stream") != "" }
 	all := map[string]search.Generator{
 		topic + ".name": {Weight: 4, Draw: func(t *rapid.T, at search.Target) []search.Change {
 			changes := ownName(`"*"`, `"*-2"`, `"*-3"`).Draw(t, at)
@@ -100,11 +111,11 @@ func generators() map[string]search.Generator {
 		topic + ".group":               ownName("", `"*-a"`, `"*-b"`, `"theirs"`),
 		topic + ".dead_letter_queue":   reference(deadLetterQueue),
 		topic + ".parked_queue":        reference(parkedQueue),
-		topic + ".convention":          search.OneOf("", `"shove"`).If(func(at search.Target) bool { return at.Get("parked_queue") == "" }),
+		topic + ".convention":          search.OneOf("", `"shove"`).If(without("parked_queue")),
 		topic + ".allow_message_loss":  search.OneOf("", "true"),
 		topic + ".body_field":          search.OneOf("", `"data"`),
 		topic + ".lease":               search.OneOf("", `"5s"`, `"5m"`),
-		topic + ".keep_acked":          search.OneOf("", `"1h"`).If(func(at search.Target) bool { return !existing(at) }),
+		topic + ".keep_acked":          search.OneOf("", `"1h"`).If(without("existing_stream")),
 		topic + ".start_at":            search.OneOf("", `"first"`, `"end"`),
 		topic + ".retry.max_retries":   search.OneOf("", "1", "50"),
 		topic + ".retry.delays":        search.OneOf(`["5s"]`, `["1s", "1m"]`),
@@ -124,12 +135,7 @@ func generators() map[string]search.Generator {
 		all[resourceType+".acknowledge_warnings"] = search.OneOf("", `["redis-expiry"]`)
 		all[resourceType+".lifecycle.create_before_destroy"] = search.OneOf("", "true")
 		for _, operation := range []string{"create", "update", "delete"} {
-			all[resourceType+".timeouts."+operation] = search.Generator{Draw: func(t *rapid.T, at search.Target) []search.Change {
-				if search.Chance(t, 80) { // nine attributes that change nothing on the server
-					return nil
-				}
-				return at.Other(t, "", `"10m"`)
-			}}
+			all[resourceType+".timeouts."+operation] = search.Generator{Draw: rarely}
 		}
 	}
 	return all

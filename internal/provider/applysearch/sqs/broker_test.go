@@ -118,7 +118,9 @@ func (b *broker) Routes(d search.Deployment) (routes []search.Route) {
 		// The name has no URL: a running consumer cannot change it, so the old one must work throughout.
 		for _, attribute := range []string{"dead_letter_queue", "parked_queue"} {
 			if queue := d.Text(address, attribute); queue != "" {
-				routes = append(routes, search.Route{Name: attribute + " of " + address, To: owners[queue], Send: b.sender(queue, "")})
+				routes = append(routes, search.Route{
+					Name: attribute + " of " + address, To: owners[queue], Send: b.sender(queue, ""),
+				})
 			}
 		}
 	}
@@ -145,7 +147,9 @@ func unlessMissing(err error) error {
 
 // take receives once. It releases failing messages of a topic, so that SQS redrives them, and deletes the others. In
 // the end, it also deletes those that no redrive policy will move.
-func (b *broker) take(ctx context.Context, queue, owner string, final bool, found search.Found) (pending bool, err error) {
+func (b *broker) take(
+	ctx context.Context, queue, owner string, final bool, found search.Found,
+) (pending bool, err error) {
 	live, err := b.attributes(ctx, queue)
 	if live == nil {
 		return false, err
@@ -155,14 +159,18 @@ func (b *broker) take(ctx context.Context, queue, owner string, final bool, foun
 		return live[count+"Delayed"] != "0" || live[count+"NotVisible"] != "0", nil
 	}
 	url := aws.String(b.service.QueueURL(queue))
-	out, err := b.client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: url, MaxNumberOfMessages: 10, VisibilityTimeout: 60})
+	out, err := b.client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{
+		QueueUrl: url, MaxNumberOfMessages: 10, VisibilityTimeout: 60,
+	})
 	if err != nil {
 		return false, unlessMissing(err)
 	}
 	for _, m := range out.Messages {
 		id, fails := strings.CutPrefix(*m.Body, failing)
 		if fails && search.TypeOf(owner) == topic && (!final || live["RedrivePolicy"] != "") {
-			_, err = b.client.ChangeMessageVisibility(ctx, &sqs.ChangeMessageVisibilityInput{QueueUrl: url, ReceiptHandle: m.ReceiptHandle})
+			_, err = b.client.ChangeMessageVisibility(ctx, &sqs.ChangeMessageVisibilityInput{
+				QueueUrl: url, ReceiptHandle: m.ReceiptHandle,
+			})
 		} else {
 			_, err = b.client.DeleteMessage(ctx, &sqs.DeleteMessageInput{QueueUrl: url, ReceiptHandle: m.ReceiptHandle})
 			found(id, owner)
@@ -174,7 +182,9 @@ func (b *broker) take(ctx context.Context, queue, owner string, final bool, foun
 	return true, nil
 }
 
-func (b *broker) takeAll(ctx context.Context, owners map[string]string, final bool, found search.Found) (pending bool, err error) {
+func (b *broker) takeAll(
+	ctx context.Context, owners map[string]string, final bool, found search.Found,
+) (pending bool, err error) {
 	for queue, owner := range owners {
 		more, err := b.take(ctx, queue, owner, final, found)
 		if err != nil {

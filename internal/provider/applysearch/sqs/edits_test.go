@@ -1,6 +1,7 @@
 package sqs
 
 import (
+	"slices"
 	"strings"
 
 	"pgregory.net/rapid"
@@ -59,6 +60,10 @@ func renameTopic(t *rapid.T, at search.Target) []search.Change {
 		if at.Address == orders && at.Estate.Resources[address] != nil && search.Chance(t, 70) {
 			changes = append(changes, set(address, "topic", changes[0].Value))
 		}
+	}
+	if search.Chance(t, 50) { // a dead-letter queue that stays must also allow the retired queue
+		changes = append(changes,
+			set(dead, "allowed_sources", `"all"`), set(dead, "source_queue", ""), set(dead, "source_queues", ""))
 	}
 	return changes
 }
@@ -140,7 +145,7 @@ func generators() map[string]search.Generator {
 			edited := at.Estate.With(drawn...)
 			edited = edited.With(repairs(edited)...)
 			// One change for each attribute: the search drops a repair that restores the old value.
-			changes := append(drawn, repairs(at.Estate.With(drawn...))...)
+			changes := slices.Concat(drawn, repairs(at.Estate.With(drawn...)))
 			for i, c := range changes {
 				changes[i].Value = edited.Resources[c.Address][c.Attribute]
 			}
