@@ -112,20 +112,17 @@ func TestSQSReplacedWithMisspelledQueue(t *testing.T) {
 	expect(t, c.plan(), "0 to add, 3 to change, 0 to destroy")
 }
 
-// TestSQSReplacedWithForeignQueue: another provider may create the dead-letter queue, so the plan only warns. If none does, the
-// topic keeps its queue.
-func TestSQSReplacedWithForeignQueue(t *testing.T) {
+// TestSQSMissingForeignQueue: another provider may create a new topic's dead-letter queue, so that plan only warns. An
+// existing topic is not changed for a queue that is missing.
+func TestSQSMissingForeignQueue(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
-	c := b.commandLine(b.config(sqsTopic("orders", "TOPIC", "")))
-	c.apply()
-	c.configure(b.config(sqsTopic("orders", "TOPIC-b", `dead_letter_queue = "TOPIC-failed"`)))
+	c := b.commandLine(b.config(sqsTopic("orders", "TOPIC", `dead_letter_queue = "TOPIC-failed"`)))
 	expect(t, c.plan("-out=saved"), "does not exist", "will not write the topic")
 	b.create(b.name("-failed"), nil)
 	c.apply("saved")
-	c.configure(b.config(sqsTopic("orders", "TOPIC-c", `dead_letter_queue = "TOPIC-fialed"`)))
-	expect(t, c.applyFails(), "Could not apply the topic")
-	b.exist(true, "-b")
+	c.configure(b.config(sqsTopic("orders", "TOPIC", `dead_letter_queue = "TOPIC-fialed"`)))
+	expect(t, c.planFails(), b.name("-fialed"), "does not exist", "-target")
 }
 
 // TestSQSDestroyedUnderForeignSource: a topic is not destroyed with a dead-letter queue that another queue still needs.

@@ -23,8 +23,8 @@ type change struct {
 	wanted wanted
 	// model is the plan, or the state in a destroy.
 	model *queueModel
-	// planned is set unless the resource is destroyed, and applying if the change is about to be written.
-	planned, applying bool
+	// planned is set unless the resource is destroyed.
+	planned bool
 	// retired are the earlier queues that stay after the change, and dropped those that it deletes.
 	retired, dropped []topology.RedisQueue
 }
@@ -123,7 +123,7 @@ func (r *queueResource) refuseTaken(c change, object string, diags *diag.Diagnos
 // elsewhere reports whether another resource of the plan has a claim on an object. An apply goes by the server alone,
 // and the plans that it repeats leave the decision to it.
 func (rt *runtime) elsewhere(ctx context.Context, c change, key string, what tfutil.Claim) bool {
-	return !c.applying && rt.Claims.Await(ctx, func() bool { return rt.Applying.Load() || rt.Claims.Has(key, what) })
+	return !c.Applying && rt.Claims.Await(ctx, func() bool { return rt.Applying.Load() || rt.Claims.Has(key, what) })
 }
 
 // awaitStream reports whether another resource of the same plan creates or repairs the existing stream.

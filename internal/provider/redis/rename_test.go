@@ -125,3 +125,14 @@ func TestRenameResumesAfterAKill(t *testing.T) {
 	w.hasGroups("a", "redeliver")
 	w.receives("a", "redeliver", 0)
 }
+
+// The plan refuses to trim a stream's history. Entries that consumers ack after that plan are no history.
+func TestStreamIsAdoptedUnderTraffic(t *testing.T) {
+	w := full(t)
+	w.do("XGROUP CREATE a theirs 0 MKSTREAM")
+	w.Configure(topic("a", `existing_stream = "a"`)).Apply()
+	w.Configure(topic("a")).Run(true, "plan", "-out=saved")
+	w.publish("a")
+	w.handles("a", "a", 1)
+	w.Run(true, "apply", "saved")
+}

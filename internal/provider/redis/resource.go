@@ -99,7 +99,7 @@ func (r *queueResource) apply(ctx context.Context, operation string, c change, d
 	defer cancel()
 	conn, err := r.rt.connect(ctx)
 	// Literal names give Terraform no order, so another resource may still create a stream or delete a group.
-	c.applying = true
+	c.Applying = true
 	for deadline := time.Now().Add(tfutil.RouteWait); err == nil; {
 		var found diag.Diagnostics
 		err = r.check(ctx, conn, c, &found)

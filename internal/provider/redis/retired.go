@@ -110,8 +110,8 @@ func (c change) steps() []change {
 	steps := []change{c}
 	for _, q := range c.dropped {
 		steps = append(steps, change{
-			model: c.model, applying: c.applying,
-			Change: admin.Change{From: &q, FailureQueue: c.FailureQueue, AcceptLoss: c.AcceptLoss},
+			model:  c.model,
+			Change: admin.Change{From: &q, FailureQueue: c.FailureQueue, AcceptLoss: c.AcceptLoss, Applying: c.Applying},
 		})
 	}
 	return steps

@@ -147,7 +147,8 @@ func (rt *runtime) noteServing(topic served, queue string) {
 }
 
 // findFailureQueue claims a dead-letter or parked queue, and returns its live attributes or nil. A missing queue is an
-// error if the plan has another one for that role. Otherwise it is a warning, because another provider may create it.
+// error if the plan changes the topic's queues, or has another one for that role. Otherwise it is a warning, because
+// another provider may create it.
 func (p *planning) findFailureQueue(ctx context.Context, attribute, queue string, topic served) sqstopology.Attributes {
 	address, diags := p.place.address(queue), &p.resp.Diagnostics
 	p.rt.claimUse(namedByTopic, address.ARN, tfutil.Uses, diags)
@@ -163,10 +164,13 @@ func (p *planning) findFailureQueue(ctx context.Context, attribute, queue string
 	p.rt.mu.Lock()
 	meant := p.rt.serving[topic]
 	p.rt.mu.Unlock()
-	if meant != "" {
+	if meant != "" || p.reroutes {
+		if meant != "" {
+			meant = fmt.Sprintf(" The configuration has queue %q for this topic.", meant)
+		}
 		diags.AddAttributeError(path.Root(attribute), fmt.Sprintf("Topic %q needs queue %q", topic.workQueue, queue),
-			fmt.Sprintf("That queue does not exist. The configuration has queue %q for this topic: take %s from the name "+
-				"of that resource. If another provider creates %q, apply that first (terraform apply -target=ADDRESS).",
+			fmt.Sprintf("That queue does not exist.%s Take %s from the name "+
+				"of the queue's resource. If another provider creates %q, apply that first (terraform apply -target=ADDRESS).",
 				meant, attribute, queue))
 		return nil
 	}

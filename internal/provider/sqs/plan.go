@@ -31,6 +31,8 @@ type planning struct {
 	ownsPolicy bool
 	// replacing says that this is the create of a replacement, which only the user can ask for.
 	replacing bool
+	// reroutes says that an existing topic gets another work, dead-letter or parked queue.
+	reroutes bool
 	// resourceType is for the import block in a diagnostic.
 	resourceType string
 }

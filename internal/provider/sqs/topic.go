@@ -60,6 +60,8 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	}
 	name := plan.workQueue()
 	p.planAddress(ctx, name, func() string { return r.importID(plan) })
+	p.reroutes = state != nil &&
+		(p.renames() || !state.DeadLetterQueue.Equal(plan.DeadLetterQueue) || !state.ParkedQueue.Equal(plan.ParkedQueue))
 	var attributes sqstopology.Attributes
 	plan.Manifest = types.StringUnknown()
 	if p.known && known {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -24,6 +25,8 @@ type Change struct {
 	FailureQueue bool
 	// AcceptLoss allows what [Report.Losses] lists.
 	AcceptLoss bool
+	// Applying says that the change was planned, and is about to be written.
+	Applying bool
 }
 
 // Deletes reports whether From is deleted.
@@ -152,7 +155,12 @@ func (r *Report) checkUpdate(ctx context.Context, conn *api.Conn, key api.Key, c
 		r.Notes = append(r.Notes, fmt.Sprintf("Stream %q becomes the topic's own: consumers trim its acked entries, and a destroy deletes it.", key.Name))
 	}
 	if adopts && hadGroup {
-		read, err := countEntries(ctx, conn, key.Name, old.LastDeliveredID, old.Pending+1)
+		last := old.LastDeliveredID
+		recent := fmt.Sprintf("%d-0", time.Now().Add(-time.Hour).UnixMilli())
+		if c.Applying && api.CompareIDs(recent, last) < 0 { // consumers have acked entries since the plan
+			last = recent
+		}
+		read, err := countEntries(ctx, conn, key.Name, last, old.Pending+1)
 		if err != nil {
 			return fmt.Errorf("reading stream %q: %w", key.Name, err)
 		}

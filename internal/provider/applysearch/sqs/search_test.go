@@ -24,6 +24,9 @@ func TestMain(m *testing.M) { search.Main(m) }
 func TestApply(t *testing.T) {
 	search.Test(t, search.Driver{
 		Name: "sqs", Estate: drawEstate, Generators: generators(), Cases: cases(), Open: open, MaxProgress: 6,
+		// Not LiveAfterPlan: SQS does not tell a message's age, so an apply refuses a shorter retention if the queue has
+		// filled since the plan.
+		Loads:  []search.Load{search.Empty, search.Full, search.Live, search.Live},
 		Exempt: map[string]string{"*.delete_non_empty": "it opts out of the promises"},
 	})
 }
