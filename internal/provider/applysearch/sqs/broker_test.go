@@ -145,6 +145,9 @@ func unlessMissing(err error) error {
 	return err
 }
 
+// manyReceives matches the redrive policy of dead_letter_via = "send", whose consumers do not wait for SQS.
+var manyReceives = regexp.MustCompile(`"maxReceiveCount":\s*"?\d\d`)
+
 // take receives once. It releases failing messages of a topic, so that SQS redrives them, and deletes the others. In
 // the end, it also deletes those that no redrive policy will move.
 func (b *broker) take(
@@ -165,9 +168,10 @@ func (b *broker) take(
 	if err != nil {
 		return false, unlessMissing(err)
 	}
+	slow := manyReceives.MatchString(live["RedrivePolicy"])
 	for _, m := range out.Messages {
 		id, fails := strings.CutPrefix(*m.Body, failing)
-		if fails && search.TypeOf(owner) == topic && (!final || live["RedrivePolicy"] != "") {
+		if fails && search.TypeOf(owner) == topic && (!final || live["RedrivePolicy"] != "") && !slow {
 			_, err = b.client.ChangeMessageVisibility(ctx, &sqs.ChangeMessageVisibilityInput{
 				QueueUrl: url, ReceiptHandle: m.ReceiptHandle,
 			})
