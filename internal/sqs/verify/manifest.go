@@ -33,7 +33,9 @@ func Manifest(ctx context.Context, read Read, m topology.Manifest) (verify.Repor
 	}
 	for _, q := range queues {
 		o, err := q.look(ctx, read, m)
-		if m.Convention == topology.Custom {
+		// A message's age starts again in a parked or FIFO queue, so a plan accepts a shorter retention there.
+		restartsAge := q.role == topology.RoleParked || q.role == topology.RoleDeadLetter && q.Type == sqstopology.FIFO
+		if m.Convention == topology.Custom || restartsAge {
 			report.Warnings = append(report.Warnings, tolerate(&o)...)
 		}
 		if topology.Breaking(o.Differences) {
@@ -80,7 +82,7 @@ func (q sqsQueue) look(ctx context.Context, read Read, m topology.Manifest) (ver
 	return o, nil
 }
 
-// tolerate removes the differences that a custom manifest does not state: the work queue's redrive allow policy, and the
+// tolerate removes the differences that a plan can accept: the work queue's redrive allow policy, and the
 // retention of a dead-letter or parked queue. It returns a warning for a short retention.
 func tolerate(o *verify.Object) (warnings []string) {
 	o.Differences = slices.DeleteFunc(o.Differences, func(d topology.Difference) bool {

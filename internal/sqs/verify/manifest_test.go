@@ -42,6 +42,7 @@ func TestFailureQueuesOfSQS(t *testing.T) {
 		"parked, nobody":   {kept(nil), allow(`{"redrivePermission":"denyAll"}`), ""},
 		"another type":     {kept(nil), kept(sqstopology.Attributes{sqstopology.AttrFIFO: "true"}), sqstopology.AttrFIFO},
 		"kept too shortly": {kept(sqstopology.Attributes{sqstopology.AttrRetention: "345599"}), kept(nil), sqstopology.AttrRetention},
+		"parked briefly":   {kept(nil), kept(sqstopology.Attributes{sqstopology.AttrRetention: "60"}), ""},
 		"as long":          {sqstopology.Attributes{}, sqstopology.Attributes{}, ""},
 	} {
 		live := map[string]sqstopology.Attributes{"orders": sqstopology.Attributes(m.WorkQueue.Attributes), "orders-dlq": test.dead, "orders-parked": test.parked}

@@ -133,5 +133,8 @@ func cases() map[string]search.Scenario {
 			step(revert, set(dead, "name", ""), set(dead, "fifo", "true"), set(orders, "fifo", "true")),
 			step(finish, set(orders, "convention", `"shove"`)),
 		}},
+		"a FIFO dead-letter queue has a shorter retention": {Estate: baseEstate().With(
+			set(dead, "fifo", "true"), set(dead, "retention", `"1d"`), set(orders, "fifo", "true"),
+		)},
 	}
 }
