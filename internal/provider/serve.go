@@ -45,7 +45,12 @@ func quietLogs() error {
 			return nil
 		}
 	}
-	for _, name := range []string{"TF_LOG_SDK", "TF_LOG_PROVIDER_REDELIVER"} {
+	names := []string{"TF_LOG_SDK", "TF_LOG_PROVIDER_REDELIVER"}
+	if os.Getenv("TF_LOG_SDK") == "" {
+		// A subsystem without a level of its own prepares every entry before it drops it.
+		names = append(names, "TF_LOG_SDK_FRAMEWORK", "TF_LOG_SDK_PROTO")
+	}
+	for _, name := range names {
 		if os.Getenv(name) != "" {
 			continue
 		}

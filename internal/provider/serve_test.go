@@ -84,14 +84,17 @@ func TestReleasedContext(t *testing.T) {
 
 // While nobody asked Terraform for logs the provider writes none; who asked gets them.
 func TestQuietLogs(t *testing.T) {
-	names := []string{"TF_LOG", "TF_LOG_PROVIDER", "TF_LOG_SDK", "TF_LOG_PROVIDER_REDELIVER"}
-	for name, c := range map[string]struct{ given, want [4]string }{
-		"nothing asked":      {want: [4]string{2: "OFF", 3: "OFF"}},
-		"all logs":           {given: [4]string{"trace"}, want: [4]string{"trace"}},
-		"providers' logs":    {given: [4]string{1: "debug"}, want: [4]string{1: "debug"}},
-		"the SDK's level":    {given: [4]string{2: "warn"}, want: [4]string{2: "warn", 3: "OFF"}},
-		"only the provider":  {given: [4]string{3: "info"}, want: [4]string{2: "OFF", 3: "info"}},
-		"both set by a user": {given: [4]string{2: "warn", 3: "info"}, want: [4]string{2: "warn", 3: "info"}},
+	names := []string{
+		"TF_LOG", "TF_LOG_PROVIDER", "TF_LOG_SDK", "TF_LOG_PROVIDER_REDELIVER", "TF_LOG_SDK_FRAMEWORK", "TF_LOG_SDK_PROTO",
+	}
+	for name, c := range map[string]struct{ given, want [6]string }{
+		"nothing asked":      {want: [6]string{2: "OFF", "OFF", "OFF", "OFF"}},
+		"all logs":           {given: [6]string{"trace"}, want: [6]string{"trace"}},
+		"providers' logs":    {given: [6]string{1: "debug"}, want: [6]string{1: "debug"}},
+		"the SDK's level":    {given: [6]string{2: "warn"}, want: [6]string{2: "warn", 3: "OFF"}},
+		"only the provider":  {given: [6]string{3: "info"}, want: [6]string{2: "OFF", "info", "OFF", "OFF"}},
+		"only the framework": {given: [6]string{4: "info"}, want: [6]string{2: "OFF", "OFF", "info", "OFF"}},
+		"both set by a user": {given: [6]string{2: "warn", 3: "info"}, want: [6]string{2: "warn", 3: "info"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for i, variable := range names {
