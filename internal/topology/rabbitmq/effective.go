@@ -85,6 +85,9 @@ var notApplied = map[topology.QueueType][]string{
 // matches reports whether the policy can apply to the queue, and whether that is known: it is not where its pattern
 // cannot be read.
 func (p Policy) matches(q Queue) (matches, known bool) {
+	if p.only != "" && p.only != q.Name { // first, because every queue of a vhost may have its own policy
+		return false, true
+	}
 	switch p.ApplyTo {
 	case "all", "queues", "", string(q.Type) + "_queues":
 	default:
@@ -125,11 +128,12 @@ func (q Queue) Policies(policies []Policy, live string) []Policy {
 	var out []Policy
 	for _, operator := range []bool{false, true} {
 		var best *Policy
-		for _, p := range policies {
+		for i := range policies {
+			p := &policies[i]
 			matches, _ := p.matches(q)
 			said := live != "" && !operator && p.Name == live
 			if p.Operator == operator && (said || matches) && (best == nil || p.Priority > best.Priority) {
-				best = &p
+				best = p
 			}
 		}
 		if best != nil {
