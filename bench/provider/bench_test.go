@@ -71,4 +71,8 @@ func TestSmoke(t *testing.T) {
 	if got["plan_requests"] > goalRequests {
 		t.Errorf("a plan without changes sent %.0f requests, want at most %d", got["plan_requests"], goalRequests)
 	}
+	o.planOnly = true // it fails if the replicated state or objects differ from the configuration
+	if err := run(t.Context(), o, &table, &messages); err != nil {
+		t.Fatalf("-plan-only: %v\n%s", err, &messages)
+	}
 }

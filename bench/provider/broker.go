@@ -107,7 +107,9 @@ func (b *broker) makeVHost(ctx context.Context, name string) error {
 
 // deleteVHost deletes it, whatever happened to ctx.
 func (b *broker) deleteVHost(ctx context.Context, name string) error {
-	_, err := b.send(context.WithoutCancel(ctx), request{method: http.MethodDelete, path: "/api/vhosts/" + name})
+	patient := *b
+	patient.requests.Timeout = 10 * time.Minute // the broker answers after it has deleted every queue
+	_, err := patient.send(context.WithoutCancel(ctx), request{method: http.MethodDelete, path: "/api/vhosts/" + name})
 	return err
 }
 

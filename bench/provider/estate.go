@@ -161,7 +161,7 @@ func measure(ctx context.Context, o options, messages io.Writer, b *broker, dir,
 		}
 		fmt.Fprintf(messages, "bench-provider: %s: %.1f s (%.1f s of CPU), %d requests%s\n", p.args[0], p.into.took.Seconds(), p.into.cpu.Seconds(), len(p.into.requests), p.into.kinds())
 		if p.into == &m.apply && through != nil {
-			if err := copyFile(states, filepath.Join(dir, "terraform.tfstate")); err != nil {
+			if err := copyFile(states, t.statePath()); err != nil {
 				return nil, err
 			}
 		}

@@ -2,6 +2,7 @@
 // with the provider, and the same requests are then sent bare, in the same run, to the same broker.
 //
 //	make bench-provider
+//	make bench-provider BENCHFLAGS='-plan-only -topics 1000'
 //	bin/withbroker -- bin/bench-provider -provider bin/terraform-provider-redeliver -topics 50
 //
 // Between the provider and the broker is a proxy that counts requests and remembers them. What an apply wrote is then
@@ -34,6 +35,8 @@ type options struct {
 	keep bool
 	// alone measures another destroy, without AMQP endpoints.
 	alone bool
+	// planOnly measures only the plan without changes.
+	planOnly bool
 }
 
 func main() {
@@ -52,12 +55,17 @@ func main() {
 	flags.IntVar(&o.parallelism, "parallelism", 10, "how many walkers terraform has, and how many senders the bare run")
 	flags.BoolVar(&o.keep, "no-destroy", false, "measure no destroy, the longest of the three")
 	flags.BoolVar(&o.alone, "without-amqp", false, "apply once more, and measure a destroy without amqp_endpoints")
+	flags.BoolVar(&o.planOnly, "plan-only", false, "measure only a plan without changes; bare requests create the topics")
 	flags.StringVar(&o.output, "o", "", "write the results to this `file`, as JSON")
 	if err := flags.Parse(os.Args[1:]); err != nil {
 		os.Exit(exitUsage)
 	}
 	if o.provider == "" || o.topics < 1 || o.parallelism < 1 {
 		fmt.Fprintln(os.Stderr, "bench-provider: -provider names the provider's program; -topics and -parallelism are at least 1")
+		os.Exit(exitUsage)
+	}
+	if o.planOnly && o.output != "" {
+		fmt.Fprintln(os.Stderr, "bench-provider: -plan-only writes no results: leave out -o (LONG=1)")
 		os.Exit(exitUsage)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -95,6 +103,9 @@ func run(ctx context.Context, o options, out, messages io.Writer) (err error) {
 		return err
 	}
 	defer proxy.close()
+	if o.planOnly {
+		return comparePlans(ctx, o, out, messages, b, dir, own, proxy)
+	}
 	real, err := measure(ctx, o, messages, b, filepath.Join(dir, "real"), o.provider, states, proxy)
 	if err != nil {
 		return err
