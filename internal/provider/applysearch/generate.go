@@ -100,6 +100,9 @@ func (d Driver) drawStep(e Estate, seed, index int) Step {
 		step := Step{Changes: d.drawEdit(t, e), Load: Pick(t, loads...)}
 		if Chance(t, 40) {
 			step.Interruption = d.drawInterruption(t, len(e.With(step.Changes...).Resources) > len(e.Resources))
+			if slices.ContainsFunc(step.Changes, func(c Change) bool { return c.Attribute == "vhost" }) {
+				step.Interruption.Signal = Interrupt // another vhost is a create too
+			}
 		}
 		return step
 	}).Example(seed*1000 + index + 1)

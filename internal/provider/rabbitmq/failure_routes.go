@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -103,13 +104,17 @@ func (r *topicResource) failureQueueProblem(ctx context.Context, view *rabbitmqa
 	if !planned() && (claims.Has(key, leaves) || added && err == nil && !found && !claims.Await(ctx, planned)) {
 		return tfutil.Sentence(noFailureQueue(m.VHost, target.Name)) + createItFirst
 	}
-	if q, ok := r.rt.routingOf(m.VHost).queue(target.Name); ok {
-		live.Type = q.Type
-	}
 	const fix = "Give the topic and the queue the same convention."
-	if added && live.Type != "" && live.Type != target.Type {
-		return fmt.Sprintf("In vhost %q it is a %s queue, but the topic's manifest would describe a %s queue. %s",
-			m.VHost, live.Type, target.Type, fix)
+	have := topology.Arguments{rmqtopology.ArgQueueType: string(live.Type)} // a policy may set the rest
+	keys := []string{rmqtopology.ArgQueueType}
+	if q, ok := r.rt.routingOf(m.VHost).queue(target.Name); ok {
+		have, keys, found = q.Settings(), slices.Sorted(maps.Keys(target.Arguments)), true
+	}
+	for _, key := range keys {
+		want := topology.CanonicalJSON(target.Arguments[key])
+		if added && found && topology.CanonicalJSON(have[key]) != want {
+			return fmt.Sprintf("The topic's manifest would describe it with %s = %s, which it does not have. %s", key, want, fix)
+		}
 	}
 	if claims.Has(tfutil.ObjectKey("binding", m.VHost, bindingID(m.VHost, routeTo(target))), leaves) {
 		return fmt.Sprintf("This plan unbinds the queue from exchange %q in vhost %q, through which the topic reaches it. "+
