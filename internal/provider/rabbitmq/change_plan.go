@@ -44,7 +44,7 @@ func (rt *Runtime) planChange(ctx context.Context, c change, diags *diag.Diagnos
 	switch {
 	case err != nil && len(steps) > 0:
 		rt.sayUnchecked(diags, err)
-	case err == nil && rt.AsksLive(true):
+	case err == nil:
 		rt.checkSteps(ctx, c, steps, diags)
 		rt.warnOfNeeded(ctx, j, c.vhost, slices.DeleteFunc(released, c.isComputed), diags)
 	}
@@ -58,6 +58,9 @@ func (c change) isComputed(b rmqtopology.Binding) bool {
 
 // describe warns of what a step does.
 func (c change) describe(s journal.Step, diags *diag.Diagnostics) {
+	if len(c.have[s.From]) == 0 {
+		return // an interrupted migration has deleted it
+	}
 	q := s.Queue()
 	messages := "Its stored messages are moved, which resets their delivery counts."
 	switch {
@@ -92,7 +95,8 @@ func (rt *Runtime) checkSteps(ctx context.Context, c change, steps []journal.Ste
 	for _, s := range steps {
 		deleted = append(deleted, s.From)
 	}
-	if !c.keepsBacklog && !c.unfinished || c.options.Discard {
+	// Without a refresh this may be the plan inside an apply, which must accept a backlog that has built up since.
+	if (!c.keepsBacklog && !c.unfinished || c.options.Discard) && rt.AsksLive(true) {
 		rt.refuseLoss(ctx, diags, loss{vhost: c.vhost, queues: deleted, fate: recreatesThem, accepted: c.options.Discard})
 	} else {
 		rt.refuseUnprovable(ctx, c.vhost, deleted, diags)

@@ -265,7 +265,11 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.Timeouts, "update", defaultChangeTimeout))
 	defer cancel()
 	c := plan.change(ctx, &state, objects, req.Private)
-	shared, err := r.bindFailureQueues(ctx, plan.Manifest.ValueString(), &c, resp)
+	var shared []rmqtopology.Binding
+	err := r.checkShards(ctx, c, &state)
+	if err == nil {
+		shared, err = r.bindFailureQueues(ctx, plan.Manifest.ValueString(), &c, resp)
+	}
 	if err == nil {
 		err = r.rt.applyChange(ctx, c, plan.createRequest(ctx, TopicTypeName, objects, &resp.Diagnostics))
 	}

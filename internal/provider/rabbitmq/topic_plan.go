@@ -210,33 +210,34 @@ func (r *topicResource) planWorkQueues(ctx context.Context, p topicPlan, objects
 	if r.rt.planChange(ctx, c, &resp.Diagnostics) && !plan.migrates() {
 		guardImport(ctx, c.vhost, p.state.Name.ValueString(), plan.AdoptExisting, p.req, resp)
 	}
-	r.planShards(ctx, c, p, &resp.Diagnostics)
+	if !r.rt.Applying.Load() {
+		summary := fmt.Sprintf("The shards of topic %q cannot be changed", p.state.Name.ValueString())
+		AddBrokerError(&resp.Diagnostics, summary, r.checkShards(ctx, c, p.state))
+	}
 }
 
-// planShards refuses another set of shards while the topic is in use, or while other bindings route to the old set.
-func (r *topicResource) planShards(ctx context.Context, c change, p topicPlan, diags *diag.Diagnostics) {
-	old, queues := queueNames(c.before.Queues), queueNames(c.after.Queues)
-	if p.state.SequenceShards.IsNull() || slices.Equal(old, queues) || c.options.Discard || !r.rt.AsksLive(true) {
-		return
+// checkShards refuses another set of shards while the topic is in use, or while other bindings route to the old set.
+func (r *topicResource) checkShards(ctx context.Context, c change, state *topicModel) error {
+	old := queueNames(c.before.Queues)
+	client, err := r.rt.asker()
+	if err != nil || state.SequenceShards.IsNull() || slices.Equal(old, queueNames(c.after.Queues)) || c.options.Discard {
+		return nil //nolint:nilerr // the change itself reports an unreachable broker
 	}
-	view, err := r.rt.view()
-	if err != nil {
-		return // planChange has reported it
-	}
-	summary := fmt.Sprintf("The shards of topic %q cannot be changed", p.state.Name.ValueString())
 	for _, queue := range old {
-		if use, _ := migration.InUse(ctx, r.rt.RabbitMQ.Client, c.vhost, queue, true); use != "" {
-			diags.AddError(summary, fmt.Sprintf("In vhost %q %s. Keys would move to other shards and lose their order. "+
-				"Stop the topic's publishers and consumers, and drain it first.", c.vhost, use))
-			return
+		if use, err := migration.InUse(ctx, client, c.vhost, queue, true); err != nil {
+			return err
+		} else if use != "" {
+			return fmt.Errorf("in vhost %q %s. Keys would move to other shards and lose their order. "+
+				"Stop the topic's publishers and consumers, and drain it first", c.vhost, use)
 		}
 	}
-	hash := p.state.identityOf(p.state.Name).SequenceExchangeName()
-	_, inbound, _ := view.ExchangeBindings(ctx, c.vhost, hash)
-	if other := without(inbound, p.state.bindings()); len(other) > 0 && slices.Contains(c.oldExchanges(), hash) {
-		diags.AddError(summary, fmt.Sprintf("In vhost %q the topic would stop using exchange %q, which would then drop "+
-			"the messages of these bindings:\n%s\nRemove them first.", c.vhost, hash, listBindings(other)))
+	hash := state.identityOf(state.Name).SequenceExchangeName()
+	_, inbound, err := client.View().ExchangeBindings(ctx, c.vhost, hash)
+	if other := without(inbound, state.bindings()); len(other) > 0 && slices.Contains(c.oldExchanges(), hash) {
+		return fmt.Errorf("in vhost %q the topic would stop using exchange %q, which would then drop the messages of "+
+			"these bindings:\n%s\nRemove them first", c.vhost, hash, listBindings(other))
 	}
+	return err
 }
 
 // policiesUnknown marks the policies as unknown.

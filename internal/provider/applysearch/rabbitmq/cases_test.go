@@ -119,6 +119,9 @@ func counterexamples() map[string]search.Scenario {
 		"kill a change of the queue type and revert": scenario(
 			newEstate().custom("orders").with(partnerPublishes, "true"),
 			interrupted(queueType(search.Empty, "quorum"), search.Kill, 4, true)),
+		"share a dead-letter queue of another convention": scenario(
+			plainTopic().named("mail", "rabbitkit"),
+			mayRefuse(search.Empty, change(orders, "dead_letter_queue", dlqType+".mail.name"))),
 		"migrate to a quorum queue and back under load": scenario(
 			newEstate().custom("orders").set(orders, "on_argument_change", `"migrate"`),
 			queueType(search.Live, "quorum"), queueType(search.Live, "classic")),
