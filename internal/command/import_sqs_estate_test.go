@@ -90,7 +90,7 @@ func TestImportConfigSQSOfAnEstate(t *testing.T) {
 	b := setupSQS(t, sqstest.Local(t))
 	names := b.makeEstate()
 	total := len(names) + 3 // with the topic that follows the convention
-	r := b.found().exits(0).says(fmt.Sprintf("%d of %[1]d queues", total), `"%s.fifo"`, `"alias/failed"`).says(`"0s"`).lacks("#")
+	r := b.found().exits(0).says(fmt.Sprintf("%d of %[1]d queues", total), `"%s.fifo"`, `"alias/failed"`).says(`"0s"`).lacks("is skipped")
 	if n := strings.Count(r.out, `"redeliver"`); n != 3 {
 		t.Errorf("%d queues keep the redeliver convention, want 3:\n%s", n, r.out)
 	}

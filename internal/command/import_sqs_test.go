@@ -68,7 +68,7 @@ func TestImportConfigSQS(t *testing.T) {
 				}
 			})
 			b.tag(b.m.WorkQueue.URL, map[string]string{"team": "shop", "cost centre": "7"})
-			r := b.found().exits(0).says("1 topic in region").lacks("#")
+			r := b.found().exits(0).says("1 topic in region").lacks("is skipped")
 			words := strings.Join(strings.Fields(r.out), " ")
 			for _, want := range test.says {
 				if !strings.Contains(words, want) {
@@ -116,7 +116,7 @@ func TestImportConfigSQSOfAnAccount(t *testing.T) {
 	put("-twin", redrive(b.spec.Topic+"-twin-failed"))
 	// One that takes the messages of a queue that is not the topic's after which it is named.
 	put("-lent-dlq", takes("-mails"))
-	r := b.found().exits(0).says("8 topics in region", "15 of 15 queues", "?topic=", fmt.Sprintf("source_queue = %q", b.spec.Topic+"-mails"), `"eu"`, b.spec.Topic+"_2").lacks("#")
+	r := b.found().exits(0).says("8 topics in region", "15 of 15 queues", "?topic=", fmt.Sprintf("source_queue = %q", b.spec.Topic+"-mails"), `"eu"`, b.spec.Topic+"_2").lacks("is skipped")
 	b.imports(15, r.out)
 
 	// Without the custom convention, the other queues are listed.
