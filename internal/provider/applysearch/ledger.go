@@ -86,7 +86,7 @@ type expectation struct {
 	next map[string]Route
 	// changed has the addresses that the step's plans change.
 	changed []string
-	// doubled has the names of routes that may deliver twice, because a plan warned of it.
+	// doubled has the places that may get duplicates, because a plan warned of it.
 	doubled map[string]bool
 	// duplicates is how many other messages may arrive twice.
 	duplicates int
@@ -130,16 +130,16 @@ func (l *ledger) complete(x expectation) bool {
 	})
 }
 
-// doubledRoutes returns the names of the routes that still deliver twice after the apply.
-func (l *ledger) doubledRoutes() (names []string) {
+// doubledPlaces returns the places that still get duplicates after the apply. A rename would change a route's name.
+func (l *ledger) doubledPlaces() (places []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range l.entries {
 		if e.phase == afterApply && len(e.places) > 1 {
-			names = append(names, e.route.Name)
+			places = append(places, e.route.To)
 		}
 	}
-	return names
+	return places
 }
 
 // judge returns one violation for each kind of fault, with the routes that have it.
@@ -153,7 +153,7 @@ func (l *ledger) judge(x expectation) (violations []violation) {
 			faults[v] = append(faults[v], e)
 		}
 		switch {
-		case len(e.places) < 2, x.doubled[e.route.Name]:
+		case len(e.places) < 2, x.doubled[e.route.To]:
 		case e.phase != afterApply && x.duplicates > 0:
 			x.duplicates--
 		default:

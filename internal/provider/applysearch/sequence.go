@@ -18,7 +18,7 @@ type sequence struct {
 
 	// current is the result of the last successful apply.
 	current Deployment
-	// doubled has the routes that deliver twice since a plan warned of it.
+	// doubled has the places that get duplicates since a plan warned of it.
 	doubled map[string]bool
 
 	hookMu    sync.RWMutex

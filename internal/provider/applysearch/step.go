@@ -243,8 +243,8 @@ func (s *stepRun) checkMessages(ctx context.Context, current, next Deployment) e
 	}
 	if warned {
 		x.duplicates = len(s.ledger.entries)
-		for _, name := range s.ledger.doubledRoutes() {
-			s.doubled[name] = true
+		for _, place := range s.ledger.doubledPlaces() {
+			s.doubled[place] = true
 		}
 	}
 	s.tally.countMessages(len(s.ledger.entries))

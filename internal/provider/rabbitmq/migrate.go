@@ -79,9 +79,14 @@ func (rt *Runtime) move(ctx context.Context, vhost string, s journal.Step, wait 
 	for _, hold := range wait.Returning {
 		o.Returning = append(o.Returning, hold.From)
 	}
-	o.Drain = func(ctx context.Context) (err error) {
+	o.Drain = func(ctx context.Context, andDelete bool) (err error) {
 		for _, hold := range wait.Returning {
-			err = errors.Join(err, rt.move(ctx, vhost, hold, journal.Wait{KeepOld: true}, diags))
+			keep := !andDelete
+			if andDelete { // in a loop, the old work queue dead-letters to it by name
+				sources, failed := admin.DeadLetteringByName(ctx, vhost, hold.From)
+				keep = failed != nil || len(sources) > 0
+			}
+			err = errors.Join(err, rt.move(ctx, vhost, hold, journal.Wait{KeepOld: keep}, diags))
 		}
 		return err
 	}

@@ -31,9 +31,10 @@ type Options struct {
 	// KeepOld leaves From on the broker.
 	KeepOld bool
 	// Returning lists queues that dead-letter to From by name and are about to be deleted. From is deleted only while
-	// they are empty. Drain, if set, is called before each attempt.
+	// they are empty. Drain, if set, moves their messages away before each attempt. If publishers keep filling them,
+	// it is told to delete them, once From's consumers have settled every message.
 	Returning []string
-	Drain     func(context.Context) error
+	Drain     func(ctx context.Context, andDelete bool) error
 
 	// Ordered refuses a queue that is in use, because a migration can reorder its messages.
 	Ordered bool

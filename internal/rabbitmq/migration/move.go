@@ -23,6 +23,8 @@ const (
 	// moveTries is how often in a row a move may fail without progress, with movePause in between.
 	moveTries = 5
 	movePause = time.Second
+	// followPatience is how long the broker may take to cancel the consumer of a deleted queue.
+	followPatience = 15 * time.Second
 )
 
 // watch is called before a move and a few times a second during it. It may be nil.
@@ -53,23 +55,30 @@ func (m *run) moveMost(ctx context.Context, queue string, watch watch) error {
 
 // drainAndDelete moves a queue's remaining messages, waits for unacked ones, and deletes the queue. detach stops new
 // messages, and is called before each attempt.
-func (m *run) drainAndDelete(ctx context.Context, queue string, detach func() error) error {
-	var stopFollowing func()
+func (m *run) drainAndDelete(ctx context.Context, queue string, detach func() error) (err error) {
+	var stopFollowing func(deleted bool)
+	defer func() {
+		if stopFollowing != nil {
+			stopFollowing(err == nil)
+		}
+	}()
 	for held := ""; ; {
-		err := m.tryDelete(ctx, queue, detach)
+		err = m.tryDelete(ctx, queue, detach)
 		var notEmpty *rabbitmqadmin.NotEmptyError
 		if errors.As(err, &notEmpty) {
 			depth := notEmpty.Depths[0]
 			if m.broker == nil && (queue != m.old() || m.Queue.Role != topology.RoleHold) { // a hold queue drains itself
 				return fmt.Errorf("%s, and %w", depth, ErrNoAMQP)
 			}
-			if stopFollowing == nil && depth.Unacknowledged > 0 && queue == m.old() {
+			if stopFollowing == nil && queue == m.old() && (depth.Unacknowledged > 0 || held != "") {
 				stopFollowing = m.follow(ctx, queue)
-				defer stopFollowing()
 			}
 			held = depth.String()
 			m.progress(Progress{Left: int(depth.Total), Waiting: held})
-			if err = sleep.For(ctx, movePause); err == nil {
+			if err = sleep.For(ctx, movePause); err == nil && depth.Queue != queue {
+				err = m.deleteReturning(ctx)
+			}
+			if err == nil {
 				continue
 			}
 		}
@@ -100,11 +109,11 @@ func (m *run) tryDelete(ctx context.Context, queue string, detach func() error) 
 	return err
 }
 
-// follow moves messages as soon as consumers requeue them, until stop is called. Otherwise a consumer that retries in
-// place would get its message back, and keep the queue from draining until its last retry.
-func (m *run) follow(ctx context.Context, queue string) (stop func()) {
+// follow moves messages as soon as they are ready, until stop is called. Otherwise a consumer that retries in place would
+// get its message back until its last retry, and a publisher that uses the queue's name would keep it from being empty.
+func (m *run) follow(ctx context.Context, queue string) (stop func(deleted bool)) {
 	if m.broker == nil || queue != m.Queue.Name && m.waitsFor(m.capacity) {
-		return func() {}
+		return func(bool) {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan transfer.Report)
@@ -114,8 +123,13 @@ func (m *run) follow(ctx context.Context, queue string) (stop func()) {
 		r, _ := rabbitmqtransfer.Move(ctx, o) // it ends with the queue or the context, and loses nothing if it fails
 		done <- r
 	}()
-	return func() {
-		cancel()
+	return func(deleted bool) {
+		var patience time.Duration
+		if deleted { // what it has received exists nowhere else, so it must reach the broker's cancel
+			patience = followPatience
+		}
+		defer cancel()
+		defer time.AfterFunc(patience, cancel).Stop()
 		m.count(<-done)
 	}
 }

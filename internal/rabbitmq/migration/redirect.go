@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
@@ -83,9 +84,24 @@ func (m *run) forward(ctx context.Context) error {
 		if err := m.detach(ctx, m.From); err != nil || m.Drain == nil {
 			return err
 		}
-		return m.Drain(ctx)
+		return m.Drain(ctx, false)
 	})
 	return errors.Join(err, m.rebindLate(ctx))
+}
+
+// deleteReturning deletes the hold queues that keep From from being deleted, as soon as From is empty. Until then its
+// consumers may publish retries to them.
+func (m *run) deleteReturning(ctx context.Context) error {
+	_, err := m.Client.SafeDelete(ctx, rabbitmqadmin.SafeDelete{VHost: m.VHost, AlsoEmpty: []string{m.From}})
+	var notEmpty *rabbitmqadmin.NotEmptyError
+	switch {
+	case errors.As(err, &notEmpty):
+		return nil
+	case err != nil || m.Drain == nil:
+		return err
+	default:
+		return m.Drain(ctx, true)
+	}
 }
 
 // abandon gives From its bindings back, because its successor is gone.

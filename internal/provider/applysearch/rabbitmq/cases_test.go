@@ -119,6 +119,10 @@ func counterexamples() map[string]search.Scenario {
 		"kill a change of the queue type and revert": scenario(
 			newEstate().custom("orders").with(partnerPublishes, "true"),
 			interrupted(queueType(search.Empty, "quorum"), search.Kill, 4, true)),
+		"rename a topic whose hold queues get messages by name": scenario(
+			newEstate().named("orders", "rabbitkit").ladder("orders").set(ordersDLQ, "on_argument_change", `"migrate"`),
+			mustApply(search.Live, change(orders, "name", `"sales"`), change(ordersDLQ, "topic", `"sales"`),
+				change(ordersLadder, "topic", `"sales"`))),
 		"share a dead-letter queue of another convention": scenario(
 			plainTopic().named("mail", "rabbitkit"),
 			mayRefuse(search.Empty, change(orders, "dead_letter_queue", dlqType+".mail.name"))),
