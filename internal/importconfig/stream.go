@@ -67,20 +67,16 @@ func (w *Streams) Topic(object string, names topology.Names, id string) *hclwrit
 	return body
 }
 
-// Failures are where a topic's failed messages go. Derived is the convention's name for the dead-letter queue.
+// Failures are where a topic's failed messages go.
 type Failures struct {
-	DeadLetterQueue, ParkedQueue, Derived string
-	Retry                                 topology.RetryPolicy
+	DeadLetterQueue, ParkedQueue string
+	Retry                        topology.RetryPolicy
 }
 
 // EndTopic ends the resource of a topic. It refers to the queues that were written before.
 func (w *Streams) EndTopic(body *hclwrite.Body, topic string, f Failures) {
 	w.refer(body, topology.RoleDeadLetter, f.DeadLetterQueue)
 	w.refer(body, topology.RoleParked, f.ParkedQueue)
-	if f.DeadLetterQueue == "" {
-		body.SetAttributeValue("allow_message_loss", cty.True)
-		w.Note(topic, "no stream is called %q: set dead_letter_queue, and remove allow_message_loss", f.Derived)
-	}
 	body.SetAttributeValue("retry", cty.ObjectVal(map[string]cty.Value{"delays": Durations(f.Retry.Delays)}))
 	w.Note(topic, "the server does not know the retry policy, so retry is a guess: set the delays and max_retries that you want")
 }

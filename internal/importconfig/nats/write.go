@@ -149,7 +149,7 @@ func (w *configWriter) topic(t discover.Topic) {
 		body.SetAttributeValue("extra_consumer_settings", cty.MapVal(extra))
 	}
 	streamOptions(body, s.StreamOptions)
-	w.EndTopic(body, t.Name, importconfig.Failures{DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Derived: s.Names.DeadLetterQueue(), Retry: s.Retry})
+	w.EndTopic(body, t.Name, importconfig.Failures{DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Retry: s.Retry})
 }
 
 func streamOptions(body *hclwrite.Body, o natstopology.StreamOptions) {

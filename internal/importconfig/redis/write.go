@@ -93,7 +93,7 @@ func topic(w *importconfig.Streams, s redistopology.Spec) {
 	importconfig.SetText(body, "group", s.Group)
 	importconfig.SetText(body, "body_field", s.BodyField)
 	w.EndTopic(body, s.Topic, importconfig.Failures{
-		DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Derived: s.FailureKey(topology.RoleDeadLetter), Retry: s.Retry,
+		DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Retry: s.Retry,
 	})
 	if s.DeadLetterQueue != s.FailureKey(topology.RoleDeadLetter) && s.DeadLetterQueue != "" ||
 		s.ParkedQueue != s.FailureKey(topology.RoleParked) && s.ParkedQueue != "" {
