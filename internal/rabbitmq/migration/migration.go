@@ -186,7 +186,21 @@ func (m *run) finishOther(ctx context.Context) error {
 	}
 	other := newRun(o, m.reader)
 	other.broker = m.broker
-	return other.run(ctx)
+	if err := other.run(ctx); err != nil || m.From != "" || m.Keep {
+		return err
+	}
+	return m.declareAgain(ctx)
+}
+
+// declareAgain declares the queue if an interrupted redirect has deleted it.
+func (m *run) declareAgain(ctx context.Context) error {
+	if live, err := m.findQueue(ctx, m.Queue.Name); live != nil || err != nil {
+		return err
+	}
+	if created, err := m.declare(ctx, m.Queue); err != nil || !created || m.Replaced == nil {
+		return err
+	}
+	return m.Replaced(ctx, true)
 }
 
 // successor returns the queue that takes over from another, or "" for a recreate.

@@ -151,6 +151,24 @@ func TestResumed(t *testing.T) {
 	}
 }
 
+func TestRevertingARedirectThatDeletedTheQueue(t *testing.T) {
+	t.Parallel()
+	y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
+	ctx, o, successor := t.Context(), y.options(), y.before()
+	successor.Name = "renamed"
+	names := y.before().Migrating()
+	must(t, o.Client.CreateQueue(ctx, y.vhost, successor))
+	must(t, o.Client.CreateExchange(ctx, y.vhost, rabbitmqadmin.LiveExchange{
+		Name: names.Switch, Type: fanout, Durable: true, Arguments: names.SwitchArguments(successor.Arguments, successor.Name),
+	}))
+	must(t, o.Client.DeleteQueue(ctx, y.vhost, "orders"))
+	_, err := Run(ctx, o)
+	must(t, err)
+	if live, err := o.Client.Queue(ctx, y.vhost, "orders"); err != nil || differs(y.after(), live) {
+		t.Errorf("got %+v, %v; want the queue with its new arguments", live, err)
+	}
+}
+
 // refusing is a client of a broker that refuses the queue when it is made for the first time.
 func (y *yard) refusing() *rabbitmqadmin.Client {
 	y.t.Helper()
