@@ -2,6 +2,8 @@ package provider
 
 import (
 	"fmt"
+	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -122,5 +124,27 @@ func TestPlanRefusesAUserWithoutPermissionsOnMigratingNames(t *testing.T) {
 	} {
 		c.configure(strings.Replace(config, edit.old, edit.new, 1))
 		expect(t, c.planFails(), "Error: "+edit.summary, "configure, write and read permissions", `-migrating"`)
+	}
+}
+
+func TestPlanRefusesAUserWhoCannotRebind(t *testing.T) {
+	b := setup(t)
+	const names = "^(shop|store|orders|orders-dlq|amq\\.default|.*-migrating)$"
+	user, password := brokertest.User(t, b.broker, b.vhost, names, names, names, "management")
+	provider := b.blockAt(b.broker.ManagementURL(), user, password, fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint()))
+	config := provider + shop + shovePair("")
+	c := b.commandLine(config)
+	c.apply()
+	for _, path := range []string{"/e/amq.topic/q/orders", "/e/shop/e/amq.topic"} { // another team's bindings
+		brokertest.Request(t, b.broker, http.MethodPost, "/api/bindings/"+url.PathEscape(b.vhost)+path, struct{}{})
+	}
+	for _, edit := range []struct{ old, new, detail string }{
+		{`name = "shop"`, `name = "store"`, `rebinds "store" to "amq.topic"`},
+		{`name = "shop"`, `name = "market"`, `permissions on "market"`},
+		{`topic      = "orders"`, "topic = \"orders\"\n name = \"failed\"", `permissions on "failed"`},
+		{`retry     `, "max_priority = 5\n retry", `rebinds "amq.topic" to "orders"`},
+	} {
+		c.configure(strings.Replace(config, edit.old, edit.new, 1))
+		expect(t, c.planFails(), edit.detail)
 	}
 }

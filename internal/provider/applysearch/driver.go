@@ -65,6 +65,13 @@ type WriteWatcher interface {
 	WatchWrites(written func())
 }
 
+// RenameWatcher is a [Broker] that sees the end of a rename.
+type RenameWatcher interface {
+	// Finished reports whether the provider has finished a rename since the last call. Only Terraform's state can
+	// link the new name to its resource from then on.
+	Finished() bool
+}
+
 // Found reports a message by its id, and the place where it was read: see [Route.To].
 type Found func(id, place string)
 

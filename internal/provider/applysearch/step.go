@@ -23,8 +23,11 @@ var warnsOfDuplicates = regexp.MustCompile(`(?i)twice|duplicat|more than once`)
 // after the plan, but the other promises do.
 var refusesTraffic = regexp.MustCompile(`has consumers|holds \d+ message`)
 
-// errStateLost ends a scenario without a verdict: Terraform was killed while it wrote its state file.
-var errStateLost = errors.New("the state file is incomplete")
+// refusesDelete matches the refusal to destroy a queue in which a message has arrived since the plan.
+var refusesDelete = regexp.MustCompile(`^Refusing to delete .* holds \d+ message`)
+
+// errStateLost ends a scenario without a verdict: Terraform was killed before it had saved its state.
+var errStateLost = errors.New("the state was not saved")
 
 // stepRun is one step in progress.
 type stepRun struct {
@@ -82,6 +85,7 @@ func (s *stepRun) run(ctx context.Context) error {
 		s.stopLoad = s.startLoad(ctx, Live)
 	}
 	in := &interrupter{Interruption: s.Interruption, countsWrites: s.watchesWrites}
+	s.finishedRename()
 	apply, err := s.apply(ctx, in, editPlan)
 	switch {
 	case err != nil:
@@ -92,7 +96,8 @@ func (s *stepRun) run(ctx context.Context) error {
 	case in.wasSent():
 		s.tally.count(interrupted, string(in.Signal))
 		s.killed = in.Signal == Kill
-	case s.Load == LiveAfterPlan && refusesTraffic.MatchString(apply.firstError().Detail):
+	case s.Load == LiveAfterPlan && refusesTraffic.MatchString(apply.firstError().Detail),
+		s.Load == Live && refusesDelete.MatchString(apply.firstError().Detail):
 		s.tally.count(refusedLate, apply.firstError().Summary)
 	default:
 		s.tally.count(failed, "")
@@ -131,6 +136,7 @@ func (s *stepRun) checkRefusal(ctx context.Context, refusal diagnostic, before s
 
 // recover applies the old or the new configuration after an interruption or a failure.
 func (s *stepRun) recover(ctx context.Context) error {
+	unsaved := s.finishedRename() && s.killed
 	if _, err := s.workspace.deployed(s.edited); err != nil && s.killed {
 		return errStateLost
 	}
@@ -161,10 +167,18 @@ func (s *stepRun) recover(ctx context.Context) error {
 	s.plans = append(s.plans, apply)
 	if !apply.ok {
 		problem := apply.firstError()
+		if unsaved && strings.HasSuffix(problem.Summary, "already exists") {
+			return cmp.Or(s.checkMessages(ctx, s.old, planned), errStateLost)
+		}
 		s.violate("A4", "the "+which+" configuration does not apply afterwards: "+problem.Summary, problem.String())
 		return s.checkMessages(ctx, s.old, planned)
 	}
 	return s.checkSuccess(ctx, target, &planned)
+}
+
+func (s *stepRun) finishedRename() bool {
+	watcher, ok := s.broker.(RenameWatcher)
+	return ok && watcher.Finished()
 }
 
 // checkSuccess checks the broker after an apply of the target. planned is the edit's result if the target may be

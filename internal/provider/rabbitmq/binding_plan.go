@@ -72,7 +72,7 @@ func (r *bindingResource) check(ctx context.Context, plan, state *bindingResourc
 	case same:
 	case state == nil || !state.VHost.Equal(plan.VHost):
 		r.checkExisting(ctx, plan, b, diags)
-		r.rt.warnOfTwins(ctx, vhost, only, false, diags)
+		r.rt.warnOfTwins(ctx, vhost, only, nil, false, diags)
 	default:
 		r.planUpdate(ctx, state, b, diags)
 	}
@@ -87,7 +87,7 @@ func (r *bindingResource) planUpdate(ctx context.Context, state *bindingResource
 		return
 	}
 	r.rt.routingOf(vhost).remove([]rmqtopology.Binding{old})
-	r.rt.warnOfTwins(ctx, vhost, []rmqtopology.Binding{b}, false, diags)
+	r.rt.warnOfTwins(ctx, vhost, []rmqtopology.Binding{b}, []string{old.Destination}, false, diags)
 	if r.rt.claims.Has(tfutil.ObjectKey(old.DestinationType, vhost, old.Destination), leaves) {
 		return // the binding moves with its destination
 	}

@@ -45,7 +45,7 @@ func (rt *Runtime) planChange(ctx context.Context, c change, diags *diag.Diagnos
 	case err != nil && len(steps) > 0:
 		rt.sayUnchecked(diags, err)
 	case err == nil:
-		rt.checkSteps(ctx, c, steps, diags)
+		rt.checkSteps(ctx, j, c, steps, diags)
 		rt.warnOfNeeded(ctx, j, c.vhost, slices.DeleteFunc(released, c.isComputed), diags)
 	}
 	return len(steps) > 0
@@ -90,7 +90,7 @@ func (c change) describe(s journal.Step, diags *diag.Diagnostics) {
 }
 
 // checkSteps refuses the first step that could lose messages.
-func (rt *Runtime) checkSteps(ctx context.Context, c change, steps []journal.Step, diags *diag.Diagnostics) {
+func (rt *Runtime) checkSteps(ctx context.Context, j *journal.Journal, c change, steps []journal.Step, diags *diag.Diagnostics) {
 	var deleted []string
 	for _, s := range steps {
 		deleted = append(deleted, s.From)
@@ -111,8 +111,9 @@ func (rt *Runtime) checkSteps(ctx context.Context, c change, steps []journal.Ste
 		if err := checkStep(ctx, o, s); err != nil {
 			diags.AddError(fmt.Sprintf("Queue %q cannot be migrated", s.From), tfutil.Sentence(fmt.Errorf("%w%s", err, acceptedBy(err))))
 		}
-		if s.Kind == journal.Move && s.Role == topology.RoleWork && !s.Options.Discard {
-			rt.refuseStranded(ctx, c.vhost, s, diags)
+		// The plan inside an apply has not seen the resources that Terraform applies later.
+		if s.Kind == journal.Move && s.Role == topology.RoleWork && !s.Options.Discard && rt.AsksLive(true) {
+			rt.refuseStranded(ctx, j, c.vhost, s, diags)
 		}
 		if bindings, err := journal.Inherited(ctx, client.View(), c.vhost, []journal.Step{s}); err == nil && len(bindings) > 0 {
 			rt.routingOf(c.vhost).plan(routes.VHost{Bindings: without(bindings, c.released())})
@@ -122,7 +123,7 @@ func (rt *Runtime) checkSteps(ctx context.Context, c change, steps []journal.Ste
 
 // refuseStranded refuses to rename a work queue if other queues would keep returning messages to the old name. Its
 // consumers move to the new name, so no consumer would get those.
-func (rt *Runtime) refuseStranded(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) {
+func (rt *Runtime) refuseStranded(ctx context.Context, j *journal.Journal, vhost string, s journal.Step, diags *diag.Diagnostics) {
 	sources, err := rt.RabbitMQ.Client.View().DeadLetteringByName(ctx, vhost, s.From)
 	if err != nil {
 		rt.sayUnchecked(diags, err)
@@ -131,7 +132,10 @@ func (rt *Runtime) refuseStranded(ctx context.Context, vhost string, s journal.S
 	for _, source := range sources {
 		q, planned := rt.routingOf(vhost).queue(source.Queue)
 		route, _ := routes.RouteOf(q.Settings())
-		if !rt.claims.destroysQueue(vhost, source.Queue) && (!planned || route.Exchange == "" && route.Key != s.To) {
+		waits := j.Has(func(pending journal.Step) bool { // an earlier apply has changed it, and it waits for this rename
+			return pending.From == source.Queue && slices.Contains(pending.Names(), s.To)
+		})
+		if !waits && !rt.claims.destroysQueue(vhost, source.Queue) && (!planned || route.Exchange == "" && route.Key != s.To) {
 			staying = append(staying, source.Queue)
 		}
 	}
@@ -149,7 +153,7 @@ func checkStep(ctx context.Context, o migration.Options, s journal.Step) error {
 		return err
 	}
 	if s.Kind == journal.Move {
-		if err := mayRecord(ctx, o.Client, o.VHost, s); err != nil {
+		if err := mayRename(ctx, o.Client, o.VHost, s); err != nil {
 			return err
 		}
 	}
@@ -163,6 +167,14 @@ func mayRecord(ctx context.Context, client *rabbitmqadmin.Client, vhost string, 
 			"end in %q: %w", s.From, topology.MigratingSuffix, err)
 	}
 	return nil
+}
+
+// mayRename refuses a move or a rename that the provider's user could not record, or whose target it could not use.
+func mayRename(ctx context.Context, client *rabbitmqadmin.Client, vhost string, s journal.Step) error {
+	if err := client.CheckPermissions(ctx, vhost, s.To); err != nil {
+		return fmt.Errorf("the change needs the configure, write and read permissions on %q: %w", s.To, err)
+	}
+	return mayRecord(ctx, client, vhost, s)
 }
 
 // acceptedBy names the attribute that lifts a refusal, if there is one.
@@ -216,19 +228,19 @@ func (rt *Runtime) checkAddedBindings(ctx context.Context, c change, exists, fai
 	if exists {
 		rt.checkExchangesExist(ctx, c.vhost, added, diags)
 	}
-	rt.warnOfTwins(ctx, c.vhost, added, failures, diags)
+	rt.warnOfTwins(ctx, c.vhost, added, queueNames(c.before.Queues), failures, diags)
 }
 
-// warnOfTwins warns if a new binding duplicates retries or dead letters. failures is true if the bindings route to a
-// dead-letter or parked queue.
-func (rt *Runtime) warnOfTwins(ctx context.Context, vhost string, added []rmqtopology.Binding, failures bool, diags *diag.Diagnostics) {
+// warnOfTwins warns if a new binding duplicates retries or dead letters. old lists the queues that the destinations
+// succeed. failures is true if the bindings route to a dead-letter or parked queue.
+func (rt *Runtime) warnOfTwins(ctx context.Context, vhost string, added []rmqtopology.Binding, old []string, failures bool, diags *diag.Diagnostics) {
 	if len(added) == 0 || rt.Applying.Load() || rt.claims.Has(vhostKey(vhost), creates) {
 		return
 	}
 	rt.followRoutes(ctx, vhost, &diag.Diagnostics{}, func(m *routes.Map, settings routes.SettingsOf) {
 		for _, b := range added {
 			twins := slices.DeleteFunc(m.Twins(b, settings, failures), func(queue string) bool {
-				return rt.claims.Has(tfutil.ObjectKey("queue", vhost, queue), leaves)
+				return slices.Contains(old, queue) || rt.claims.Has(tfutil.ObjectKey("queue", vhost, queue), leaves)
 			})
 			if len(twins) > 0 {
 				diags.AddWarning(fmt.Sprintf("Queue %q will get duplicates", b.Destination),

@@ -103,11 +103,17 @@ func (r *exchangeResource) planRename(ctx context.Context, s journal.Step, vhost
 	if err != nil || !r.rt.AsksLive(true) {
 		return
 	}
-	if err := mayRecord(ctx, client, vhost, s); err != nil {
+	bindings, _ := exchangeBindings(ctx, client.View(), vhost, s.From) // users reports an error
+	err = mayRename(ctx, client, vhost, s)
+	for _, b := range s.Renamed(bindings) {
+		if err == nil {
+			err = client.CheckBind(ctx, vhost, s.From, b)
+		}
+	}
+	if err != nil {
 		diags.AddError(fmt.Sprintf("Exchange %q cannot be renamed", s.From), tfutil.Sentence(err))
 		return
 	}
-	bindings, _ := exchangeBindings(ctx, client.View(), vhost, s.From) // users reports an error
 	r.rt.routingOf(vhost).plan(routes.VHost{Bindings: s.Renamed(bindings)})
 	text := fmt.Sprintf("In vhost %q apply creates exchange %q with all bindings of %q, and deletes %[3]q once nothing "+
 		"refers to it. RabbitMQ then rejects messages that are published to the old name.", vhost, s.To, s.From)

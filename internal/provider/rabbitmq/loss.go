@@ -106,11 +106,11 @@ func (rt *Runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, l lo
 	rt.refused.Store(true)
 	it := plural(len(known), "it", "them")
 	advice := "Drain " + it + " first, or set delete_non_empty = true to lose the messages."
-	switch {
-	case l.fate == destroysThem:
+	switch l.fate {
+	case destroysThem:
 		advice = "Drain " + it + " first. If only the resource's address changed, add a moved block instead. To lose the messages, " +
 			"apply delete_non_empty = true before the destroy."
-	case l.fate == recreatesThem:
+	case recreatesThem:
 		advice = fmt.Sprintf("Drain it first, or set on_argument_change = %q to keep the messages, or delete_non_empty = true to lose them.", OnChangeMigrate)
 	}
 	advice += "\nredeliver dlq replay or dlq move drains a dead-letter queue."

@@ -34,7 +34,7 @@ type Client struct {
 	exchangeList *sharedRead[[]LiveExchange]
 	view         *View
 	vhostChecks  singleflight.Group
-	anyMigrating sync.Map // by vhost, a func() bool: whether the user may use any migrating name
+	anyName      sync.Map // by vhost, a func() bool: whether the user may use any name
 
 	mu       sync.Mutex
 	broker   *Broker

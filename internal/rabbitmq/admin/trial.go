@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"strings"
@@ -45,16 +46,42 @@ func (c *Client) TryExchange(ctx context.Context, vhost string, e LiveExchange) 
 	return outcomeOfTrial(ctx, err, trial.Name, e.Name, func(ctx context.Context) error { return c.DeleteExchange(ctx, vhost, trial.Name) })
 }
 
-// CheckPermissions returns [ErrUnauthorized] unless the user has the configure, write and read permissions on a name
-// that ends in [topology.MigratingSuffix]. Most users have them on a random such name, which is tried once in a vhost.
+// CheckPermissions returns [ErrUnauthorized] unless the user has the configure, write and read permissions on a name.
 func (c *Client) CheckPermissions(ctx context.Context, vhost, name string) error {
-	allowsAny, _ := c.anyMigrating.LoadOrStore(vhost, sync.OnceValue(func() bool {
-		return c.tryPermissions(ctx, vhost, strings.ToLower(rand.Text())+topology.MigratingSuffix) == nil
-	}))
-	if allowed, ok := allowsAny.(func() bool); ok && allowed() {
+	if c.allowsAnyName(ctx, vhost) {
 		return nil
 	}
 	return c.tryPermissions(ctx, vhost, name)
+}
+
+// CheckBind returns [ErrUnauthorized] unless the user may read a binding's source and write to its destination. It
+// creates nothing: it binds each end to a missing exchange, and RabbitMQ checks the permissions first. That exchange is
+// named like the migrating objects of own. Without permissions on such names, nothing is checked.
+func (c *Client) CheckBind(ctx context.Context, vhost, own string, b rmqtopology.Binding) error {
+	if b.Source == "" || c.allowsAnyName(ctx, vhost) {
+		return nil
+	}
+	missing := trialName(own) + topology.MigratingSuffix
+	from, to := b, b
+	from.Destination, from.DestinationType, to.Source = missing, rmqtopology.BindingToExchange, missing
+	for _, trial := range []rmqtopology.Binding{from, to} {
+		x := c.newCall(ctx, opBind, bindingObject(b), vhost)
+		err := x.done(x.api().DeclareBinding(vhost, bindingInfo(trial)))
+		if errors.Is(err, ErrUnauthorized) && c.tryPermissions(ctx, vhost, missing) == nil {
+			return fmt.Errorf("the change rebinds %q to %q, which needs the read permission on the first and the write "+
+				"permission on the second: %w", b.Source, b.Destination, err)
+		}
+	}
+	return ctx.Err()
+}
+
+// allowsAnyName reports whether the user has all permissions on a random name, as most users do. It asks once a vhost.
+func (c *Client) allowsAnyName(ctx context.Context, vhost string) bool {
+	once, _ := c.anyName.LoadOrStore(vhost, sync.OnceValue(func() bool {
+		return c.tryPermissions(ctx, vhost, strings.ToLower(rand.Text())) == nil
+	}))
+	allowed, ok := once.(func() bool)
+	return ok && allowed()
 }
 
 // tryPermissions creates nothing: it declares a queue with an invalid TTL, and RabbitMQ checks the permissions first.

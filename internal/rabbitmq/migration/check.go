@@ -81,6 +81,16 @@ func (m *run) checkStart(ctx context.Context, live rabbitmqadmin.LiveQueue) erro
 				m.names.Switch, m.names.Branch, err)
 		}
 	}
+	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.old())
+	if err != nil {
+		return err
+	}
+	for _, b := range bindings {
+		b.Destination = m.Queue.Name
+		if err := m.Client.CheckBind(ctx, m.VHost, m.old(), b); err != nil {
+			return err
+		}
+	}
 	if err := m.check(ctx, live); err != nil {
 		return err
 	}
@@ -156,8 +166,11 @@ func (m *run) needsIdle(ctx context.Context, live rabbitmqadmin.LiveQueue) (why,
 	}
 	policies, err := m.Client.View().Policies(ctx, m.VHost)
 	for _, hazard := range m.names.Queue.Hazards(policies) {
+		if hazard.Key == rmqtopology.ArgDeadLetterExchange || hazard.Key == rmqtopology.ArgDeadLetterKey {
+			continue // a route alone removes no message
+		}
 		return fmt.Sprintf("the migration keeps its messages in queue %q, where %s", m.names.Queue.Name, hazard),
-			"exclude that name from the policy, for example with a $ at the end of its pattern", nil
+			"exclude that name from the policy: start its pattern with ^(?!.*-migrating$)", nil
 	}
 	return "", "", err
 }

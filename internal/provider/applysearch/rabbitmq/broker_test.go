@@ -13,8 +13,10 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"slices"
+	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -32,6 +34,8 @@ type broker struct {
 	// proxy is the management API as the provider sees it.
 	proxy   *httptest.Server
 	written func()
+	// finished is set when the provider deletes the record of a step.
+	finished atomic.Bool
 	// partnerExchange is the exchange to which the other team's hold queue dead-letters.
 	partnerExchange string
 	deployed        bool
@@ -42,7 +46,12 @@ type broker struct {
 	readers     map[string]*amqp091.Channel
 }
 
-var _ search.WriteWatcher = (*broker)(nil)
+var stepRecord = regexp.MustCompile(`-[0-9a-f]{10}-migrating$`)
+
+var (
+	_ search.WriteWatcher  = (*broker)(nil)
+	_ search.RenameWatcher = (*broker)(nil)
+)
 
 func open(t *testing.T, node *brokertest.Broker, e search.Estate) *broker {
 	b := &broker{
@@ -77,6 +86,9 @@ func open(t *testing.T, node *brokertest.Broker, e search.Estate) *broker {
 	b.proxy = httptest.NewServer(&httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) },
 		ModifyResponse: func(r *http.Response) error {
+			if r.Request.Method == http.MethodDelete && stepRecord.MatchString(r.Request.URL.Path) {
+				b.finished.Store(true)
+			}
 			if r.Request.Method != http.MethodGet {
 				b.written()
 			}
@@ -100,6 +112,8 @@ func (b *broker) close(t *testing.T) {
 }
 
 func (b *broker) WatchWrites(written func()) { b.written = written }
+
+func (b *broker) Finished() bool { return b.finished.Swap(false) }
 
 func (b *broker) Config() string {
 	return fmt.Sprintf("provider \"redeliver\" {}\nlocals {\n  vhost = %q\n  second_vhost = %q\n}",
