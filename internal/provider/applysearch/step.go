@@ -167,7 +167,7 @@ func (s *stepRun) recover(ctx context.Context) error {
 	s.plans = append(s.plans, apply)
 	if !apply.ok {
 		problem := apply.firstError()
-		if unsaved && strings.HasSuffix(problem.Summary, "already exists") {
+		if unsaved && strings.Contains(problem.String(), "already exists") {
 			return cmp.Or(s.checkMessages(ctx, s.old, planned), errStateLost)
 		}
 		s.violate("A4", "the "+which+" configuration does not apply afterwards: "+problem.Summary, problem.String())

@@ -28,6 +28,8 @@ type change struct {
 	keepsBacklog bool
 	// uses lists the other queues that the resource refers to, before or after.
 	uses []string
+	// built lists the exchanges that an interrupted change may have created.
+	built []string
 }
 
 // newChange returns a change with the settings that all queue resources share.
@@ -53,6 +55,9 @@ func (c *change) resume(ctx context.Context, view *rabbitmqadmin.View, j *journa
 	family := j.Family(known, journal.NewQueue, journal.Move)
 	if !c.unfinished && len(family) == len(known) {
 		return nil
+	}
+	for _, s := range j.Steps(func(s journal.Step) bool { return s.Kind == journal.NewQueue && slices.Contains(family, s.To) }) {
+		c.built = append(c.built, s.Exchanges...)
 	}
 	live, err := readArguments(ctx, view, c.vhost, family)
 	if err != nil {
@@ -157,14 +162,20 @@ func (c change) inherited() []rmqtopology.Binding {
 func (c change) released() []rmqtopology.Binding { return without(c.inherited(), c.after.Bindings) }
 
 // oldExchanges returns the convention's exchanges that the resource no longer needs.
-func (c change) oldExchanges() []string {
-	var names []string
-	for _, e := range c.before.Exchanges {
-		if !e.Shared && !slices.Contains(c.after.Exchanges, e) {
+func (c change) oldExchanges() []string { return c.exchangesOnlyIn(c.before, c.after) }
+
+// newExchanges returns the convention's exchanges that the state does not have.
+func (c change) newExchanges() []string { return c.exchangesOnlyIn(c.after, c.before) }
+
+// exchangesOnlyIn returns the unshared exchanges that a has or an interrupted change has built, except those of b.
+func (c change) exchangesOnlyIn(a, b rmqtopology.Objects) []string {
+	names := slices.DeleteFunc(slices.Clone(c.built), func(name string) bool { return slices.Contains(exchangeNames(b.Exchanges), name) })
+	for _, e := range a.Exchanges {
+		if !e.Shared && !slices.Contains(b.Exchanges, e) {
 			names = append(names, e.Name)
 		}
 	}
-	return names
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
 // names returns the queues and exchanges whose pending steps the change can unblock.

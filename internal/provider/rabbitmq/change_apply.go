@@ -101,7 +101,7 @@ func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c chan
 	known := queueNames(c.before.Queues)
 	for _, name := range slices.Concat(queueNames(request.objects.Queues), slices.Collect(maps.Keys(c.have))) {
 		if !slices.Contains(known, name) { // also a queue that only a step which Keep cancels links to the resource
-			j.Add(journal.Step{Kind: journal.NewQueue, From: known[0], To: name})
+			j.Add(journal.Step{Kind: journal.NewQueue, From: known[0], To: name, Exchanges: c.newExchanges()})
 		}
 	}
 	j.Keep(c.after)

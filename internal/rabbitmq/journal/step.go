@@ -39,7 +39,8 @@ type Step struct {
 	Role      topology.Role      `json:"role,omitempty"`
 	Arguments topology.Arguments `json:"arguments,omitempty"`
 	Policy    map[string]string  `json:"policy,omitempty"`
-	// Exchanges lists the convention's old exchanges. Each is deleted after the step, if nothing uses it.
+	// Exchanges lists the convention's old exchanges. Each is deleted after the step, if nothing uses it. For
+	// NewQueue it lists the new ones, which a revert deletes.
 	Exchanges []string `json:"exchanges,omitempty"`
 	Options   Options  `json:"options,omitzero"`
 

@@ -34,7 +34,7 @@ type broker struct {
 	// proxy is the management API as the provider sees it.
 	proxy   *httptest.Server
 	written func()
-	// finished is set when the provider deletes the record of a step.
+	// finished is set when the provider sends the last request of a rename.
 	finished atomic.Bool
 	// partnerExchange is the exchange to which the other team's hold queue dead-letters.
 	partnerExchange string
@@ -46,7 +46,8 @@ type broker struct {
 	readers     map[string]*amqp091.Channel
 }
 
-var stepRecord = regexp.MustCompile(`-[0-9a-f]{10}-migrating$`)
+// lastDelete matches what a rename deletes last: the record of its step, or the old binding.
+var lastDelete = regexp.MustCompile(`-[0-9a-f]{10}-migrating$|^/api/bindings/.*/extra`)
 
 var (
 	_ search.WriteWatcher  = (*broker)(nil)
@@ -86,7 +87,7 @@ func open(t *testing.T, node *brokertest.Broker, e search.Estate) *broker {
 	b.proxy = httptest.NewServer(&httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) },
 		ModifyResponse: func(r *http.Response) error {
-			if r.Request.Method == http.MethodDelete && stepRecord.MatchString(r.Request.URL.Path) {
+			if r.Request.Method == http.MethodDelete && lastDelete.MatchString(r.Request.URL.Path) {
 				b.finished.Store(true)
 			}
 			if r.Request.Method != http.MethodGet {

@@ -184,7 +184,7 @@ func anyQueue() table {
 		"consumer_group":       inFamily("", `"eu"`).If(under("shove")).Times(3),
 		"convention":           inFamily(`"redeliver"`, `"shove"`, `"acemq"`, `"rabbitkit"`).If(isNamed).Times(2),
 		"extra_arguments":      arguments(`"x-max-length" = 100000`, `"x-message-ttl" = 86400000`),
-		"ignore_arguments":     search.OneOf("", `["x-queue-leader-locator"]`),
+		"ignore_arguments":     search.OneOf("", `["x-queue-master-locator"]`),
 		"merge_policy": search.OneOf("", "true").If(func(at search.Target) bool {
 			return at.Get("settings_via") == `"policy"`
 		}),
