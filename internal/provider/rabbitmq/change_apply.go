@@ -34,6 +34,9 @@ func (rt *Runtime) applyChange(ctx context.Context, c change, request createRequ
 	if err := c.resume(ctx, admin.FreshView(), j); err != nil {
 		return err
 	}
+	if err := rt.deleteHalfDeclared(ctx, j, c); err != nil {
+		return err
+	}
 	moves := c.moves(j)
 	for _, s := range moves {
 		if err := checkStep(ctx, migrationOf(ctx, admin, c.vhost, s), s); err != nil {
@@ -90,6 +93,25 @@ func (rt *Runtime) finishOrWarn(ctx context.Context, vhost string, names []strin
 	}
 }
 
+// deleteHalfDeclared deletes the queues that a killed apply was declaring, and removes them from c.have. RabbitMQ can
+// leave such a quorum queue without a leader: it looks healthy, and rejects every message.
+func (rt *Runtime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c change) error {
+	for _, s := range j.Steps(func(s journal.Step) bool { return s.Declaring && c.have[s.To] != nil }) {
+		wanted := slices.Contains(queueNames(c.after.Queues), s.To) // a move deletes the others
+		if !wanted || slices.Contains(queueNames(c.before.Queues), s.To) {
+			continue
+		}
+		var notEmpty *rabbitmqadmin.NotEmptyError
+		switch _, err := rt.RabbitMQ.Client.SafeDelete(ctx, rabbitmqadmin.SafeDelete{VHost: c.vhost, Queues: []string{s.To}}); {
+		case err == nil:
+			delete(c.have, s.To)
+		case !errors.As(err, &notEmpty) || !notEmpty.Depths[0].Known:
+			return fmt.Errorf("an apply was killed while it declared queue %q: delete that queue, and apply again: %w", s.To, err)
+		}
+	}
+	return nil
+}
+
 // createMissing creates the exchanges and the queues that the resource does not have yet, without their bindings. It
 // records the queues first, so that the next apply takes them over if this one is interrupted.
 func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c change, request createRequest) error {
@@ -99,9 +121,15 @@ func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c chan
 		return err
 	}
 	known := queueNames(c.before.Queues)
+	var steps []journal.Step
 	for _, name := range slices.Concat(queueNames(request.objects.Queues), slices.Collect(maps.Keys(c.have))) {
 		if !slices.Contains(known, name) { // also a queue that only a step which Keep cancels links to the resource
-			j.Add(journal.Step{Kind: journal.NewQueue, From: known[0], To: name, Exchanges: c.newExchanges()})
+			step := journal.Step{Kind: journal.NewQueue, From: known[0], To: name, Exchanges: c.newExchanges()}
+			steps = append(steps, step)
+			step.Declaring = slices.ContainsFunc(absent.missing, func(q rmqtopology.Queue) bool {
+				return q.Name == name && q.Type == rmqtopology.Quorum
+			})
+			j.Add(step)
 		}
 	}
 	j.Keep(c.after)
@@ -110,7 +138,8 @@ func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c chan
 	}
 	left, err := rt.create(ctx, request)
 	if err == nil {
-		return nil
+		j.Add(steps...)
+		return j.Save(ctx)
 	}
 	j.Cancel(func(s journal.Step) bool {
 		return s.Kind == journal.NewQueue && slices.Contains(queueNames(request.objects.Queues), s.To) && !slices.Contains(left, s.To)

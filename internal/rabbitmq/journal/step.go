@@ -43,6 +43,8 @@ type Step struct {
 	// NewQueue it lists the new ones, which a revert deletes.
 	Exchanges []string `json:"exchanges,omitempty"`
 	Options   Options  `json:"options,omitzero"`
+	// Declaring marks a NewQueue whose declaration is under way. Nothing routes to the queue yet.
+	Declaring bool `json:"declaring,omitempty"`
 
 	// Transient keeps the step off the broker. It is for a deleted resource, which no later plan could report.
 	Transient bool `json:"-"`

@@ -58,7 +58,7 @@ func (m *run) recreate(ctx context.Context) error {
 		}
 	}
 	var cause error
-	if s.queue == nil || !m.isWanted(*s.queue) {
+	if s.queue == nil || !m.isWanted(*s.queue) || m.mayBeHalfDeclared(s) {
 		if cause, err = m.replaceUnlessRefused(ctx, s); err != nil {
 			return err
 		}
@@ -75,6 +75,12 @@ func (m *run) recreate(ctx context.Context) error {
 	default:
 		return m.undone(ctx, replacing, cause)
 	}
+}
+
+// mayBeHalfDeclared reports whether a killed run may have been declaring the new queue. RabbitMQ then leaves a quorum
+// queue that looks healthy and rejects every message, so it is replaced again.
+func (m *run) mayBeHalfDeclared(s state) bool {
+	return !m.Keep && s.temp && s.queue.Type == rmqtopology.Quorum && differs(m.oldQueue(s.replacing), *s.queue)
 }
 
 // resume ends an interrupted run, unless that run was still moving messages out.

@@ -1,17 +1,23 @@
 package migration
 
 import (
+	"bytes"
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
@@ -166,6 +172,38 @@ func TestRevertingARedirectThatDeletedTheQueue(t *testing.T) {
 	must(t, err)
 	if live, err := o.Client.Queue(ctx, y.vhost, "orders"); err != nil || differs(y.after(), live) {
 		t.Errorf("got %+v, %v; want the queue with its new arguments", live, err)
+	}
+}
+
+// A request that is cut off after a few milliseconds often leaves a quorum queue without a leader.
+func TestResumingAKilledDeclaration(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Shared(t)
+	for _, after := range []time.Duration{time.Millisecond, 2 * time.Millisecond, 4 * time.Millisecond} {
+		t.Run(after.String(), func(t *testing.T) {
+			t.Parallel()
+			y := newYard(t, b, rmqtopology.Quorum)
+			l := y.left(y.before())
+			ids := l.diverted(20)
+			l.deleted()
+			body, err := json.Marshal(struct {
+				Durable   bool               `json:"durable"`
+				Arguments topology.Arguments `json:"arguments"`
+			}{true, y.after().Arguments})
+			must(t, err)
+			ctx, cancel := context.WithTimeout(t.Context(), after)
+			defer cancel()
+			target := b.ManagementURL() + "/api/queues/" + url.PathEscape(y.vhost) + "/orders"
+			request, err := http.NewRequestWithContext(ctx, http.MethodPut, target, bytes.NewReader(body))
+			must(t, err)
+			request.SetBasicAuth(b.Username(), b.Password())
+			if response, err := http.DefaultClient.Do(request); err == nil {
+				must(t, response.Body.Close())
+			}
+			y.runTo(y.options())
+			y.settled(y.after())
+			y.exactly(y.deliveries(), ids, 0)
+		})
 	}
 }
 

@@ -1,6 +1,7 @@
 package rabbitmq_test
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -84,10 +85,19 @@ func open(t *testing.T, node *brokertest.Broker, e search.Estate) *broker {
 	if err != nil {
 		t.Fatal(err)
 	}
+	var early sync.Map // by path: whether a record is one that a rename deletes before its end
 	b.proxy = httptest.NewServer(&httputil.ReverseProxy{
-		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) },
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.SetURL(target)
+			if r.Out.Method == http.MethodPut && lastDelete.MatchString(r.Out.URL.Path) {
+				body, _ := io.ReadAll(r.Out.Body)
+				r.Out.Body = io.NopCloser(bytes.NewReader(body))
+				early.Store(r.Out.URL.Path, bytes.Contains(body, []byte("declaring")))
+			}
+		},
 		ModifyResponse: func(r *http.Response) error {
-			if r.Request.Method == http.MethodDelete && lastDelete.MatchString(r.Request.URL.Path) {
+			path := r.Request.URL.Path
+			if isEarly, _ := early.Load(path); r.Request.Method == http.MethodDelete && lastDelete.MatchString(path) && isEarly != true {
 				b.finished.Store(true)
 			}
 			if r.Request.Method != http.MethodGet {
