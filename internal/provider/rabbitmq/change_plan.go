@@ -46,9 +46,22 @@ func (rt *Runtime) planChange(ctx context.Context, c change, diags *diag.Diagnos
 		rt.sayUnchecked(diags, err)
 	case err == nil:
 		rt.checkSteps(ctx, j, c, steps, diags)
+		c.warnOfReturns(j, diags)
 		rt.warnOfNeeded(ctx, j, c.vhost, slices.DeleteFunc(released, c.isComputed), diags)
 	}
 	return len(steps) > 0
+}
+
+// warnOfReturns warns if a queue takes its bindings back from a successor that stays. Both have them for a moment.
+func (c change) warnOfReturns(j *journal.Journal, diags *diag.Diagnostics) {
+	names := queueNames(c.after.Queues)
+	for _, s := range j.Steps(func(s journal.Step) bool {
+		return s.Kind == journal.Move && slices.Contains(names, s.From) && slices.Contains(names, s.To)
+	}) {
+		diags.AddWarning(fmt.Sprintf("Queue %q may get duplicates", s.From),
+			fmt.Sprintf("In vhost %q an earlier apply began to move it to queue %q. Apply binds it again before it unbinds "+
+				"that queue, so messages that are sent in between arrive twice.", c.vhost, s.To))
+	}
 }
 
 // isComputed reports whether a binding is one that the old convention computed.

@@ -89,11 +89,21 @@ func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel
 	case len(resp.RequiresReplace) > 0:
 		allowLeaving(ctx, resp.Private, !plan.DeleteInUse.ValueBool() && r.checkUse(ctx, state, diags), diags)
 	case same && !plan.DeleteInUse.ValueBool():
-		if users := r.users(ctx, want.VHost, want.Name, diags); len(users) > 0 {
-			diags.AddError(fmt.Sprintf("Exchange %q cannot be changed while it is used", want.Name), cannotRecreate(want, users)+".")
-		}
+		r.refuseRecreate(ctx, want, diags)
 	case !same:
+		if view, err := r.rt.view(); err == nil && !plan.DeleteInUse.ValueBool() && !diags.HasError() {
+			if live, err := view.Exchange(ctx, want.VHost, want.Name); err == nil && differsFrom(live, want) {
+				r.refuseRecreate(ctx, want, diags) // an earlier rename has left it in use
+			}
+		}
 		r.planRename(ctx, journal.Step{Kind: journal.Rename, From: state.Name.ValueString(), To: want.Name}, want.VHost, diags)
+	}
+}
+
+// refuseRecreate refuses to recreate an exchange that is in use.
+func (r *exchangeResource) refuseRecreate(ctx context.Context, want rabbitmqadmin.LiveExchange, diags *diag.Diagnostics) {
+	if users := r.users(ctx, want.VHost, want.Name, diags); len(users) > 0 {
+		diags.AddError(fmt.Sprintf("Exchange %q cannot be changed while it is used", want.Name), cannotRecreate(want, users)+".")
 	}
 }
 
