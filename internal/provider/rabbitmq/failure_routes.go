@@ -72,7 +72,7 @@ func noFailureQueue(vhost, queue string) error {
 		"Set dead_letter_queue or parked_queue to the name attribute of the queue's resource", queue, vhost)
 }
 
-// planFailureRoutes refuses an update after which a topic would not reach its dead-letter or parked queue. A new topic
+// planFailureRoutes refuses an update after which a topic would not reach one of its other queues. A new topic
 // is checked at apply, because its queue's resource may be planned later.
 func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exists bool, diags *diag.Diagnostics) {
 	view, err := r.rt.view()
@@ -92,6 +92,15 @@ func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exis
 		added := p.state == nil || !slices.Contains(p.state.uses(ctx), target.Name) || !p.state.Convention.Equal(plan.Convention)
 		if problem := r.failureQueueProblem(ctx, view, m, target, added && !plan.custom()); problem != "" {
 			diags.AddError(fmt.Sprintf("Topic %q needs queue %q", m.Topic, target.Name), problem)
+		}
+	}
+	for _, hold := range m.HoldQueues {
+		route := routeTo(m.HoldTarget(hold))
+		if !plan.custom() && r.rt.claims.Has(tfutil.ObjectKey("binding", m.VHost, bindingID(m.VHost, route)), leaves) {
+			diags.AddError(fmt.Sprintf("Topic %q needs queue %q", m.Topic, hold.Name), fmt.Sprintf("This plan unbinds the "+
+				"queue from exchange %q in vhost %q, through which retries reach it. Give the topic and the hold ladder "+
+				"the same convention.", route.Source, m.VHost))
+			return
 		}
 	}
 }
