@@ -60,10 +60,6 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 	queues := plan.queuePlan(state, plan)
 	queues.replaced, queues.second = replaced, replacing
 	r.rt.checkQueues(ctx, queues, &resp.Diagnostics)
-	if replaced && state.custom() && len(queues.before) > 0 && !plan.DeleteNonEmpty.ValueBool() {
-		leave := r.rt.refusePointing(ctx, queues.before[0], state.Topic.ValueString(), &resp.Diagnostics)
-		allowLeaving(ctx, resp.Private, leave, &resp.Diagnostics)
-	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 	if plan.mergesLater(ctx, req, resp) {
 		plan.Policies = plan.policyUnknown(queueArgumentsType)

@@ -11,7 +11,7 @@ import (
 
 // Terraform deletes a removed resource before it updates the resources that use it, and a plan cannot tell whether the
 // remaining users belong to resources that are planned later. So the plan lets Delete leave an object that is still
-// used, and the run tries again at each later update, and at the delete of a topic or an exchange.
+// used, and each later update of the run tries again.
 
 // leaveKey is the key of that permission in the private state.
 const leaveKey = "leave_if_used"

@@ -276,7 +276,6 @@ func (r *exchangeResource) Delete(ctx context.Context, req resource.DeleteReques
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
-	r.rt.deleteLeft(ctx, state.VHost.ValueString()) // a queue that was left may still be bound to it
 	err := r.delete(ctx, &state, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteInUse), mayLeave(ctx, req.Private), &resp.Diagnostics)
 	if err != nil {
 		r.rt.addFailure(&resp.Diagnostics, "Could not delete the exchange", err)

@@ -326,7 +326,5 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	if err != nil {
 		r.rt.addRefusal(&resp.Diagnostics, "Could not delete the topic", err)
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
-		return
 	}
-	r.rt.deleteLeft(ctx, state.VHost.ValueString())
 }
