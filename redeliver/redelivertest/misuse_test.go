@@ -78,13 +78,15 @@ func TestMisuse(t *testing.T) {
 		"a handler that does not return": {func(t testing.TB) {
 			b := broker(t, Topic{})
 			b.patience = 20 * time.Millisecond
-			stop := make(chan struct{})
+			started, stop := make(chan struct{}, 1), make(chan struct{})
 			t.Cleanup(func() { close(stop) })
 			b.Consume(redeliver.Config{DrainTimeout: time.Millisecond}, redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
+				started <- struct{}{}
 				<-stop
 				return redeliver.Ack()
 			}))
 			b.Publish(redeliver.Message{ID: "1"})
+			<-started
 			b.Wait()
 		}, `queue "orders": 1 handlers are running`},
 		"messages for ever": {func(t testing.TB) {
