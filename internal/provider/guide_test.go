@@ -39,7 +39,7 @@ func TestTroubleshootingHasEveryMessage(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, match := range summary.FindAllSubmatch(source, -1) {
-			text := strings.ReplaceAll(string(match[1]), "%q", "...")
+			text := strings.NewReplacer("%q", "...", "%s", "...").Replace(string(match[1]))
 			if strings.HasPrefix(text, "Could not ") || strings.HasPrefix(text, "Invalid ") || strings.HasPrefix(text, "Unexpected ") {
 				continue
 			}

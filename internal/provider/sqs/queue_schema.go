@@ -119,7 +119,7 @@ func queueAttributes(
 			MarkdownDescription: "Allows deleting or replacing " + object + ", or lowering its `retention`, " +
 				"even if it has messages or another queue redrives to it; those messages are lost. " +
 				"While it is set, an apply deletes the `retired` queues. " +
-				"Defaults to `false`. To destroy the queue, first set this in a separate apply.",
+				"Defaults to `false`; to destroy the queue, first set this in a separate apply.",
 		},
 		"adopt_existing": schema.BoolAttribute{
 			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
