@@ -9,6 +9,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // reject publishes message 0 to a queue and rejects it, so that the broker dead-letters it.
@@ -147,4 +148,51 @@ func TestPlanRefusesAUserWhoCannotRebind(t *testing.T) {
 		c.configure(strings.Replace(config, edit.old, edit.new, 1))
 		expect(t, c.planFails(), edit.detail)
 	}
+}
+
+func TestQueueOfAKilledCreateIsNotTakenOver(t *testing.T) {
+	b := setup(t)
+	const queue = `
+resource "redeliver_rabbitmq_dead_letter_queue" "failed" {
+  name       = "failed"
+  convention = "custom"
+  queue_type = "quorum"
+  %s
+}
+`
+	brokertest.HalfDeclare(t, b.broker, b.vhost, "failed", `{"x-queue-type": "quorum"}`)
+	c := b.commandLine(b.provider + fmt.Sprintf(queue, "adopt_existing = true"))
+	expect(t, c.applyFails(), "has no leader")
+	expect(t, c.mustNot("import", "redeliver_rabbitmq_dead_letter_queue.failed", b.idIn("failed?convention=custom")),
+		"has no leader")
+
+	b.request("DELETE", "queues/%s/failed", nil)
+	c.apply()
+	b.sendTo("", "failed", 0, 1)
+	b.holdsEach("failed", 1)
+}
+
+func TestKilledDeclarationOfANewNameIsRepaired(t *testing.T) {
+	b := setup(t)
+	c := b.commandLine(b.provider + `
+resource "redeliver_rabbitmq_dead_letter_queue" "failed" {
+  name               = "failed"
+  convention         = "custom"
+  queue_type         = "quorum"
+  on_argument_change = "migrate"
+
+  allow_default_exchange_loss = true
+}
+`)
+	c.apply()
+	b.sendTo("", "failed", 0, 5)
+	step := `{"kind":"new_queue","from":"failed","to":"errors","declaring":true}`
+	record, arguments := rmqtopology.StepRecord("failed", step)
+	b.request("PUT", "exchanges/%s/"+record, map[string]any{"type": "fanout", "internal": true, "arguments": arguments})
+	brokertest.HalfDeclare(t, b.broker, b.vhost, "errors", `{"x-queue-type": "quorum"}`)
+
+	c.edit(`name               = "failed"`, `name               = "errors"`)
+	c.apply()
+	b.holdsEach("errors", 5)
+	b.mustBeGone("queues/%s/failed", "exchanges/%s/"+record)
 }

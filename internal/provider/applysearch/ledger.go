@@ -136,7 +136,7 @@ func (l *ledger) doubledPlaces() (places []string) {
 	defer l.mu.Unlock()
 	for _, e := range l.entries {
 		if e.phase == afterApply && len(e.places) > 1 {
-			places = append(places, e.route.To)
+			places = append(places, e.places...)
 		}
 	}
 	return places

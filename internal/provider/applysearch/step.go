@@ -26,6 +26,15 @@ var refusesTraffic = regexp.MustCompile(`has consumers|holds \d+ message`)
 // refusesDelete matches the refusal to destroy a queue in which a message has arrived since the plan.
 var refusesDelete = regexp.MustCompile(`^Refusing to delete .* holds \d+ message`)
 
+// refusesTarget matches the refusal to destroy a queue whose user was not destroyed.
+var refusesTarget = regexp.MustCompile(`^Refusing to delete .* dead-letters? to it`)
+
+// failedOnlyBy reports whether a run's errors are such refusals and their consequences.
+func (r result) failedOnlyBy(refusal *regexp.Regexp) bool {
+	causes := slices.DeleteFunc(slices.Clone(r.errors), func(d diagnostic) bool { return refusesTarget.MatchString(d.Detail) })
+	return len(causes) > 0 && !slices.ContainsFunc(causes, func(d diagnostic) bool { return !refusal.MatchString(d.Detail) })
+}
+
 // errStateLost ends a scenario without a verdict: Terraform was killed before it had saved its state.
 var errStateLost = errors.New("the state was not saved")
 
@@ -43,8 +52,10 @@ type stepRun struct {
 	stopLoad func() error
 
 	// plans has every plan that passed, for its warnings and changes.
-	plans      []result
-	killed     bool
+	plans  []result
+	killed bool
+	// unsaved is true if the kill came after a finished change, which Terraform may not have saved.
+	unsaved    bool
 	violations []violation
 }
 
@@ -96,8 +107,8 @@ func (s *stepRun) run(ctx context.Context) error {
 	case in.wasSent():
 		s.tally.count(interrupted, string(in.Signal))
 		s.killed = in.Signal == Kill
-	case s.Load == LiveAfterPlan && refusesTraffic.MatchString(apply.firstError().Detail),
-		s.Load == Live && refusesDelete.MatchString(apply.firstError().Detail):
+	case s.Load == LiveAfterPlan && apply.failedOnlyBy(refusesTraffic),
+		s.Load == Live && apply.failedOnlyBy(refusesDelete):
 		s.tally.count(refusedLate, apply.firstError().Summary)
 	default:
 		s.tally.count(failed, "")
@@ -136,7 +147,7 @@ func (s *stepRun) checkRefusal(ctx context.Context, refusal diagnostic, before s
 
 // recover applies the old or the new configuration after an interruption or a failure.
 func (s *stepRun) recover(ctx context.Context) error {
-	unsaved := s.finishedRename() && s.killed
+	s.unsaved = s.finishedRename() && s.killed
 	if _, err := s.workspace.deployed(s.edited); err != nil && s.killed {
 		return errStateLost
 	}
@@ -167,7 +178,7 @@ func (s *stepRun) recover(ctx context.Context) error {
 	s.plans = append(s.plans, apply)
 	if !apply.ok {
 		problem := apply.firstError()
-		if unsaved && strings.Contains(problem.String(), "already exists") {
+		if s.unsaved && strings.Contains(problem.String(), "already exists") {
 			return cmp.Or(s.checkMessages(ctx, s.old, planned), errStateLost)
 		}
 		s.violate("A4", "the "+which+" configuration does not apply afterwards: "+problem.Summary, problem.String())
@@ -197,10 +208,11 @@ func (s *stepRun) checkSuccess(ctx context.Context, target Estate, planned *Depl
 	s.ledger.enter(afterApply)
 	s.ledger.send(ctx, s.broker.Routes(s.current)...)
 	// Retries wait in their queues while Terraform plans.
-	if err := s.checkConverged(ctx); err != nil {
-		return err
+	converged := s.checkConverged(ctx)
+	if converged != nil && !errors.Is(converged, errStateLost) {
+		return converged
 	}
-	return s.checkMessages(ctx, s.current, next)
+	return cmp.Or(s.checkMessages(ctx, s.current, next), converged)
 }
 
 func (s *stepRun) checkConverged(ctx context.Context) error {
@@ -219,6 +231,9 @@ func (s *stepRun) checkConverged(ctx context.Context) error {
 	})
 	for _, warning := range kept {
 		s.tally.count(pending, warning.Detail)
+	}
+	if len(leftovers) > 0 && s.unsaved {
+		return errStateLost
 	}
 	if len(leftovers) > 0 && len(kept) == 0 {
 		s.violate("A4", "the apply left objects behind", strings.Join(leftovers, "\n"))

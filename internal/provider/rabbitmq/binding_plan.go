@@ -95,7 +95,7 @@ func (r *bindingResource) planUpdate(ctx context.Context, state *bindingResource
 	if old.Destination != b.Destination {
 		diags.AddWarning(fmt.Sprintf("Messages may be delivered twice, to %q and %q", old.Destination, b.Destination),
 			fmt.Sprintf("In vhost %q apply creates the new binding before it removes the old one. A message that is "+
-				"published in between reaches both.", vhost))
+				"published in between reaches both. That lasts for as long as dead letters need the old binding.", vhost))
 	}
 }
 

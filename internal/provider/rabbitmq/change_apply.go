@@ -93,20 +93,29 @@ func (rt *Runtime) finishOrWarn(ctx context.Context, vhost string, names []strin
 	}
 }
 
-// deleteHalfDeclared deletes the queues that a killed apply was declaring, and removes them from c.have. RabbitMQ can
-// leave such a quorum queue without a leader: it looks healthy, and rejects every message.
+// deleteHalfDeclared deletes the queues whose declaration a kill has cut off, and removes them from c.have. It refuses
+// to resume a change with any other queue that has no leader.
 func (rt *Runtime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c change) error {
+	admin := rt.RabbitMQ.Client
 	for _, s := range j.Steps(func(s journal.Step) bool { return s.Declaring && c.have[s.To] != nil }) {
-		wanted := slices.Contains(queueNames(c.after.Queues), s.To) // a move deletes the others
-		if !wanted || slices.Contains(queueNames(c.before.Queues), s.To) {
-			continue
+		deleted, err := admin.DeleteHalfDeclared(ctx, c.vhost, s.To)
+		if err != nil {
+			return err
 		}
-		var notEmpty *rabbitmqadmin.NotEmptyError
-		switch _, err := rt.RabbitMQ.Client.SafeDelete(ctx, rabbitmqadmin.SafeDelete{VHost: c.vhost, Queues: []string{s.To}}); {
-		case err == nil:
+		if deleted {
 			delete(c.have, s.To)
-		case !errors.As(err, &notEmpty) || !notEmpty.Depths[0].Known:
-			return fmt.Errorf("an apply was killed while it declared queue %q: delete that queue, and apply again: %w", s.To, err)
+		}
+	}
+	if !c.unfinished {
+		return nil
+	}
+	for name := range c.have {
+		migrating, err := rabbitmqadmin.IsMigrating(ctx, admin, c.vhost, name)
+		if err == nil && !migrating { // a migration checks its own queues
+			err = admin.RequireLeaders(ctx, c.vhost, name)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
@@ -123,12 +132,13 @@ func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c chan
 	known := queueNames(c.before.Queues)
 	var steps []journal.Step
 	for _, name := range slices.Concat(queueNames(request.objects.Queues), slices.Collect(maps.Keys(c.have))) {
-		if !slices.Contains(known, name) { // also a queue that only a step which Keep cancels links to the resource
+		declaring := slices.ContainsFunc(absent.missing, func(q rmqtopology.Queue) bool {
+			return q.Name == name && q.Type == rmqtopology.Quorum
+		})
+		if declaring || !slices.Contains(known, name) { // also a queue that only a step which Keep cancels links to the resource
 			step := journal.Step{Kind: journal.NewQueue, From: known[0], To: name, Exchanges: c.newExchanges()}
 			steps = append(steps, step)
-			step.Declaring = slices.ContainsFunc(absent.missing, func(q rmqtopology.Queue) bool {
-				return q.Name == name && q.Type == rmqtopology.Quorum
-			})
+			step.Declaring = declaring
 			j.Add(step)
 		}
 	}
@@ -156,8 +166,8 @@ func (rt *Runtime) updateQueues(ctx context.Context, j *journal.Journal, c chang
 			continue
 		}
 		step := journal.QueueStep(q.Name, q, c.options)
-		recreates := len(c.differences(q)) > 0
-		if q.Role == topology.RoleHold && (recreates || q.Policy != nil) {
+		recreate := len(c.differences(q)) > 0
+		if q.Role == topology.RoleHold && (recreate || q.Policy != nil) {
 			wait, err := j.Wait(ctx, view, step)
 			if err != nil {
 				return nil, err
@@ -167,12 +177,12 @@ func (rt *Runtime) updateQueues(ctx context.Context, j *journal.Journal, c chang
 				continue
 			}
 		}
-		if !recreates && c.unfinished {
-			if recreates, err = rabbitmqadmin.IsMigrating(ctx, admin, c.vhost, q.Name); err != nil {
+		if !recreate && c.unfinished {
+			if recreate, err = rabbitmqadmin.IsMigrating(ctx, admin, c.vhost, q.Name); err != nil {
 				return nil, err
 			}
 		}
-		if recreates {
+		if recreate {
 			err = rt.lockAndRecreate(ctx, c.vhost, step, diags)
 		} else {
 			err = rt.repairPolicies(ctx, c.vhost, c.options.MergePolicy, c.options.AllowOverflow, []rmqtopology.Queue{q})

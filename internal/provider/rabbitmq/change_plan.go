@@ -38,6 +38,8 @@ func (rt *Runtime) planChange(ctx context.Context, c change, diags *diag.Diagnos
 	steps := slices.Concat(c.updates(), c.moves(j))
 	for _, s := range steps {
 		c.describe(s, diags)
+		rt.claims.leavesAny.Store(true)
+		rt.claims.Add(tfutil.ObjectKey("queue", c.vhost, s.To), recreates)
 	}
 	released := c.released()
 	rt.planUnbinds(c.vhost, released, leaves)

@@ -23,6 +23,8 @@ const (
 	ensures  = tfutil.Ensures // an exchange of the contract, or an object with adopt_existing
 	// adoptable: the resource has adopt_existing, and the queue has no other arguments than planned.
 	adoptable = tfutil.Ensures << 1
+	// recreates: the queue gets other arguments.
+	recreates = adoptable << 1
 
 	// provides: the object exists after the apply.
 	provides = creates | keeps | ensures
@@ -34,7 +36,7 @@ type claims struct {
 	mu sync.Mutex
 	// targets are the topics, by the key of their dead-letter queue.
 	targets map[string]string
-	// leavesAny is true once the plan removes a binding or renames an object.
+	// leavesAny is true once the plan removes a binding, renames an object or recreates a queue.
 	leavesAny atomic.Bool
 }
 

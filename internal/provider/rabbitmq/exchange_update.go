@@ -112,12 +112,14 @@ func takeOver(ctx context.Context, admin *rabbitmqadmin.Client, j *journal.Journ
 		}
 		steps = append(steps, step)
 		for i, b := range step.Renamed(bindings) {
-			one := rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}
-			if len(present(one.Bindings, originals)) == 0 {
+			if len(present([]rmqtopology.Binding{b}, originals)) == 0 {
+				if j.Releases(bindings[i]) {
+					continue // no resource would remove the copy
+				}
 				if err := admin.Bind(ctx, want.VHost, b); err != nil {
 					return err
 				}
-			} else if reverts && !j.Has(func(s journal.Step) bool { return s.Changes(one) }) {
+			} else if reverts && !j.Releases(b) {
 				// Its owner still uses the original, so this is a copy that no resource would release.
 				steps = append(steps, journal.Step{Kind: journal.Unbind, Binding: &bindings[i]})
 			}

@@ -119,9 +119,11 @@ func (r *topicResource) failureQueueProblem(ctx context.Context, view *rabbitmqa
 	if q, ok := r.rt.routingOf(m.VHost).queue(target.Name); ok {
 		have, keys, found = q.Settings(), slices.Sorted(maps.Keys(target.Arguments)), true
 	}
+	recreated := claims.Has(key, recreates)
 	for _, key := range keys {
 		want := topology.CanonicalJSON(target.Arguments[key])
-		if added && found && topology.CanonicalJSON(have[key]) != want {
+		breaks := recreated && topology.CanonicalJSON(live.Arguments[key]) == want
+		if (added || breaks) && found && topology.CanonicalJSON(have[key]) != want {
 			return fmt.Sprintf("The topic's manifest would describe it with %s = %s, which it does not have. %s", key, want, fix)
 		}
 	}

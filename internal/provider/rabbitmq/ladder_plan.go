@@ -57,6 +57,9 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 	if resp.Diagnostics.HasError() {
 		return
 	}
+	if !replacing {
+		setFlag(ctx, resp.Private, awaitKey, replaced, &resp.Diagnostics)
+	}
 	queues := plan.queuePlan(state, plan)
 	queues.replaced, queues.second = replaced, replacing
 	r.rt.checkQueues(ctx, queues, &resp.Diagnostics)

@@ -19,17 +19,24 @@ const leaveKey = "leave_if_used"
 // leavesIt tells the reader of a plan about that.
 const leavesIt = "If any of these remain at apply, it is left on the broker and Terraform no longer manages it. "
 
+// awaitKey marks a ladder that moves to another vhost. A topic that does not refer to it may be deleted after it.
+const awaitKey = "await_users"
+
 // allowLeaving gives or withdraws the permission.
 func allowLeaving(ctx context.Context, private tfutil.PrivateState, allowed bool, diags *diag.Diagnostics) {
-	var value []byte // removes the key
-	if allowed {
-		value = []byte("true")
-	}
-	diags.Append(private.SetKey(ctx, leaveKey, value)...)
+	setFlag(ctx, private, leaveKey, allowed, diags)
 }
 
-func mayLeave(ctx context.Context, private tfutil.PrivateState) bool {
-	value, _ := private.GetKey(ctx, leaveKey)
+func setFlag(ctx context.Context, private tfutil.PrivateState, key string, set bool, diags *diag.Diagnostics) {
+	var value []byte // removes the key
+	if set {
+		value = []byte("true")
+	}
+	diags.Append(private.SetKey(ctx, key, value)...)
+}
+
+func hasFlag(ctx context.Context, private tfutil.PrivateState, key string) bool {
+	value, _ := private.GetKey(ctx, key)
 	return len(value) > 0
 }
 

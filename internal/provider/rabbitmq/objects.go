@@ -123,6 +123,9 @@ func (c *creation) findMissing(ctx context.Context) error {
 					"Accept a difference with ignore_arguments, or import the queue to replace it:\n%s",
 					q.Name, c.vhost, describe(differences), tfutil.ImportBlock(c.resourceType, c.importID))
 			}
+			if err := c.admin.RequireLeaders(ctx, c.vhost, q.Name); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -57,9 +57,15 @@ func (rt *Runtime) journal(ctx context.Context, vhost string) (*journal.Journal,
 	return c.journal, err
 }
 
-// readQueueProgress reports whether a change of a resource's queues is unfinished.
-func (rt *Runtime) readQueueProgress(ctx context.Context, vhost string, objects rmqtopology.Objects, diags *diag.Diagnostics) (bool, error) {
+// readQueueProgress reports whether a change of a resource's queues is unfinished. It refuses to import a queue that a
+// killed create has left without a leader.
+func (rt *Runtime) readQueueProgress(ctx context.Context, vhost string, objects rmqtopology.Objects, imported bool, diags *diag.Diagnostics) (bool, error) {
 	queues := queueNames(objects.Queues)
+	if imported {
+		if err := rt.RabbitMQ.Client.RequireLeaders(ctx, vhost, queues...); err != nil {
+			return false, err
+		}
+	}
 	j, err := rt.journal(ctx, vhost)
 	if err == nil { // if the vhost cannot be listed, the reads below say why
 		queues = j.Family(queues, journal.NewQueue, journal.Move)

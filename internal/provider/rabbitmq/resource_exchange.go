@@ -276,7 +276,7 @@ func (r *exchangeResource) Delete(ctx context.Context, req resource.DeleteReques
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
-	err := r.delete(ctx, &state, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteInUse), mayLeave(ctx, req.Private), &resp.Diagnostics)
+	err := r.delete(ctx, &state, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteInUse), hasFlag(ctx, req.Private, leaveKey), &resp.Diagnostics)
 	if err != nil {
 		r.rt.addFailure(&resp.Diagnostics, "Could not delete the exchange", err)
 		allowLeaving(ctx, resp.Private, false, &resp.Diagnostics)

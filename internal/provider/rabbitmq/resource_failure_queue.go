@@ -199,7 +199,7 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 	if err == nil || gone {
 		owned, _ := r.objects(&state, nil) // an error is reported below
 		owned.Queues = namedQueues([]string{state.Name.ValueString()})
-		unfinished, err = r.rt.readQueueProgress(ctx, vhost, owned, &resp.Diagnostics)
+		unfinished, err = r.rt.readQueueProgress(ctx, vhost, owned, state.Arguments.IsNull(), &resp.Diagnostics)
 	}
 	if AddBrokerError(&resp.Diagnostics, "Could not read the "+r.noun(), err); err != nil {
 		return

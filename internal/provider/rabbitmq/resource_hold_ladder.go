@@ -248,7 +248,7 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 	}
 	owned, _ := r.objects(ctx, &state, nil) // an error is reported below
 	owned.Queues = namedQueues(ownedQueues(&state))
-	unfinished, err := r.rt.readQueueProgress(ctx, vhost, owned, &resp.Diagnostics)
+	unfinished, err := r.rt.readQueueProgress(ctx, vhost, owned, imported, &resp.Diagnostics)
 	if AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
 		return
 	}

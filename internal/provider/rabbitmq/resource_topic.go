@@ -194,7 +194,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	}
 	owned, _ := state.routes(ctx) // an import may not have enough yet, and an error is reported below
 	owned.Queues = namedQueues(state.workQueues())
-	unfinished, err := r.rt.readQueueProgress(ctx, vhost, owned, &resp.Diagnostics)
+	unfinished, err := r.rt.readQueueProgress(ctx, vhost, owned, imported, &resp.Diagnostics)
 	if AddBrokerError(&resp.Diagnostics, "Could not read the topic", err); err != nil {
 		return
 	}

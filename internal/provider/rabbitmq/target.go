@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 // planTargetDestroy checks the destroy of a queue that other queues may dead-letter to.
@@ -23,17 +25,27 @@ func (rt *Runtime) planTargetDestroy(ctx context.Context, part *partModel, queue
 	allowLeaving(ctx, resp.Private, rt.refusePointing(ctx, o, queue.Topic.ValueString(), &resp.Diagnostics), &resp.Diagnostics)
 }
 
-// deleteTarget deletes such a queue. The plan may have allowed it to stay while it is used.
+// usersWait is how long a ladder waits for the topics that move with it. Proving a queue empty can take a minute.
+const usersWait = 90 * time.Second
+
+// deleteTarget deletes such a queue. The plan may have told it to wait, or allowed it to stay, while it is used.
 func (rt *Runtime) deleteTarget(ctx context.Context, noun string, remove func(context.Context, *diag.Diagnostics) error, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	err := remove(ctx, &resp.Diagnostics)
 	var used *rabbitmqadmin.PointedAtError
-	if errors.As(err, &used) && mayLeave(ctx, req.Private) {
+	for begun := time.Now(); errors.As(err, &used) && hasFlag(ctx, req.Private, awaitKey) && time.Since(begun) < usersWait; {
+		if sleep.For(ctx, time.Second) != nil {
+			break
+		}
+		err = remove(ctx, &resp.Diagnostics)
+	}
+	if errors.As(err, &used) && hasFlag(ctx, req.Private, leaveKey) {
 		resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q was left in place", used.Queue),
 			leftInPlace(object{"queue", used.VHost, used.Queue}, quoted(used.By)))
 		rt.deleteLater(used.VHost, func(ctx context.Context) bool { return remove(ctx, &diag.Diagnostics{}) == nil })
 	} else if err != nil {
 		rt.addRefusal(&resp.Diagnostics, "Could not delete the "+noun, err)
 		allowLeaving(ctx, resp.Private, false, &resp.Diagnostics)
+		setFlag(ctx, resp.Private, awaitKey, false, &resp.Diagnostics)
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
 }

@@ -142,10 +142,15 @@ func (x *call) exchange(req *http.Request) error {
 	switch {
 	case a.status >= http.StatusMultipleChoices:
 		return x.refused(a)
-	case req.Method != http.MethodGet && a.status != http.StatusCreated && a.status != http.StatusNoContent:
+	case x.writes(req) && a.status != http.StatusCreated && a.status != http.StatusNoContent:
 		return x.strange(a, nil)
 	}
 	return nil
+}
+
+// writes reports whether a request changes the broker. A basic.get is a POST, but reads.
+func (x *call) writes(req *http.Request) bool {
+	return req.Method != http.MethodGet && req.Method != http.MethodHead && x.op != opRead
 }
 
 // answer is what one endpoint said.
@@ -166,7 +171,7 @@ func (x *call) try(req *http.Request, at int) (*answer, error) {
 		return nil, err
 	}
 	whole := x.ctx
-	if req.Method != http.MethodGet && req.Method != http.MethodHead {
+	if x.writes(req) {
 		whole = context.WithoutCancel(x.ctx)
 	}
 	ctx, cancel := context.WithTimeout(whole, c.cfg.RequestTimeout)

@@ -48,6 +48,7 @@ type Client struct {
 	unknownPoll time.Duration
 	countWait   time.Duration
 	countPoll   time.Duration
+	leaderWait  time.Duration
 	pageAbove   int
 }
 
@@ -100,6 +101,7 @@ func New(cfg Config) (*Client, error) {
 		unknownPoll:  unknownPoll,
 		countWait:    countWait,
 		countPoll:    countPoll,
+		leaderWait:   leaderWait,
 		beside:       amqpBeside{turn: make(chan struct{}, 1)},
 		pageAbove:    pageAbove,
 	}

@@ -61,7 +61,11 @@ func (c *Client) DeclareQueue(ctx context.Context, vhost string, q rmqtopology.Q
 	if reason, ok := inequivalent(err); ok {
 		return Existed, &InequivalentError{VHost: vhost, Queue: q.Name, Reason: reason}
 	}
-	return x.outcome(err), err
+	outcome := x.outcome(err)
+	if err == nil && outcome != Created && q.Type == rmqtopology.Quorum { // an earlier declaration may have been cut off
+		err = c.RequireLeaders(ctx, vhost, q.Name)
+	}
+	return outcome, err
 }
 
 // outcome says what a declaration did that RabbitMQ answered: 201 when it made the object and 204 when it was there. A 204 to a second

@@ -36,7 +36,8 @@
 //   - a classic queue says itself what it holds, when the API lists its totals;
 //   - a quorum queue says over AMQP, by a passive declare, how many messages are ready and how many consumers it has, among
 //     which RabbitMQ counts everybody who holds a message (3.10, 4.0 and 4.3). Without either it is empty, unless it may keep
-//     messages that wait to be delivered again or find no target as dead letters: see [Client.hides];
+//     messages that wait to be delivered again or find no target as dead letters: see [Client.hides].
+//     A queue without a leader also counts 0, so it must answer a basic.get too;
 //   - else a quorum queue has to have counted anew: see [Client.countedSince]. That takes 5 to 10 s at RabbitMQ's defaults, and
 //     twice the broker's quorum_tick_interval where that is more.
 //

@@ -145,6 +145,9 @@ func (d *deletion) prove(ctx context.Context) (map[string]depth, error) {
 	var open []string
 	for _, depth := range depths {
 		shown, err := d.c.provenWithoutCount(ctx, d.req.VHost, depth, exact[depth.Queue])
+		if err == nil && shown && depth.Exists && depth.kind == rmqtopology.Quorum {
+			_, shown, err = d.c.askLeader(ctx, d.req.VHost, depth.Queue) // without a leader, AMQP counts 0
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -101,7 +101,7 @@ func (j *Journal) waitToRename(ctx context.Context, view *rabbitmqadmin.View, s 
 	users, err := view.ExchangeUsers(ctx, j.vhost, s.From)
 	var texts []string
 	for _, user := range users {
-		if user.Binding == nil || !j.releases(*user.Binding) {
+		if user.Binding == nil || !j.Releases(*user.Binding) {
 			texts = append(texts, user.String())
 		}
 	}
@@ -111,7 +111,8 @@ func (j *Journal) waitToRename(ctx context.Context, view *rabbitmqadmin.View, s 
 	return Wait{Blocked: true, Why: "it is used by " + strings.Join(texts, ", and by ")}, err
 }
 
-func (j *Journal) releases(b rmqtopology.Binding) bool {
+// Releases reports whether a pending step removes a binding.
+func (j *Journal) Releases(b rmqtopology.Binding) bool {
 	return j.Has(func(s Step) bool { return s.Changes(rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}) })
 }
 

@@ -112,15 +112,18 @@ func (m *run) tryDelete(ctx context.Context, queue string, detach func() error) 
 // follow moves messages as soon as they are ready, until stop is called. Otherwise a consumer that retries in place would
 // get its message back until its last retry, and a publisher that uses the queue's name would keep it from being empty.
 func (m *run) follow(ctx context.Context, queue string) (stop func(deleted bool)) {
-	if m.broker == nil || queue != m.Queue.Name && m.waitsFor(m.capacity) {
+	if m.broker == nil {
 		return func(bool) {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan transfer.Report)
 	o := m.transfer(queue)
 	o.Follow = true
+	if queue != m.Queue.Name && m.waitsFor(m.capacity) {
+		o.Target, o.Capacity = m.Queue.Name, m.capacity.Messages
+	}
 	go func() {
-		r, _ := rabbitmqtransfer.Move(ctx, o) // it ends with the queue or the context, and loses nothing if it fails
+		r, _ := rabbitmqtransfer.Move(ctx, o) // it loses nothing if it fails, or stops at a full target
 		done <- r
 	}()
 	return func(deleted bool) {

@@ -58,7 +58,7 @@ func (m *run) recreate(ctx context.Context) error {
 		}
 	}
 	var cause error
-	if s.queue == nil || !m.isWanted(*s.queue) || m.mayBeHalfDeclared(s) {
+	if s.queue == nil || !m.isWanted(*s.queue) {
 		if cause, err = m.replaceUnlessRefused(ctx, s); err != nil {
 			return err
 		}
@@ -77,15 +77,33 @@ func (m *run) recreate(ctx context.Context) error {
 	}
 }
 
-// mayBeHalfDeclared reports whether a killed run may have been declaring the new queue. RabbitMQ then leaves a quorum
-// queue that looks healthy and rejects every message, so it is replaced again.
-func (m *run) mayBeHalfDeclared(s state) bool {
-	return !m.Keep && s.temp && s.queue.Type == rmqtopology.Quorum && differs(m.oldQueue(s.replacing), *s.queue)
+// dropHalfDeclared deletes a queue whose declaration was cut off by a kill. Only a queue that nothing was routed to yet
+// can be one: the new queue before messages return, or the temporary queue before it is bound.
+func (m *run) dropHalfDeclared(ctx context.Context, s *state) error {
+	switch {
+	case !s.temp || s.returning():
+		return nil
+	case !s.branchToTemp:
+		deleted, err := m.Client.DeleteHalfDeclared(ctx, m.VHost, m.names.Queue.Name)
+		s.temp = !deleted
+		return err
+	case s.queue != nil && differs(m.oldQueue(s.replacing), *s.queue):
+		deleted, err := m.Client.DeleteHalfDeclared(ctx, m.VHost, m.Queue.Name)
+		if deleted {
+			s.queue = nil
+		}
+		return err
+	default:
+		return nil
+	}
 }
 
 // resume ends an interrupted run, unless that run was still moving messages out.
 func (m *run) resume(ctx context.Context, s state) (state, error) {
-	err := m.dropProbe(ctx, &s)
+	err := errors.Join(m.dropHalfDeclared(ctx, &s), m.dropProbe(ctx, &s))
+	if err == nil {
+		err = m.Client.RequireLeaders(ctx, m.VHost, m.Queue.Name, m.names.Queue.Name)
+	}
 	switch {
 	case err != nil:
 	case s.returning(): // the queue was replaced, perhaps with other arguments than are wanted now

@@ -30,6 +30,9 @@ func (m *run) redirect(ctx context.Context) error {
 	if idle, err := m.nothingToRedirect(ctx, s); idle || err != nil {
 		return err
 	}
+	if err := m.Client.RequireLeaders(ctx, m.VHost, m.Queue.Name); err != nil {
+		return err
+	}
 	successor := rmqtopology.Queue{Name: s.queue.Name, Type: s.queue.Type, Arguments: s.queue.Arguments}
 	if err := m.readCapacity(ctx, successor); err != nil {
 		return err

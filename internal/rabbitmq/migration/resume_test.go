@@ -1,16 +1,11 @@
 package migration
 
 import (
-	"bytes"
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 
@@ -175,36 +170,35 @@ func TestRevertingARedirectThatDeletedTheQueue(t *testing.T) {
 	}
 }
 
-// A request that is cut off after a few milliseconds often leaves a quorum queue without a leader.
+// A declaration that is cut off after a few milliseconds leaves a quorum queue without a leader.
 func TestResumingAKilledDeclaration(t *testing.T) {
 	t.Parallel()
-	b := brokertest.Shared(t)
-	for _, after := range []time.Duration{time.Millisecond, 2 * time.Millisecond, 4 * time.Millisecond} {
-		t.Run(after.String(), func(t *testing.T) {
-			t.Parallel()
-			y := newYard(t, b, rmqtopology.Quorum)
-			l := y.left(y.before())
-			ids := l.diverted(20)
-			l.deleted()
-			body, err := json.Marshal(struct {
-				Durable   bool               `json:"durable"`
-				Arguments topology.Arguments `json:"arguments"`
-			}{true, y.after().Arguments})
-			must(t, err)
-			ctx, cancel := context.WithTimeout(t.Context(), after)
-			defer cancel()
-			target := b.ManagementURL() + "/api/queues/" + url.PathEscape(y.vhost) + "/orders"
-			request, err := http.NewRequestWithContext(ctx, http.MethodPut, target, bytes.NewReader(body))
-			must(t, err)
-			request.SetBasicAuth(b.Username(), b.Password())
-			if response, err := http.DefaultClient.Do(request); err == nil {
-				must(t, response.Body.Close())
-			}
-			y.runTo(y.options())
-			y.settled(y.after())
-			y.exactly(y.deliveries(), ids, 0)
-		})
+	y := newYard(t, brokertest.Shared(t), rmqtopology.Quorum)
+	l := y.left(y.before())
+	ids := l.diverted(20)
+	l.deleted()
+	brokertest.HalfDeclare(t, y.b, y.vhost, "orders", topology.CanonicalJSON(y.after().Arguments))
+	y.runTo(y.options())
+	y.settled(y.after())
+	y.exactly(y.deliveries(), ids, 0)
+}
+
+// The queue has its old arguments, so it could also be the old queue, with messages, after the loss of its leader.
+func TestResumingAKilledRollbackKeepsTheMessages(t *testing.T) {
+	t.Parallel()
+	y := newYard(t, brokertest.Shared(t), rmqtopology.Quorum)
+	l := y.left(y.before())
+	ids := l.diverted(20)
+	l.deleted()
+	brokertest.HalfDeclare(t, y.b, y.vhost, "orders", topology.CanonicalJSON(y.before().Arguments))
+	var leaderless *rabbitmqadmin.NoLeaderError
+	if _, err := Run(t.Context(), y.options()); !errors.As(err, &leaderless) {
+		t.Fatalf("Run = %v", err)
 	}
+	y.request(http.MethodDelete, "queues/%s/orders", nil) // as the error advises
+	y.runTo(y.options())
+	y.settled(y.after())
+	y.exactly(y.deliveries(), ids, 0)
 }
 
 // refusing is a client of a broker that refuses the queue when it is made for the first time.

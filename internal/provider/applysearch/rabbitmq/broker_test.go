@@ -85,14 +85,14 @@ func open(t *testing.T, node *brokertest.Broker, e search.Estate) *broker {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var early sync.Map // by path: whether a record is one that a rename deletes before its end
+	var early sync.Map // by path: whether a record is one that a change deletes before its end
 	b.proxy = httptest.NewServer(&httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(target)
 			if r.Out.Method == http.MethodPut && lastDelete.MatchString(r.Out.URL.Path) {
 				body, _ := io.ReadAll(r.Out.Body)
 				r.Out.Body = io.NopCloser(bytes.NewReader(body))
-				early.Store(r.Out.URL.Path, bytes.Contains(body, []byte("declaring")))
+				early.Store(r.Out.URL.Path, !bytes.Contains(body, []byte("new_")) || bytes.Contains(body, []byte("declaring")))
 			}
 		},
 		ModifyResponse: func(r *http.Response) error {

@@ -126,6 +126,12 @@ func counterexamples() map[string]search.Scenario {
 		"share a dead-letter queue of another convention": scenario(
 			plainTopic().named("mail", "rabbitkit"),
 			mayRefuse(search.Empty, change(orders, "dead_letter_queue", dlqType+".mail.name"))),
+		"limit the new tiers of a ladder that gets messages by name": scenario(
+			newEstate().named("orders", "acemq").ladder("orders"),
+			mustApply(search.Live, change(ordersLadder, "delays", `["300ms", "600ms"]`),
+				change(ordersLadder, "extra_arguments", `{ "x-max-length" = 100000 }`))),
+		"change the convention of only a dead-letter queue": scenario(newEstate().named("orders", "shove"),
+			mayRefuse(search.Empty, change(ordersDLQ, "convention", `"redeliver"`))),
 		"migrate to a quorum queue and back under load": scenario(
 			newEstate().custom("orders").set(orders, "on_argument_change", `"migrate"`),
 			queueType(search.Live, "quorum"), queueType(search.Live, "classic")),

@@ -1,0 +1,55 @@
+package admin
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+// A passive declare counts 0 messages in a queue that has no leader.
+func TestLiveSafeDeleteKeepsAQueueWithoutALeader(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Dedicated(t, brokertest.Options{})
+	c, vhost := liveClient(t, b, nil), brokertest.VHost(t, b)
+	c.countWait = 2 * time.Second
+	makeQueue(t, c, vhost, "recovering", rmqtopology.Quorum, nil)
+	brokertest.Publish(t, b, vhost, "", "recovering", amqp091.Publishing{}, amqp091.Publishing{})
+	restart := brokertest.StopQueue(t, b, vhost, "recovering")
+
+	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"recovering"}})
+	_ = wantRefused(t, result, err, "recovering")
+	restart()
+	if n := brokertest.Depth(t, b, vhost, "recovering"); n != 2 {
+		t.Errorf("%d messages are left, want 2", n)
+	}
+}
+
+func TestLiveHalfDeclared(t *testing.T) {
+	t.Parallel()
+	c, b, vhost := live(t, nil)
+	c.leaderWait = 3 * time.Second
+	makeQueue(t, c, vhost, "new", rmqtopology.Quorum, nil)
+	makeQueue(t, c, vhost, "single", rmqtopology.Quorum, topology.Arguments{"x-single-active-consumer": true})
+	for _, name := range []string{"new", "single", "missing"} {
+		if deleted, err := c.DeleteHalfDeclared(t.Context(), vhost, name); deleted || err != nil {
+			t.Errorf("queue %s: deleted = %v, %v", name, deleted, err)
+		}
+	}
+
+	brokertest.HalfDeclare(t, b, vhost, "half", `{"x-queue-type": "quorum"}`)
+	var leaderless *NoLeaderError
+	if err := c.RequireLeaders(t.Context(), vhost, "new", "half"); !errors.As(err, &leaderless) || leaderless.Queue != "half" {
+		t.Errorf("RequireLeaders = %v", err)
+	}
+	if deleted, err := c.DeleteHalfDeclared(t.Context(), vhost, "half"); !deleted || err != nil {
+		t.Fatalf("deleted = %v, %v", deleted, err)
+	}
+	makeQueue(t, c, vhost, "half", rmqtopology.Quorum, nil)
+	brokertest.Publish(t, b, vhost, "", "half", amqp091.Publishing{})
+}
