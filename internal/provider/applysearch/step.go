@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 )
 
 // The saved plans: the edit's, and that of the check that follows it.
@@ -18,6 +19,9 @@ const (
 
 // warnsOfDuplicates matches the summary of a warning that announces duplicates.
 var warnsOfDuplicates = regexp.MustCompile(`(?i)twice|duplicat|more than once`)
+
+// twinWait is how long a step waits for announced duplicates. One can take a slower route than its twin.
+const twinWait = 2 * time.Second
 
 // refusesTraffic matches the refusal of a step that is safe only without traffic. A1 does not cover traffic that starts
 // after the plan, but the other promises do.
@@ -267,7 +271,9 @@ func (s *stepRun) checkMessages(ctx context.Context, current, next Deployment) e
 			return warnsOfDuplicates.MatchString(w.Summary)
 		})
 	}
-	if err := s.drain(ctx, func() bool { return s.ledger.complete(x) }, current, next, s.old); err != nil {
+	begun := time.Now()
+	complete := func() bool { return s.ledger.complete(x) && (!warned || time.Since(begun) > twinWait) }
+	if err := s.drain(ctx, complete, current, next, s.old); err != nil {
 		return err
 	}
 	if warned {

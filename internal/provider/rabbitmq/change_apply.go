@@ -142,6 +142,9 @@ func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c chan
 			j.Add(step)
 		}
 	}
+	if exchanges := c.newExchanges(); len(steps) == 0 && len(exchanges) > 0 { // so that a revert deletes them
+		j.Add(journal.Step{Kind: journal.NewQueue, From: known[0], To: known[0], Exchanges: exchanges})
+	}
 	j.Keep(c.after)
 	if err := j.Save(ctx); err != nil {
 		return err

@@ -145,6 +145,7 @@ func (rt *Runtime) refuseStranded(ctx context.Context, j *journal.Journal, vhost
 	}
 	var staying []string
 	for _, source := range sources {
+		source.Queue = migratedFrom(source.Queue) // an interrupted migration is finished first
 		q, planned := rt.routingOf(vhost).queue(source.Queue)
 		route, _ := routes.RouteOf(q.Settings())
 		waits := j.Has(func(pending journal.Step) bool { // an earlier apply has changed it, and it waits for this rename
