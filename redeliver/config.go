@@ -15,7 +15,31 @@ const (
 	DefaultDrainTimeout   = 20 * time.Second
 )
 
-// DefaultMaxWaiting is how many messages may wait in a RabbitMQ consumer that sets neither MaxHeld nor Prefetch.
+// The defaults of [Outage].
+const (
+	DefaultOutageAfter    = 64
+	DefaultOutageMaxPause = 5 * time.Second
+)
+
+// Outage configures what a consumer does while every message fails. It tries retries one at a time, so that the backlog
+// keeps them. It still tries new messages, at a rate that doubles each second. One Ack ends the outage; a Reject does not.
+type Outage struct {
+	// Disabled keeps every retry on its schedule. Health still reports that nothing succeeds.
+	Disabled bool
+
+	// After is how many different messages must fail, without a success between them, before it is an outage. Unless it
+	// is above the default, fewer are enough if they have kept all workers busy for five seconds.
+	//
+	// Defaults to 64.
+	After int
+
+	// MaxPause is the longest pause between two retries. The pause starts at 100 milliseconds and doubles.
+	//
+	// Defaults to 5 seconds.
+	MaxPause time.Duration
+}
+
+// DefaultMaxWaiting is how many messages may wait in a consumer that sets neither MaxHeld nor Prefetch.
 const DefaultMaxWaiting = 10_000
 
 // NoRetries is the [Config].MaxRetries that disables retries.
@@ -40,9 +64,8 @@ type Config struct {
 	// value set here or in Prefetch is replaced by Workers.
 	//
 	// Defaults to Prefetch - Workers if Prefetch is set. If neither is set, up to 10,000 messages (64 MiB of bodies)
-	// wait on RabbitMQ, and Prefetch grows with them, so that failing messages do not block others. Once it has grown,
-	// Prefetch + 128 messages are delivered in addition to the waiting ones. For a sequenced topic or a dead-letter
-	// queue the default is 64.
+	// wait, and the prefetch grows with them, so that failing messages do not block others. For a sequenced topic, a
+	// queue with a single active consumer or a dead-letter queue, the default is 64.
 	MaxHeld int
 
 	// Prefetch is how many unacknowledged messages the broker delivers to this process, including those that are being
@@ -56,12 +79,21 @@ type Config struct {
 	// On Amazon SQS, messages wait for their retries in the queue, and Prefetch only limits the messages in this
 	// process.
 	//
-	// For up to ten seconds after a start, redelivered messages are delivered one at a time. A message that crashes the
-	// process then does not use up the retries of others.
+	// While a message runs that may have crashed an earlier process, the consumer takes no others.
 	//
-	// Defaults to Workers + MaxHeld, which is initially 72. On an Amazon SQS standard queue it defaults to Workers + 20
-	// if MaxHeld is not set.
+	// Defaults to Workers + MaxHeld if MaxHeld is set. Otherwise it follows the handler's speed: the consumer prefetches
+	// about a second of work and 8 MiB, at most 64 messages beyond Workers (20 on Amazon SQS). On RabbitMQ, up to 128
+	// more are delivered once messages have waited.
 	Prefetch int
+
+	// RateLimit is the most handler calls per second, including retries. Calls are evenly spaced. It applies to this
+	// process, and to each shard of a sharded topic.
+	//
+	// Defaults to 0: no limit.
+	RateLimit float64
+
+	// Outage tunes or disables the slowing of retries while every message fails.
+	Outage Outage
 
 	// MaxRetries lowers the manifest's max_retries. A value above the manifest's has no effect. NoRetries (-1) disables
 	// retries.
@@ -123,6 +155,12 @@ type Config struct {
 	// Defaults to none.
 	Telemetry Telemetry
 
+	// WaitForBroker is how long Open keeps trying while the broker cannot be reached. Other errors, such as a wrong
+	// password or a missing queue, are returned at once. The end of Open's context also ends the wait.
+	//
+	// Defaults to 0: Open tries once.
+	WaitForBroker time.Duration
+
 	// MaxReconnectAttempts is how many consecutive reconnects may fail before the consumer stops and Run returns the
 	// error. Attempts back off to at most 30 seconds apart.
 	//
@@ -166,6 +204,12 @@ func (c Config) WithDefaults() Config {
 	if c.DrainTimeout == 0 {
 		c.DrainTimeout = DefaultDrainTimeout
 	}
+	if c.Outage.After == 0 {
+		c.Outage.After = DefaultOutageAfter
+	}
+	if c.Outage.MaxPause == 0 {
+		c.Outage.MaxPause = DefaultOutageMaxPause
+	}
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}
@@ -198,6 +242,10 @@ func (c Config) Validate() error {
 			"be lost; use Retry, Reject, Defer or Park"),
 		refuse(c.MaxMessageSize < 0, "MaxMessageSize is %d; use a positive number of bytes, or 0 for the default of %d", c.MaxMessageSize, DefaultMaxMessageSize),
 		refuse(c.DrainTimeout < 0, "DrainTimeout is %s; use a positive duration, or 0 for the default of %s", c.DrainTimeout, DefaultDrainTimeout),
+		refuse(!(c.RateLimit >= 0), "RateLimit is %g; use a positive number of calls per second, or 0 for no limit", c.RateLimit),
+		refuse(c.Outage.After < 0, "Outage.After is %d; use a positive number, or set Outage.Disabled", c.Outage.After),
+		refuse(c.Outage.MaxPause < 0, "Outage.MaxPause is %s; use a positive duration, or set Outage.Disabled", c.Outage.MaxPause),
+		refuse(c.WaitForBroker < 0, "WaitForBroker is %s; use a positive duration, or 0 to try once", c.WaitForBroker),
 		refuse(c.MaxReconnectAttempts < 0, "MaxReconnectAttempts is %d; use a positive number, or 0 to never give up", c.MaxReconnectAttempts),
 	)
 }

@@ -42,6 +42,8 @@ type Action struct {
 	// Early says that Hold is shorter than the wait ought to be, because the consumer timeout is near: the message is
 	// handed back.
 	Early bool
+	// Rest is the part of the wait that is left then. It continues if the message returns to this process.
+	Rest time.Duration
 	// RetryCount is the count with which the message comes back.
 	RetryCount int
 	// Target is where VerbPublish publishes to: a hold queue, the dead-letter queue or the parked queue.
@@ -58,6 +60,14 @@ type Action struct {
 	Reason error
 	// Cause says which rule led to a final fate.
 	Cause Cause
+}
+
+// waitLeft returns how long the broker should keep a message whose hold is cut short with this much of it left.
+func (a Action) waitLeft(hold time.Duration) time.Duration {
+	if a.Verb == VerbPublish {
+		return 0
+	}
+	return hold + a.Rest
 }
 
 // Fate is what becomes of a message.
@@ -108,8 +118,8 @@ const (
 //	Ack                 acknowledged
 //	Retry, budget left  in_place: held for the tier's delay (or the one asked for), then given back so that the broker
 //	                    counts it; where it counts nothing, and in a sequenced topic, handed to a handler here with the
-//	                    count + 1. When the consumer timeout leaves no room for the wait, it is given up where nothing
-//	                    counts, and a sequenced topic's session is renewed, so that all its messages are delivered anew.
+//	                    count + 1. If the wait does not fit under the consumer timeout, the message is requeued
+//	                    early, and a sequenced topic's session is renewed, so that all its messages are delivered anew.
 //	                    broker_delayed: given back at once, and the broker delays it.
 //	                    republish: copied to the tier's hold queue with the count + 1.
 //	                    hybrid: as in_place below hold_from, as republish from there on
@@ -184,26 +194,13 @@ func (p *Policy) retained(f Facts, a Action) Action {
 	return a
 }
 
-// A message is suspect in its last suspectWithin deliveries, and waits up to suspectSpread before each.
-const (
-	suspectWithin = topology.DeliveryHeadroom * 2 / 3
-	suspectSpread = 5 * time.Second
-)
-
-// CrashLoop says what becomes of a message that keeps coming back without an outcome; ok is false for all others. Past the
-// delivery limit, no handler sees it. Close to the limit it waits a random time first, so that the messages that were
-// prefetched with it get their turn before it ends the process again.
-func (p *Policy) CrashLoop(f Facts, deliveries int64) (a Action, ok bool) {
-	switch {
-	case p.DeliveryLimit == 0 || p.DeliveryLimit-deliveries >= suspectWithin:
+// CrashLoop dead-letters a message that is past the delivery limit, without calling its handler. ok is false for others.
+func (p *Policy) CrashLoop(deliveries int64) (a Action, ok bool) {
+	if p.DeliveryLimit == 0 || deliveries <= p.DeliveryLimit {
 		return a, false
-	case deliveries > p.DeliveryLimit:
-		return p.final(CauseDeliveryLimit, fmt.Errorf("the message was delivered %d times without a final outcome; "+
-			"check whether it crashes the consumer", deliveries)), true
-	default:
-		wait := time.Duration(f.Random * float64(suspectSpread))
-		return Action{Fate: FateHopped, Verb: VerbAgain, Hold: wait, Delay: wait, RetryCount: f.RetryCount}, true
 	}
+	return p.final(CauseDeliveryLimit, fmt.Errorf("the message was delivered %d times without a final outcome; "+
+		"check whether it crashes the consumer", deliveries)), true
 }
 
 // Hop says what becomes of a message that comes out of a hold queue and has
@@ -261,9 +258,8 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
 func (p *Policy) remainingHold(f Facts) time.Duration { return max(0, p.MaxUnacked-f.Held) }
 
 // wait says where and how long a message waits: for the delay that o asks for,
-// or for that of the tier for count. A delay that was asked for is waited in
-// full or not at all; one of the policy's may be cut short by the consumer
-// timeout.
+// or for that of the tier for count. Only a delay that no delivery could last is
+// refused: the age of this delivery is not the message's fault.
 func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action {
 	remaining := p.remainingHold(f)
 	asked := o.Delay()
@@ -275,11 +271,11 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 		// The hold queue's delay follows the wait here.
 		a.Verb, a.Hold, a.Delay = VerbDeadLetter, max(0, asked-p.Delays[0]), max(asked, p.Delays[0])
 		return a
-	case asked > remaining:
-		return p.final(CauseDelayTooLong, &redeliver.DelayError{Asked: asked, Possible: remaining, Err: o.Err()})
+	case asked > p.MaxUnacked:
+		return p.final(CauseDelayTooLong, &redeliver.DelayError{Asked: asked, Possible: p.MaxUnacked, Err: o.Err()})
 	case asked > 0 && inBroker:
 		return p.requeueWithDelay(f, a, asked)
-	case asked > 0 && p.Strategy == topology.BrokerDelayed && a.Fate == FateRetried:
+	case asked > 0 && asked <= remaining && p.Strategy == topology.BrokerDelayed && a.Fate == FateRetried:
 		// The broker's own delay follows on the wait here: together they are no shorter than what was asked for.
 		own := p.brokerDelay(f.RetryCount + 1)
 		a.Verb, a.Hold, a.Delay = VerbRequeue, max(0, asked-own), max(asked, own)
@@ -318,6 +314,7 @@ func (p *Policy) requeueWithDelay(f Facts, a Action, delay time.Duration) Action
 	}
 	a.After = min(topology.RoundUp(delay, p.DelayStep), p.remainingHold(f).Truncate(p.DelayStep))
 	a.Delay = a.After
+	a.Early, a.Rest = a.After < delay, max(0, delay-a.After)
 	return a
 }
 
@@ -336,10 +333,6 @@ func (p *Policy) asked(delay time.Duration, a Action) Action {
 // again, after that.
 func (p *Policy) inPlace(f Facts, a Action, delay time.Duration) Action {
 	a.Verb = p.inPlaceVerb(a.Fate)
-	if a.Fate == FateRetried && a.Verb == VerbAgain && delay > p.remainingHold(f) && f.RetryCount > 0 && !p.Sequenced {
-		// The count lives with this delivery: handed back, the message would start again from 0, and for ever.
-		return p.final(CauseDelayTooLong, &redeliver.DelayError{Asked: delay, Possible: p.remainingHold(f), Err: a.Reason})
-	}
 	return p.hold(f, a, delay)
 }
 
@@ -355,7 +348,7 @@ func (p *Policy) inPlaceVerb(f Fate) Verb {
 func (p *Policy) hold(f Facts, a Action, delay time.Duration) Action {
 	a.Hold, a.Delay = delay, delay
 	if remaining := p.remainingHold(f); delay > remaining {
-		a.Hold, a.Delay, a.Early = remaining, remaining, true
+		a.Hold, a.Delay, a.Early, a.Rest = remaining, remaining, true, delay-remaining
 		switch {
 		case p.Sequenced: // by itself, it would come back behind its successors
 			a.Verb = VerbRenew

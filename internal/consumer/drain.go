@@ -17,18 +17,18 @@ const (
 	closeReserveMax = time.Second
 )
 
-// drain shuts down, and is done when Config.DrainTimeout has passed whatever
-// handlers do. The order matters: a consumer that gives messages back before it
-// has told the broker to send no more gets them again at once, and on a quorum
-// queue drives them over the delivery limit.
+// finishPart is the part of the drain timeout in which prefetched messages are still handled, if a requeue would count.
+const finishPart = 4
+
+// drain shuts down within Config.DrainTimeout, whatever handlers do. The order matters: a message that is requeued
+// before the subscription is cancelled comes back at once.
 //
-//  1. No worker starts another message, unless that could not be handled if it went back.
-//  2. basic.cancel, and whatever was on its way is received.
-//  3. Nothing is held any more: what was, and what was not started, is given back.
-//  4. Handlers and confirms are waited for. What they settle now is settled;
-//     what they would hold is given back.
-//  5. What is left is named, and the connections are closed.
-func (c *Consumer) drain(stopHolds chan<- struct{}, holdsStopped <-chan struct{}) error {
+//  1. Workers start no more messages, except those that a requeue would cost a retry.
+//  2. The subscription is cancelled, and the deliveries in transit are received.
+//  3. Messages that wait, for a delay or a worker, are requeued.
+//  4. Handlers and confirms finish. A message that would now wait is requeued.
+//  5. The error names what is left, and the connections are closed.
+func (c *Consumer) drain() error {
 	begun, handedBack := time.Now(), c.counters.handedBack.Load()
 	timeout := c.cfg.DrainTimeout
 	deadline := begun.Add(timeout)
@@ -40,9 +40,11 @@ func (c *Consumer) drain(stopHolds chan<- struct{}, holdsStopped <-chan struct{}
 	hurry := time.AfterFunc(timeout*3/4, func() { c.cancelHandlers(redeliver.ErrDraining) })
 	defer hurry.Stop()
 
-	c.log.Info("shutting down", "timeout", timeout, "running", c.running(), "held", c.holds.len())
+	q, stats := c.scheduler, c.Stats()
+	c.log.Info("shutting down", "timeout", timeout, "running", stats.Running, "held", stats.Held)
 	c.health.enter(phaseDraining)
-	c.ready.stop()
+	c.draining.Store(true)
+	q.change(func(now time.Time) { q.stop(now.Add(timeout / finishPart)) })
 
 	finished := make(chan struct{})
 	go func() {
@@ -52,35 +54,37 @@ func (c *Consumer) drain(stopHolds chan<- struct{}, holdsStopped <-chan struct{}
 		if s != nil && (!c.policy.Sequenced || c.policy.StopKeepsOrder) && s.Stop(ctx) == nil {
 			await(ctx, s.received)
 		}
-		c.ready.close()
-		// Only now: what is given back before the cancel comes back at once.
-		c.holds.close()
-		close(c.draining)
-		close(stopHolds)
-		await(ctx, holdsStopped)
+		q.close()
 		if ctx.Err() != nil {
 			return // the connection hangs
 		}
 		if s != nil {
-			c.giveBackAll(s, c.ready.keeps)
+			c.requeueAll(s, q.finishes)
 		}
 		c.workers.Wait()
 		c.publishing.Wait()
 		if s := c.current; s != nil {
-			c.giveBackAll(s, nil) // a wait that ended in between made its task ready
+			c.requeueAll(s, nil) // a wait that ended in between made its task ready
 		}
 		close(finished)
 	}()
 	await(ctx, finished) // at the deadline this leaves behind whatever hangs; closing the session ends it
 
-	c.free.ended.Store(true) // before the slots are looked at
-	stranded := append(c.unconfirmed.list(), strandedIn(c.slots)...)
-	if s := c.current; s != nil && ctx.Err() != nil && !s.dead.Load() && !c.policy.Sequenced {
-		for _, t := range c.ready.take(s) {
-			stranded = append(stranded, strand(t, "connection", begun))
+	stranded := c.unconfirmed.list()
+	q.read(func() {
+		for _, t := range q.running {
+			if t != nil {
+				stranded = append(stranded, strand(t, "handler", t.started))
+			}
 		}
-		for _, x := range c.holds.take(s) {
-			stranded = append(stranded, strand(x.task, "connection", begun))
+	})
+	if s := c.current; s != nil && ctx.Err() != nil && !s.dead.Load() && !c.policy.Sequenced {
+		queued, waiting := q.remove(s, nil)
+		for _, x := range waiting {
+			queued = append(queued, x.task)
+		}
+		for _, t := range queued {
+			stranded = append(stranded, strand(t, "connection", begun))
 		}
 	}
 	slices.SortFunc(stranded, func(a, b redeliver.Stranded) int { return cmp.Compare(a.DeliveryTag, b.DeliveryTag) })
@@ -112,13 +116,14 @@ func (c *Consumer) drain(stopHolds chan<- struct{}, holdsStopped <-chan struct{}
 	return nil
 }
 
-// giveBackAll gives back what is ready, but for what workers keep, and what is held.
-func (c *Consumer) giveBackAll(s *session, keeps func(*task) bool) {
-	for _, t := range c.ready.takeWhere(func(t *task) bool { return t.session == s && (keeps == nil || !keeps(t)) }) {
-		c.giveBack(t, redeliver.ErrDraining)
+// requeueAll requeues a session's waiting tasks, except those that keep selects for the workers.
+func (c *Consumer) requeueAll(s *session, keep func(*task, time.Time) bool) {
+	queued, waiting := c.scheduler.remove(s, keep)
+	for _, t := range queued {
+		c.requeue(t, redeliver.ErrDraining, 0)
 	}
-	for _, x := range c.holds.take(s) {
-		c.giveBack(x.task, redeliver.ErrDraining)
+	for _, x := range waiting {
+		c.requeue(x.task, redeliver.ErrDraining, x.next.waitLeft(x.due.Sub(c.clock.Now())))
 	}
 }
 
@@ -129,25 +134,8 @@ func await(ctx context.Context, done <-chan struct{}) {
 	}
 }
 
-func (s *slot) set(t *task, now time.Time) {
-	s.since.Store(now.UnixNano())
-	s.with.Store(t)
-}
-
-func (s *slot) clear() { s.with.Store(nil) }
-
 func strand(t *task, state string, since time.Time) redeliver.Stranded {
 	return redeliver.Stranded{MessageID: t.Message.ID, DeliveryTag: t.Tag, RetryCount: t.retries(), State: state, Since: since}
-}
-
-func strandedIn(slots []slot) []redeliver.Stranded {
-	var list []redeliver.Stranded
-	for i := range slots {
-		if t := slots[i].with.Load(); t != nil {
-			list = append(list, strand(t, "handler", time.Unix(0, slots[i].since.Load())))
-		}
-	}
-	return list
 }
 
 // strandedSet names tasks that nobody but their owner may look into.

@@ -6,9 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
+	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -32,8 +36,7 @@ type Options struct {
 	Clock Clock
 	// Random returns numbers in [0, 1) for jitter. Nil is math/rand.
 	Random func() float64
-	// Moving is told of every change to the number of things that go on in the engine by themselves. A broker in memory
-	// lets its clock stand still until that is zero. See activity. Nil: nobody asks.
+	// Moving, if set, is told when a goroutine of the engine wakes or rests. Clock moves only while all rest.
 	Moving func(change int)
 }
 
@@ -52,19 +55,14 @@ type Consumer struct {
 	random    func() float64
 	activity  activity
 	log       *slog.Logger
-	timedOut  *redeliver.TimeoutError
 
-	counters counters
-	health   *vitals
-	ready    *readyQueue
-	holds    *holds
-	window   window
-	outage   outage
-	lanes    *lanes // nil where the topic is not sequenced
+	counters  counters
+	health    *vitals
+	scheduler *scheduler
+	lanes     *lanes // nil where the topic is not sequenced
 
-	// workers are the goroutines that call the handler. Each has a slot.
+	// workers are the goroutines that call the handler.
 	workers sync.WaitGroup
-	slots   []slot
 	free    freeTasks
 	// publishing counts the copies that wait for their confirm; unconfirmed names them.
 	publishing  sync.WaitGroup
@@ -81,7 +79,7 @@ type Consumer struct {
 	retired  sync.WaitGroup // sessions that are being closed
 
 	closing  chan struct{} // Close was called
-	draining chan struct{} // a shutdown has begun
+	draining atomic.Bool   // a shutdown has begun
 
 	mu     sync.Mutex
 	state  state
@@ -123,17 +121,15 @@ func New(o Options) (*Consumer, error) {
 	}
 	c := &Consumer{
 		manifest: manifest, queue: o.Queue, policy: policy, cfg: effectiveConfig(o.Config, policy), handler: o.Handler, clock: o.Clock, random: o.Random, activity: o.Moving,
-		health: newVitals(), ready: newReadyQueue(),
-		closing: make(chan struct{}), draining: make(chan struct{}), done: make(chan struct{}),
+		health:  newVitals(),
+		closing: make(chan struct{}), done: make(chan struct{}),
 	}
 	c.log = c.cfg.Logger.With("topic", manifest.Topic, "queue", c.queue.Name)
 	if manifest.VHost != "" {
 		c.log = c.log.With("vhost", manifest.VHost)
 	}
-	c.timedOut = &redeliver.TimeoutError{Timeout: c.cfg.HandlerTimeout}
-	c.slots = make([]slot, c.cfg.Workers)
 	if c.clock == nil {
-		c.clock = SystemClock{}
+		c.clock = systemClock{}
 	}
 	if c.random == nil {
 		c.random = rand.Float64
@@ -141,22 +137,29 @@ func New(o Options) (*Consumer, error) {
 	if policy.Sequenced {
 		c.lanes = newLanes(sequenceOf(policy, o.Config.Sequence))
 	}
-	c.holds = newHolds(c.clock, c.cfg.MaxHeld)
-	c.ready.activity, c.holds.activity = c.activity, c.activity
-	if policy.Counts == topology.CountsDeliveries && policy.DeliveryLimit == 0 && !o.Dead {
-		c.ready.keeps = func(t *task) bool { return t.retries() >= manifest.Retry.MaxRetries } // the next receive is one too many
-	}
+	c.scheduler = c.newScheduler(o)
 	var err error
 	if c.transport, c.publisher, err = o.Connect(manifest, c.queue, policy.Targets()); err != nil {
 		return nil, err
 	}
-	if _, ok := c.transport.(Widener); ok && !policy.Sequenced && !o.Dead {
-		c.window.proving.Store(true)
-		if o.Config.Prefetch == 0 && o.Config.MaxHeld == 0 {
-			c.window.grows, c.holds.limit = true, redeliver.DefaultMaxWaiting
-		}
-	}
 	return c, nil
+}
+
+func (c *Consumer) newScheduler(o Options) *scheduler {
+	p, workers := &c.policy, c.cfg.Workers
+	resizable := !p.FixedWindow && !p.Sequenced && !o.Dead
+	q := &scheduler{clock: c.clock, activity: c.activity, due: c.perform, intake: intake{
+		policy: p, workers: workers, prefetch: c.cfg.Prefetch, running: make([]*task, workers),
+		resizable: resizable, adapts: resizable && o.Config.Prefetch == 0 && o.Config.MaxHeld == 0,
+		outage:   outage{Outage: c.cfg.Outage, workers: workers, failed: map[uint64]struct{}{}},
+		suspects: suspects{policy: p, workers: workers, starting: resizable, narrow: resizable},
+		limit:    pacer{rate: c.cfg.RateLimit}, lastDelivery: math.MaxInt,
+	}}
+	if p.Counts == topology.CountsDeliveries && p.DeliveryLimit == 0 && !o.Dead { // the broker dead-letters the next one
+		q.lastDelivery = c.manifest.Retry.MaxRetries
+	}
+	q.work.L = &q.mu
+	return q
 }
 
 // effectiveConfig fills in the defaults. Where the broker delays retries,
@@ -216,7 +219,7 @@ func sequenceOf(p Policy, s *redeliver.Sequence) *redeliver.Sequence {
 // messages; none is handed to the handler before Run. After an error the
 // consumer is of no more use and holds nothing.
 func (c *Consumer) Bind(ctx context.Context) error {
-	s, err := c.subscribe(ctx)
+	s, err := c.subscribeWhenUp(ctx)
 	if err != nil {
 		if c.publisher != nil {
 			ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
@@ -241,13 +244,29 @@ func (c *Consumer) Bind(ctx context.Context) error {
 	return nil
 }
 
+// subscribeWhenUp subscribes, and tries again for Config.WaitForBroker while the broker cannot be reached.
+func (c *Consumer) subscribeWhenUp(ctx context.Context) (Session, error) {
+	deadline := time.Now().Add(c.cfg.WaitForBroker)
+	for pause := backoffFirst; ; pause = min(2*pause, openBackoffMax) {
+		s, err := c.subscribe(ctx)
+		left := time.Until(deadline)
+		if !errors.Is(err, redeliver.ErrUnreachable) || left <= 0 {
+			return s, err
+		}
+		c.log.Warn("the broker cannot be reached; will try again", "next_pause", min(pause, left), "error", err)
+		if sleep.For(ctx, min(pause, left)) != nil {
+			return nil, errors.Join(err, ctx.Err())
+		}
+	}
+}
+
 func (c *Consumer) subscribe(ctx context.Context) (Session, error) {
 	if targets := c.policy.Targets(); len(targets) > 0 {
 		if err := c.publisher.Check(ctx, targets); err != nil {
 			return nil, err
 		}
 	}
-	return c.transport.Subscribe(ctx, c.window.first(c.cfg.Prefetch))
+	return c.transport.Subscribe(ctx, c.scheduler.firstPrefetch())
 }
 
 var (
@@ -266,6 +285,7 @@ func (c *Consumer) Run(ctx context.Context) error {
 	}
 	c.health.enter("")
 	c.handlerCtx, c.cancelHandlers = context.WithCancelCause(context.WithoutCancel(ctx))
+	c.current.handleUnder(c.handlerCtx)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stopWatching := c.whenClosing(cancel)
@@ -274,16 +294,11 @@ func (c *Consumer) Run(ctx context.Context) error {
 	c.workers.Add(c.cfg.Workers)
 	c.activity.add(c.cfg.Workers)
 	for i := range c.cfg.Workers {
-		go c.work(&c.slots[i])
+		go c.work(i)
 	}
-	stopHolds, holdsStopped := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(holdsStopped)
-		c.holds.run(stopHolds, c.waited)
-	}()
 	c.activity.add(-1)
 	err := c.serve(ctx)
-	if drainErr := c.drain(stopHolds, holdsStopped); err == nil {
+	if drainErr := c.drain(); err == nil {
 		err = drainErr
 	} else if drainErr != nil {
 		err = errors.Join(err, drainErr)
@@ -309,9 +324,7 @@ func (c *Consumer) Close() error {
 	c.mu.Unlock()
 	if neverRan {
 		c.handlerCtx, c.cancelHandlers = context.WithCancelCause(context.Background())
-		holdsStopped := make(chan struct{})
-		close(holdsStopped)
-		c.leave(c.drain(make(chan struct{}), holdsStopped))
+		c.leave(c.drain())
 	}
 	<-c.done
 	return c.result
@@ -345,6 +358,12 @@ func (c *Consumer) leave(result error) {
 	}
 	close(c.done)
 }
+
+// Pause stops the handler calls until Resume. Running handlers go on.
+func (c *Consumer) Pause() { c.scheduler.change(func(time.Time) { c.scheduler.paused = true }) }
+
+// Resume ends a pause.
+func (c *Consumer) Resume() { c.scheduler.change(func(time.Time) { c.scheduler.paused = false }) }
 
 // ResetSequence lets the messages of a key be handled again after one of them
 // failed for good under redeliver.FailAll. It returns false when none had.

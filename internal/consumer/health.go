@@ -189,28 +189,7 @@ func (c *Consumer) Health() redeliver.Health {
 	if v.stale != "" {
 		degraded("the manifest is out of date: queue %q %s; deploy the consumer with the current manifest", c.queue.Name, v.stale)
 	}
-	if c.ready.isPaused() {
-		degraded("the consumer is paused: no message is handled until Resume is called")
-	}
-	if since, last := c.outage.state(); last != nil {
-		degraded("every message has failed since %s, so the consumer tries one at a time; check the handler's dependencies (%v)", since.Format(time.RFC3339), last)
-	}
-	full, inHand := c.holds.full()
-	switch {
-	case c.full() && c.policy.delaysRequeue():
-		degraded("%d deferred messages wait in the consumer, which is the limit: new messages are delivered only as these finish; "+
-			"use RetryAfter, which waits in the broker, or Reject messages that wait too long", inHand)
-	case c.full():
-		waiting, _ := c.holds.size()
-		degraded("%d messages wait for a retry, which is the limit (%d deferred): "+
-			"new messages are delivered only as these finish; check why they fail, shorten their delays, or use the strategy hybrid", waiting, inHand)
-	case full && inHand > 0:
-		degraded("the limit of waiting messages is reached (max_held %d), %d of them deferred: "+
-			"they may depend on messages behind them in the queue; raise MaxHeld, or Reject messages that wait too long", c.cfg.MaxHeld, inHand)
-	case full:
-		degraded("the limit of waiting messages is reached (max_held %d): further retries block workers; "+
-			"raise MaxHeld, or check why messages fail", c.cfg.MaxHeld)
-	}
+	c.scheduler.read(func() { c.intakeHealth(now, degraded) })
 	if c.lanes != nil {
 		if n := c.lanes.waiting(); n > c.cfg.Prefetch/2 {
 			degraded("%d of %d prefetched messages wait behind others with the same key, "+
@@ -236,8 +215,47 @@ func (c *Consumer) Health() redeliver.Health {
 	return h
 }
 
-// tellFull counts, and logs now and then, that no more messages can be held.
-func (c *Consumer) tellFull() {
+// stuckAfter is the least time for which every worker must be in one call before health is degraded.
+const stuckAfter = 10 * time.Minute
+
+// intakeHealth reports why messages do not flow. The scheduler's lock is held.
+func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args ...any)) {
+	in := &c.scheduler.intake
+	if in.paused {
+		degraded("the consumer is paused: no message is handled until Resume is called")
+	}
+	switch u := &in.outage; {
+	case u.active && (u.isFailing(now) || len(in.overtaken)+in.held.len() > 0 || now.Sub(u.lastFailed) < troubleLasts):
+		degraded("every message has failed since %s, so retries are slowed down; check the handler's dependencies (%v)",
+			u.since.Format(time.RFC3339), u.lastError)
+	case u.isFailing(now):
+		degraded("every message has failed since %s (%d calls); check the handler and its dependencies (%v)",
+			u.since.Format(time.RFC3339), u.calls, u.lastError)
+	}
+	if in.busy == in.workers && now.Sub(in.moved) > max(stuckAfter, 3*in.handlerTime) {
+		degraded("no handler has returned since %s, and all %d workers are busy; check whether they hang, and set HandlerTimeout",
+			in.moved.Format(time.RFC3339), in.workers)
+	}
+	waiting, deferred := in.held.len()+len(in.overtaken), in.held.deferred
+	full := !in.adapts && c.cfg.MaxHeld > 0 && in.held.len() >= c.cfg.MaxHeld
+	switch {
+	case in.isFull() && c.policy.delaysRequeue() && deferred > 0:
+		degraded("%d deferred messages wait in the consumer, which is the limit: new messages are delivered only as these finish; "+
+			"use RetryAfter, which waits in the broker, or Reject messages that wait too long", deferred)
+	case in.isFull():
+		degraded("%d messages wait for a retry, which is the limit (%d deferred): "+
+			"new messages are delivered only as these finish; check why they fail, shorten their delays, or use the strategy hybrid", waiting, deferred)
+	case full && deferred > 0:
+		degraded("the limit of waiting messages is reached (max_held %d), %d of them deferred: "+
+			"they may depend on messages behind them in the queue; raise MaxHeld, or Reject messages that wait too long", c.cfg.MaxHeld, deferred)
+	case full:
+		degraded("the limit of waiting messages is reached (max_held %d): further retries block workers; "+
+			"raise MaxHeld, or check why messages fail", c.cfg.MaxHeld)
+	}
+}
+
+// noteFull counts that the limit of waiting messages is reached, and logs it once a minute.
+func (c *Consumer) noteFull() {
 	c.counters.heldFull.Add(1)
 	now := c.clock.Now()
 	c.health.mu.Lock()
@@ -246,9 +264,15 @@ func (c *Consumer) tellFull() {
 		c.health.toldFull = now
 	}
 	c.health.mu.Unlock()
-	if tell {
-		_, deferred := c.holds.full()
-		c.log.Warn("the limit of waiting messages is reached: new messages are delivered only as these finish, "+
-			"and deferred messages may depend on messages behind them in the queue; check why they fail, or shorten their delays", "max_held", c.holds.limit, "deferred", deferred)
+	if !tell {
+		return
 	}
+	limit, deferred := c.cfg.MaxHeld, 0
+	if c.scheduler.adapts {
+		limit = redeliver.DefaultMaxWaiting
+	}
+	c.scheduler.read(func() { deferred = c.scheduler.held.deferred })
+	c.log.Warn("the limit of waiting messages is reached: new messages are delivered only as these finish, "+
+		"and deferred messages may depend on messages behind them in the queue; check why they fail, or shorten their delays",
+		"max_held", limit, "deferred", deferred)
 }

@@ -177,6 +177,25 @@ func (p *Policy) RetryCount(d *Delivery) int {
 	return int(clamp(count, p.MaxRetries))
 }
 
+// losses returns how many of a message's deliveries have certainly ended without an outcome.
+func (p *Policy) losses(d *Delivery) int64 {
+	if p.Strategy == topology.Republish || p.Strategy == topology.DeadLetterLoop || p.Sequenced && p.Counts == topology.CountsRequeues {
+		return d.Count // no retry is a requeue
+	}
+	return d.Count - int64(p.MaxRetries)
+}
+
+// countsHandBack reports whether a message spends a retry if a session requeues it unhandled.
+func (p *Policy) countsHandBack(s Session) bool {
+	if p.Sequenced || p.NeverGivesUp {
+		return false
+	}
+	if counter, ok := s.(Counter); ok {
+		return p.trustsBroker() && counter.CountsHandBack()
+	}
+	return p.Counts == topology.CountsDeliveries && p.Defers != topology.DefersByHandBack
+}
+
 func clamp(count int64, most int) int64 { return max(0, min(count, int64(most))) }
 
 // headerCount is what the convention's header says; a malformed one is 0.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -17,6 +18,8 @@ const (
 	// both ways, half of the pauses would be the longest.)
 	backoffFirst = 100 * time.Millisecond
 	backoffMax   = 30 * time.Second
+	// openBackoffMax bounds the pause while Open waits for the broker.
+	openBackoffMax = 2 * time.Second
 	// stableAfter is how long a session must have lasted for its loss to begin with the shortest pause again.
 	stableAfter = 10 * time.Second
 	// closeTimeout bounds the closing of what is of no more use.
@@ -27,7 +30,10 @@ const (
 func (c *Consumer) start(s Session) {
 	c.sessions++
 	c.current = newSession(s, c.sessions, c.clock.Now())
-	c.current.activity = c.activity
+	if c.handlerCtx != nil { // else Run does it
+		c.current.handleUnder(c.handlerCtx)
+	}
+	c.scheduler.follow(c.current)
 	c.health.connect(c.current.since)
 	c.log.Info("subscribed", "session", c.current.number, "prefetch", c.cfg.Prefetch, "workers", c.cfg.Workers)
 	c.emit(redeliver.Event{Kind: redeliver.EventConnected})
@@ -49,7 +55,9 @@ func (c *Consumer) receive(s *session) {
 // received ends the receiving: nothing more comes from a session.
 func (c *Consumer) received(s *session, err error) {
 	if _, lost := errors.AsType[*LostError](err); lost || !errors.Is(err, io.EOF) { // a closed connection causes io.EOF too
-		s.end() // before anything else: what it delivered is the broker's again
+		var hangs []hang
+		c.scheduler.change(func(now time.Time) { hangs = c.scheduler.hangs(s, now) })
+		s.end()
 		s.lost = err
 		if d, ok := s.Session.(Diagnoser); ok {
 			s.lost = d.Diagnose(err)
@@ -57,58 +65,62 @@ func (c *Consumer) received(s *session, err error) {
 		if s.renewed.Load() {
 			s.lost = &LostError{Reason: LostRenewed}
 		}
+		if lost, ok := errors.AsType[*LostError](s.lost); ok && lost.Reason == LostConsumerTimeout {
+			for _, h := range hangs {
+				c.scheduler.change(func(time.Time) { c.scheduler.blame(h) })
+			}
+		}
 	}
 	close(s.received)
 }
 
-// admit makes a delivery ready for a worker.
+// errHung is why a message fails whose handler ran into the consumer timeout.
+var errHung = errors.New("its handler ran into the broker's consumer timeout")
+
+// admit passes a new delivery to the workers, unless it has to wait or has failed already.
 func (c *Consumer) admit(t *task) {
 	c.counters.delivered.Add(1)
 	c.complete(&t.Message)
 	t.setRetries(c.policy.RetryCount(&t.Delivery))
-	if t.Message.Redelivered && c.stopCrashLoop(t) {
+	if !t.Message.Redelivered && t.retries() == 0 && c.lanes == nil && !c.policy.republishes() { // most messages
+		c.scheduler.pushNew(t)
 		return
 	}
-	if t.Message.Redelivered && c.policy.trustsBroker() {
-		if remaining := c.checkRedelivery(t); remaining > 0 {
-			c.hold(t, c.policy.hold(c.facts(t), Action{Fate: FateHopped, Verb: VerbAgain, RetryCount: t.retries()}, remaining), true)
-			return
-		}
+	var known record
+	c.scheduler.change(func(now time.Time) { known = c.scheduler.recognize(t, now) })
+	t.setRetries(max(t.retries(), min(known.retries, c.policy.MaxRetries)))
+	if a, ok := c.policy.CrashLoop(t.Count + 1); ok {
+		c.perform(t, a)
+		return
 	}
-	if c.policy.republishes() {
-		if remaining := c.policy.Remaining(&t.Message, c.clock.Now()); remaining > 0 {
-			c.carryOut(t, c.policy.Hop(c.facts(t), remaining), true)
-			return
-		}
+	if known.limit > 0 && known.retries > c.policy.MaxRetries && c.lanes == nil {
+		c.decide(t, redeliver.Retry(errHung))
+		return
+	}
+	rest := known.due.Sub(c.clock.Now())
+	if t.Message.Redelivered && c.policy.trustsBroker() {
+		rest = max(rest, c.checkRedelivery(t))
+	}
+	if rest > 0 && c.lanes == nil {
+		c.hold(t, c.policy.hold(c.facts(t), Action{Fate: FateHopped, Verb: VerbAgain, RetryCount: t.retries()}, rest), noLimit)
+		return
+	}
+	if remaining := c.policy.Remaining(&t.Message, c.clock.Now()); remaining > 0 {
+		c.begin(t, c.policy.Hop(c.facts(t), remaining), noLimit)
+		return
 	}
 	if c.lanes != nil {
 		key, err := c.lanes.keyOf(&t.Message)
 		if err != nil {
 			c.log.Error("cannot determine the key of a sequenced message: it is dead-lettered", messageAttrs(t, "error", err)...)
-			c.carryOut(t, c.policy.final(CauseRejected, fmt.Errorf("%w: %w", errNoKey, err)), true)
+			c.begin(t, c.policy.final(CauseRejected, fmt.Errorf("%w: %w", errNoKey, err)), noLimit)
 			return
 		}
 		if !c.lanes.enter(t, key) {
 			return
 		}
 	}
-	c.ready.push(t)
-}
-
-// stopCrashLoop carries out [Policy.CrashLoop], and reports whether that took the task.
-func (c *Consumer) stopCrashLoop(t *task) bool {
-	if c.policy.DeliveryLimit == 0 {
-		return false
-	}
-	a, ok := c.policy.CrashLoop(c.facts(t), t.Count+1)
-	switch {
-	case !ok:
-	case a.Hold > 0:
-		c.hold(t, a, true)
-	default:
-		c.finish(t, a)
-	}
-	return ok
+	c.enqueue(t)
 }
 
 // serve keeps a session in service until ctx is done. It returns an error only
@@ -134,7 +146,7 @@ func (c *Consumer) serve(ctx context.Context) error {
 				return nil
 			}
 			pause = min(2*pause, backoffMax)
-			s, err := c.transport.Subscribe(ctx, c.cfg.Prefetch)
+			s, err := c.transport.Subscribe(ctx, c.scheduler.firstPrefetch())
 			switch {
 			case err == nil:
 				c.counters.reconnects.Add(1)
@@ -174,7 +186,7 @@ func (c *Consumer) watch(ctx context.Context, s *session) bool {
 			renewing = nil // once
 			c.retire(s)    // Receive returns with this
 		case <-ticker.C:
-			c.giveBackLate(s)
+			c.requeueLate(s)
 		}
 	}
 }
@@ -182,17 +194,23 @@ func (c *Consumer) watch(ctx context.Context, s *session) bool {
 // errNotStarted is why a message was handed back that no worker had started.
 var errNotStarted = errors.New("the message waited for a worker until the broker's consumer timeout was near")
 
-// giveBackLate gives back the deliveries of a session that no worker has started
-// within the time that they may be held.
-func (c *Consumer) giveBackLate(s *session) {
+// requeueLate requeues the deliveries that no worker has started within the time that they may stay unacked.
+func (c *Consumer) requeueLate(s *session) {
 	before := c.clock.Now().Add(-c.policy.MaxUnacked)
+	isLate := func(t *task) bool { return t.Received.Before(before) }
 	if c.lanes != nil {
-		if c.ready.hasOlder(before) || c.lanes.hasOlder(before) {
+		isDue := false
+		c.scheduler.read(func() { isDue = slices.ContainsFunc(c.scheduler.queued(), isLate) })
+		if isDue || c.lanes.hasOlder(before) {
 			c.renew(s)
 		}
 		return
 	}
-	late := c.ready.takeOlder(before)
+	var late []*task
+	c.scheduler.change(func(now time.Time) {
+		late = c.scheduler.take(isLate)
+		c.scheduler.hurry(now.Add(-c.policy.MaxUnacked * 3 / 4))
+	})
 	if len(late) == 0 {
 		return
 	}
@@ -200,7 +218,10 @@ func (c *Consumer) giveBackLate(s *session) {
 		"handle them faster, or lower Prefetch",
 		"messages", len(late), "workers", c.cfg.Workers, "prefetch", c.cfg.Prefetch)
 	for _, t := range late {
-		c.giveBack(t, errNotStarted)
+		if t.tried {
+			c.remember(t, t.retries(), 0)
+		}
+		c.requeue(t, errNotStarted, 0)
 	}
 }
 
@@ -231,7 +252,7 @@ func (c *Consumer) lose(s *session) {
 	if c.lanes != nil {
 		notStarted = c.lanes.forget(s)
 	}
-	ready, held := c.ready.take(s), c.holds.take(s)
+	ready, held := c.scheduler.remove(s, nil)
 	notStarted += len(ready)
 	for _, t := range ready {
 		c.nextInLane(t, Action{})
@@ -273,14 +294,19 @@ func (c *Consumer) retire(s *session) {
 
 // sleep waits for d. It returns false when ctx ended first.
 func (c *Consumer) sleep(ctx context.Context, d time.Duration) bool {
-	timer := c.clock.NewTimer(d)
-	defer timer.Stop()
+	over := make(chan struct{})
+	stop := c.clock.AfterFunc(d, func() {
+		c.activity.add(1)
+		close(over)
+	})
 	c.activity.add(-1)
-	defer c.activity.add(1)
 	select {
-	case <-timer.C():
+	case <-over:
 		return true
 	case <-ctx.Done():
+		if stop() {
+			c.activity.add(1)
+		}
 		return false
 	}
 }

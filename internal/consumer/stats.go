@@ -12,7 +12,7 @@ import (
 
 // counters are what [redeliver.Stats] is read from.
 type counters struct {
-	delivered                                                 atomic.Uint64
+	delivered, handled                                        atomic.Uint64
 	acked, retried, deferred, deadLettered, parked, discarded atomic.Uint64
 	exhausted, tooOld, delayTooLong                           atomic.Uint64
 	undecodable, oversized, panicked, timedOut                atomic.Uint64
@@ -22,9 +22,11 @@ type counters struct {
 
 // Stats reads the counters.
 func (c *Consumer) Stats() redeliver.Stats {
-	n, m := &c.counters, c.monitored()
+	n, m, q := &c.counters, c.monitored(), c.scheduler
+	var held, running int
+	q.read(func() { held, running = q.held.len()-q.held.blocking+len(q.overtaken), q.busy+q.held.blocking })
 	return redeliver.Stats{
-		Delivered: n.delivered.Load(), Handled: c.handled(),
+		Delivered: n.delivered.Load(), Handled: n.handled.Load(),
 		Acked: n.acked.Load(), Retried: n.retried.Load(), Deferred: n.deferred.Load(),
 		DeadLettered: n.deadLettered.Load(), Parked: n.parked.Load(), Discarded: n.discarded.Load(),
 		Exhausted: n.exhausted.Load(), TooOld: n.tooOld.Load(), DelayTooLong: n.delayTooLong.Load(),
@@ -32,7 +34,7 @@ func (c *Consumer) Stats() redeliver.Stats {
 		Republished: n.republished.Load(), Hopped: n.hopped.Load(), HoldQueueMissing: n.holdQueueMissing.Load(),
 		SetAsideFailed: n.setAsideFailed.Load(), SetAsideFailures: c.health.setAsideFailures(), HeldFull: n.heldFull.Load(), HandedBack: n.handedBack.Load(), Dropped: n.dropped.Load(),
 		SessionsLost: n.sessionsLost.Load(), Reconnects: n.reconnects.Load(),
-		Held: c.holds.len(), Waiting: c.waiting(), Running: c.running(),
+		Held: held, Waiting: c.waiting(), Running: running,
 		InFlight: m.InFlight, LeasesLost: m.LeasesLost, Throttled: m.Throttled, RequestsFailed: m.RequestsFailed,
 	}
 }
@@ -51,23 +53,6 @@ func (c *Consumer) waiting() int {
 		return 0
 	}
 	return c.lanes.waiting()
-}
-
-// handled is how often handlers were called, and running how many run.
-func (c *Consumer) handled() (n uint64) {
-	for i := range c.slots {
-		n += c.slots[i].handled.Load()
-	}
-	return n
-}
-
-func (c *Consumer) running() (n int) {
-	for i := range c.slots {
-		if c.slots[i].with.Load() != nil {
-			n++
-		}
-	}
-	return n
 }
 
 // emit tells OnEvent, if there is one. The message in the event is a copy.

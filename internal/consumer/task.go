@@ -2,6 +2,8 @@ package consumer
 
 import (
 	"context"
+	"errors"
+	"hash/crc32"
 	"hash/maphash"
 	"sync"
 	"sync/atomic"
@@ -18,8 +20,14 @@ type task struct {
 	// retryCount is the count with which the handler is called next. It is atomic because a shutdown names tasks that it
 	// does not own.
 	retryCount atomic.Int32
-	// probe: it is the one that is tried in an outage.
-	probe bool
+	// sum is the result of key, or 0.
+	sum atomic.Uint64
+	// These belong to the intake. tried is true if this process has handled the message before, and probe if it is the
+	// retry that runs in an outage. limit is the deadline for a handler that has hung on it.
+	tried, probe bool
+	suspicion    suspicion
+	started      time.Time
+	limit        time.Duration
 	// lane is where the task stands in line with the others of its key; nil where the topic is not sequenced.
 	lane *lane
 	// ctx is what telemetry made of the handler's context; nil without telemetry.
@@ -33,6 +41,21 @@ func (t *task) hand() *redeliver.Message {
 	msg.RetryCount = t.retries()
 	return msg
 }
+
+// key identifies the task's message across deliveries and processes. Messages need not have ids.
+func (t *task) key() uint64 {
+	if sum := t.sum.Load(); sum != 0 {
+		return sum
+	}
+	const prefix, mix = 4096, 0x9E3779B97F4A7C15
+	m := &t.Message
+	body := crc32.ChecksumIEEE(m.Body[:min(len(m.Body), prefix)]) ^ uint32(len(m.Body)) //nolint:gosec // a hash
+	sum := (uint64(crc32.ChecksumIEEE([]byte(m.ID)))<<32|uint64(body))*mix | 1
+	t.sum.Store(sum)
+	return sum
+}
+
+func (t *task) is(other *task) bool { return t == other }
 
 // lost says that the broker may have given the message to another consumer.
 func (t *task) lost() bool {
@@ -48,13 +71,8 @@ func (t *task) context() context.Context {
 	return t.ctx
 }
 
-// freeTasks are tasks that are done, to be used again. Only acknowledged ones get here: most are, and nothing else knows
-// them then but their worker.
-type freeTasks struct {
-	pool sync.Pool
-	// ended: a shutdown looks at tasks that it does not own, which are not to be used for something else meanwhile.
-	ended atomic.Bool
-}
+// freeTasks are acked tasks, to be used again. Only their worker knows them by then.
+type freeTasks struct{ pool sync.Pool }
 
 func (f *freeTasks) get(s *session) *task {
 	t, _ := f.pool.Get().(*task)
@@ -65,11 +83,7 @@ func (f *freeTasks) get(s *session) *task {
 	return t
 }
 
-// put takes a task from a worker whose slot does not name it any more.
 func (f *freeTasks) put(t *task) {
-	if f.ended.Load() {
-		return
-	}
 	*t = task{}
 	f.pool.Put(t)
 }
@@ -98,34 +112,45 @@ type session struct {
 	// retireOnce closes it once only.
 	retireOnce sync.Once
 
-	// ended is closed, and dead is true, when the session has ended: nothing can be settled then.
-	ended   chan struct{}
-	dead    atomic.Bool
-	endOnce sync.Once
-
-	// resting is how many workers wait for the clock with a task of this session: its end wakes them. It is guarded by mu,
-	// and dead is set under it.
-	mu       sync.Mutex
-	resting  int
-	activity activity
+	// dead is true, and alive is done, when the session has ended. Nothing can be settled then.
+	dead  atomic.Bool
+	alive context.Context //nolint:containedctx // it is the session's lifetime
+	kill  context.CancelFunc
+	// handlerCtx is the consumer's, and also ends with the session.
+	handlerCtx context.Context //nolint:containedctx // the same
 }
 
 func newSession(s Session, number int, now time.Time) *session {
 	leaser, _ := s.(Leaser)
 	holder, _ := s.(Holder)
+	alive, kill := context.WithCancel(context.Background())
 	return &session{
 		Session: s, leaser: leaser, holder: holder, number: number, since: now, stale: staleCheck{seed: maphash.MakeSeed()},
-		received: make(chan struct{}), renewing: make(chan struct{}), ended: make(chan struct{}),
+		received: make(chan struct{}), renewing: make(chan struct{}), alive: alive, kill: kill,
 	}
 }
 
-// end marks the session as ended.
+// handleUnder derives the context of the session's handlers.
+func (s *session) handleUnder(parent context.Context) {
+	ctx, cancel := context.WithCancelCause(parent)
+	s.handlerCtx = ctx
+	context.AfterFunc(s.alive, func() { cancel(redeliver.ErrLeaseLost) })
+}
+
+// end marks the session as ended, and cancels its handlers.
 func (s *session) end() {
-	s.endOnce.Do(func() {
-		s.mu.Lock()
-		s.dead.Store(true)
-		s.activity.add(s.resting)
-		s.mu.Unlock()
-		close(s.ended)
-	})
+	s.dead.Store(true)
+	s.kill()
+}
+
+// settle is [Session.Settle]. A failure ends the session, so that the next message of the task's key does not start.
+func (s *session) settle(t *task, verb Verb, after time.Duration) error {
+	if s.dead.Load() {
+		return errSessionEnded
+	}
+	err := s.Settle(&t.Delivery, verb, after)
+	if err != nil && !errors.Is(err, redeliver.ErrLeaseLost) {
+		s.end()
+	}
+	return err
 }

@@ -38,11 +38,27 @@ type Session interface {
 	Close(ctx context.Context) error
 }
 
-// Widener is a transport that can let the broker send more in spite of what is held.
-type Widener interface {
-	// Widen sees to it that a session can have at least so many deliveries beside those that are held (see Holder). If it
-	// cannot, it is to have up to prefetch more. That takes place in the background.
-	Widen(s Session, least, prefetch int)
+// Window is how many unsettled deliveries the consumer wants: Places, in addition to those that wait.
+type Window struct {
+	// Places are for messages that a worker has or takes next.
+	Places int
+	// Held wait for their delay to end. Overtaken are retries that wait for the end of an outage. A transport may leave
+	// them out if it knows that no new message is behind them.
+	Held, Overtaken int
+	// Slack is how many more places a transport may take while messages wait, if resizing is slow.
+	Slack int
+}
+
+// Resizer is a session whose prefetch can change.
+type Resizer interface {
+	// Resize sets the window. It takes effect in the background, and never requeues a delivery.
+	Resize(w Window)
+}
+
+// Counter is a session whose broker's version decides what it counts.
+type Counter interface {
+	// CountsHandBack reports whether [VerbHandBack] counts like [VerbRequeue].
+	CountsHandBack() bool
 }
 
 // Holder is a session whose acknowledgements wait for those of earlier deliveries.

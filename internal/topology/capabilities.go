@@ -24,6 +24,8 @@ type Capabilities struct {
 	NativeOrderKey bool
 	// StopKeepsOrder: after a consumer has stopped receiving, no other one gets the successors of what it still has.
 	StopKeepsOrder bool
+	// FixedWindow: the prefetch cannot change, because another consumer would take over the queue.
+	FixedWindow bool
 	// ReceiveBatch is how many messages one request returns at most; 0 if the broker fills a prefetch of any size.
 	ReceiveBatch int
 	// MaxPriority is the highest priority that the queue tells apart; 0 if none.

@@ -24,7 +24,6 @@ type Lease[K comparable, M any] struct {
 	// Received is when the lease began, and Renewed when it last began anew.
 	Received, Renewed time.Time
 
-	held bool
 	// cancel ends the context of its handler; nil if none has run.
 	cancel context.CancelCauseFunc
 }
@@ -50,15 +49,14 @@ type Table[K comparable, M any] struct {
 	// arrived[next:] are the leases that Next has not returned yet.
 	arrived []*Lease[K, M]
 	next    int
-	// tags is the last tag, and before the last one that does not count, because the window was widened after it.
-	tags, before uint64
-	// size bounds used, which counts the leases after before. held counts those of them that wait in the engine.
-	size, used, held int
+	// tags is the last tag.
+	tags   uint64
+	window consumer.Window
 }
 
 // New makes a table whose window has this size.
 func New[K comparable, M any](size int) *Table[K, M] {
-	t := &Table[K, M]{byTag: map[uint64]*Lease[K, M]{}, byKey: map[K]*Lease[K, M]{}, size: size}
+	t := &Table[K, M]{byTag: map[uint64]*Lease[K, M]{}, byKey: map[K]*Lease[K, M]{}, window: consumer.Window{Places: size}}
 	t.Changed.L = t
 	return t
 }
@@ -68,19 +66,12 @@ func (t *Table[K, M]) Admit(key K, own M, now time.Time) {
 	t.tags++
 	l := &Lease[K, M]{Key: key, Own: own, Tag: t.tags, Received: now, Renewed: now}
 	t.byTag[l.Tag], t.byKey[key], t.arrived = l, l, append(t.arrived, l)
-	t.used++
 }
 
 // Forget ends a lease, and frees its place in the window.
 func (t *Table[K, M]) Forget(l *Lease[K, M]) {
 	delete(t.byTag, l.Tag)
 	delete(t.byKey, l.Key)
-	if l.Tag > t.before {
-		t.used--
-		if l.held {
-			t.held--
-		}
-	}
 }
 
 // ByTag returns a delivery's lease; nil if it has ended.
@@ -99,31 +90,23 @@ func (t *Table[K, M]) Len() int {
 	return len(t.byTag)
 }
 
-// Free is how many more deliveries fit into the window.
-func (t *Table[K, M]) Free() int { return t.size - t.used }
+// Resize sets the window.
+func (t *Table[K, M]) Resize(w consumer.Window) { t.window = w }
 
-// Active counts the leases in the window that a worker has or will take.
-func (t *Table[K, M]) Active() int { return t.used - t.held }
-
-// Places is the size of the window without the held messages.
-func (t *Table[K, M]) Places() int { return t.size - t.held }
-
-// Hold notes that a delivery waits in the engine.
-func (t *Table[K, M]) Hold(d *consumer.Delivery) {
-	if l := t.byTag[d.Tag]; l != nil && !l.held && l.Tag > t.before {
-		l.held = true
-		t.held++
+// Free returns how many more deliveries fit into the window. Overtaken retries take no place if hasNew is true.
+func (t *Table[K, M]) Free(hasNew bool) int {
+	free := t.window.Places + t.window.Held - len(t.byTag)
+	if hasNew {
+		free += t.window.Overtaken
 	}
+	return free
 }
 
-// Widen opens a new window of this size, unless the current one has least places. It reports whether it did.
-func (t *Table[K, M]) Widen(least, size int) bool {
-	if t.Places() >= least {
-		return false
-	}
-	t.size, t.before, t.used, t.held = size, t.tags, 0, 0
-	return true
-}
+// Active counts the leases that a worker has or takes next.
+func (t *Table[K, M]) Active() int { return len(t.byTag) - t.window.Held - t.window.Overtaken }
+
+// Places is the size of the window without the waiting messages.
+func (t *Table[K, M]) Places() int { return t.window.Places }
 
 // Next waits for the next delivery. It returns the cause if alive has ended, and io.EOF if none is left and drained says
 // that none will come.

@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -48,6 +49,8 @@ type Broker struct {
 	version  version
 	clock    *clock
 	activity activity
+	// consumerTimeout is RabbitMQ's; 0 is none.
+	consumerTimeout time.Duration
 
 	mu     sync.Mutex
 	queues map[string]*queue
@@ -69,6 +72,15 @@ func New(emulated string, start time.Time) (*Broker, error) {
 		version: v, clock: &clock{now: start}, queues: make(map[string]*queue),
 		declared: make(map[string]func() *queue), routes: make(map[string]map[string][]string),
 	}, nil
+}
+
+// NewRunning makes a broker whose clock is that of package time. emulated may be "" unless it is RabbitMQ.
+func NewRunning(emulated string, consumerTimeout time.Duration) (*Broker, error) {
+	b, err := New(cmp.Or(emulated, DefaultVersion), time.Time{})
+	if err == nil {
+		b.clock.running, b.consumerTimeout = true, consumerTimeout
+	}
+	return b, err
 }
 
 // Provision makes what a topic's manifest describes. What is there already stays
@@ -229,6 +241,20 @@ func (b *Broker) Messages(queue string) ([]redeliver.Message, error) {
 	return show(q, q.all()), nil
 }
 
+// Depth counts a queue's messages, including unacked ones.
+func (b *Broker) Depth(queue string) (n int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	q, err := b.find(queue)
+	if err != nil {
+		return 0
+	}
+	for _, s := range q.sessions {
+		n += len(s.unsettled)
+	}
+	return n + len(q.ready) + len(q.returned) + len(q.waiting) + len(q.stuck)
+}
+
 // Away are the messages of a queue that a consumer has and did not settle, or
 // that came back and wait.
 func (b *Broker) Away(queue string) ([]redeliver.Message, error) {
@@ -284,18 +310,24 @@ func (b *Broker) Restore(queue string) error {
 
 // Disconnect ends all subscriptions as a lost connection does. What was not
 // settled is in its queue again.
-func (b *Broker) Disconnect() {
+func (b *Broker) Disconnect() { b.disconnect(nil) }
+
+// disconnect ends the subscriptions of a client, or of all.
+func (b *Broker) disconnect(c *Client) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(b.queues)) {
 		q := b.queues[name]
 		var back []*message
 		for _, s := range slices.Clone(q.sessions) {
-			back = append(back, s.lose(&consumer.LostError{Reason: consumer.LostConnection})...)
+			if c == nil || s.client == c {
+				back = append(back, s.lose(&consumer.LostError{Reason: consumer.LostConnection})...)
+			}
 		}
 		for _, m := range back {
 			q.lose(m)
 		}
+		q.dispatch()
 	}
 }
 

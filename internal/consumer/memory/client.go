@@ -2,11 +2,12 @@ package memory
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -16,6 +17,7 @@ type Client struct {
 	share  *share
 	// rejected are messages of SQS that this client rejected, until the redrive policy moves them.
 	rejected map[*message]bool
+	killed   atomic.Bool
 }
 
 // Client connects.
@@ -29,8 +31,10 @@ const noJitter = 0.5
 
 // Attach fills in what makes an engine run on the broker and its clock.
 func (c *Client) Attach(o consumer.Options) consumer.Options {
-	o.Connect = c.connect
-	o.Clock = clientClock{c.broker.clock, c.share}
+	if o.Connect = c.connect; c.broker.clock.running {
+		return o
+	}
+	o.Clock = c.broker.clock
 	o.Moving = c.share.add
 	o.Random = func() float64 { return noJitter }
 	return o
@@ -40,11 +44,33 @@ func (c *Client) Attach(o consumer.Options) consumer.Options {
 // nobody waiting.
 func (c *Client) Leave() { c.share.leave() }
 
-func (c *Client) connect(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget) (consumer.Transport, consumer.Publisher, error) {
-	var t consumer.Transport = &transport{client: c, topic: m.Topic, vhost: m.VHost, queue: queue.Name}
-	if brokers.All.Capabilities(m, topology.RoleWork).ReceiveBatch == 0 { // the broker fills a prefetch
-		t = wideTransport{t}
+// Disconnect ends the client's subscriptions as a lost connection does.
+func (c *Client) Disconnect() { c.broker.disconnect(c) }
+
+// Kill disconnects the client permanently.
+func (c *Client) Kill() {
+	c.killed.Store(true)
+	c.Disconnect()
+}
+
+var errKilled = errors.New("the client was killed")
+
+// Unacked counts the messages that the client has not settled, and their bodies.
+func (c *Client) Unacked() (messages, bytes int) {
+	c.broker.mu.Lock()
+	defer c.broker.mu.Unlock()
+	for _, q := range c.broker.queues {
+		for _, s := range q.sessions {
+			if s.client == c {
+				messages, bytes = messages+len(s.unsettled), bytes+s.bytes
+			}
+		}
 	}
+	return messages, bytes
+}
+
+func (c *Client) connect(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget) (consumer.Transport, consumer.Publisher, error) {
+	t := &transport{client: c, topic: m.Topic, vhost: m.VHost, queue: queue.Name}
 	if len(targets) == 0 {
 		return t, nil, nil
 	}
@@ -62,6 +88,9 @@ func (t *transport) Subscribe(_ context.Context, prefetch int) (consumer.Session
 	b := t.client.broker
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if t.client.killed.Load() {
+		return nil, errKilled
+	}
 	q, err := b.find(t.queue)
 	if err != nil {
 		return nil, &redeliver.BindError{
@@ -70,16 +99,14 @@ func (t *transport) Subscribe(_ context.Context, prefetch int) (consumer.Session
 	}
 	s := newSession(t.client, q, prefetch)
 	q.sessions = append(q.sessions, s)
+	if r, ok := q.model.(*rabbitMQ); ok && b.consumerTimeout > 0 && (r.quorum || b.version < v43) {
+		r.watchTimeout(s)
+	}
 	q.dispatch()
+	if _, ok := q.model.(*rabbitMQ); ok {
+		return rabbitMQSession{s}, nil
+	}
 	return s, nil
-}
-
-// wideTransport implements consumer.Widener, as the client of RabbitMQ does.
-type wideTransport struct{ consumer.Transport }
-
-// Widen implements consumer.Widener.
-func (wideTransport) Widen(s consumer.Session, least, prefetch int) {
-	s.(*session).widen(least, prefetch)
 }
 
 // publisher implements consumer.Publisher.
@@ -94,7 +121,10 @@ func (p *publisher) Check(context.Context, []*topology.ManifestTarget) error { r
 // returns, and confirmed later.
 func (p *publisher) Publish(c consumer.Copy, done func(error)) {
 	p.client.share.add(1)
-	err := p.client.broker.publish(c)
+	err := errKilled
+	if !p.client.killed.Load() {
+		err = p.client.broker.publish(c)
+	}
 	if err != nil {
 		err = fmt.Errorf("publishing to queue %q through exchange %q with routing key %q: %w", c.Target.Name, c.Target.Exchange, c.Target.RoutingKey, err)
 	}

@@ -4,8 +4,6 @@ import (
 	"container/heap"
 	"sync"
 	"time"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 )
 
 // clock is the broker's time. It moves only in step.
@@ -15,20 +13,23 @@ type clock struct {
 	events eventHeap
 	// number is that of the latest event: of two that are due at the same time the older one happens first.
 	number uint64
+	// running makes it the clock of package time, which a test may have replaced with testing/synctest.
+	running bool
 }
 
 // event is something that happens at a time.
 type event struct {
 	at     time.Time
 	number uint64
-	// fire is called with the clock locked, where locked; else after it was unlocked.
 	fire   func()
-	locked bool
 	// index is the event's place in the heap, -1 when it is no longer there.
 	index int
 }
 
 func (c *clock) Now() time.Time {
+	if c.running {
+		return time.Now()
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.now
@@ -36,31 +37,27 @@ func (c *clock) Now() time.Time {
 
 // at lets fire happen at a time.
 func (c *clock) at(at time.Time, fire func()) *event {
+	if c.running {
+		time.AfterFunc(time.Until(at), fire)
+		return &event{index: -1}
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.schedule(&event{at: at, fire: fire})
-}
-
-// schedule adds an event. c.mu is held.
-func (c *clock) schedule(e *event) *event {
 	c.number++
-	e.number = c.number
+	e := &event{at: at, number: c.number, fire: fire}
 	heap.Push(&c.events, e)
 	return e
 }
 
-// cancel takes an event out that has not happened. nil is none.
-func (c *clock) cancel(e *event) {
+// cancel removes an event, and reports whether it had not happened yet.
+func (c *clock) cancel(e *event) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.remove(e)
-}
-
-// remove is cancel. c.mu is held.
-func (c *clock) remove(e *event) {
-	if e != nil && e.index >= 0 {
-		heap.Remove(&c.events, e.index)
+	if e == nil || e.index < 0 {
+		return false
 	}
+	heap.Remove(&c.events, e.index)
+	return true
 }
 
 // step moves the clock to the next event, and lets it happen. Where that is
@@ -78,11 +75,6 @@ func (c *clock) step(limit time.Time) bool {
 	if e.at.After(c.now) {
 		c.now = e.at
 	}
-	if e.locked {
-		e.fire()
-		c.mu.Unlock()
-		return true
-	}
 	c.mu.Unlock()
 	e.fire()
 	return true
@@ -98,47 +90,10 @@ func (c *clock) next() (at time.Time, any bool) {
 	return c.events[0].at, true
 }
 
-// clientClock is the clock as one client sees it: a timer of its that has fired
-// is the client's activity until it is stopped.
-type clientClock struct {
-	*clock
-	share *share
-}
-
-// NewTimer implements consumer.Clock.
-func (c clientClock) NewTimer(d time.Duration) consumer.Timer {
-	t := &timer{clock: c, fired: make(chan time.Time, 1)}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	t.event = c.schedule(&event{at: c.now.Add(d), fire: t.fire, locked: true})
-	return t
-}
-
-// timer implements consumer.Timer.
-type timer struct {
-	clock clientClock
-	event *event
-	fired chan time.Time
-	// moves: it has fired and was not stopped since. It is guarded by the clock.
-	moves bool
-}
-
-func (t *timer) C() <-chan time.Time { return t.fired }
-
-func (t *timer) fire() {
-	t.moves = true
-	t.clock.share.add(1)
-	t.fired <- t.clock.now
-}
-
-func (t *timer) Stop() {
-	t.clock.mu.Lock()
-	defer t.clock.mu.Unlock()
-	t.clock.remove(t.event)
-	if t.moves {
-		t.moves = false
-		t.clock.share.add(-1)
-	}
+// AfterFunc implements consumer.Clock. f runs in the goroutine that moves the clock.
+func (c *clock) AfterFunc(d time.Duration, f func()) (stop func() bool) {
+	e := c.at(c.Now().Add(d), f)
+	return func() bool { return c.cancel(e) }
 }
 
 // eventHeap orders events; it implements heap.Interface.

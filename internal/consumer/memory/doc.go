@@ -26,6 +26,6 @@
 // [Broker.Wait] returns when nothing goes on any more: no message is on its way
 // to a consumer, no handler runs, no copy is unconfirmed. What is left waits for
 // the clock, or for somebody outside. [Activity] is how that is known: whoever
-// begins something adds one, and takes it off when that is done; see activity.go
+// begins something adds one, and takes it off when that is done; see clock.go
 // in package consumer for the engine's part.
 package memory

@@ -13,8 +13,8 @@ type message struct {
 	redeliver.Message
 	// arrival is its place among all messages.
 	arrival uint64
-	// due is when it expires.
-	due time.Time
+	// due is when it expires, and deliveredAt when a session last got it.
+	due, deliveredAt time.Time
 	// sent is when it was sent to SQS, and source the ARN of the queue that moved it to where it is.
 	sent   time.Time
 	source string

@@ -124,6 +124,34 @@ func (r *rabbitMQ) watch() {
 	})
 }
 
+// rabbitMQSession implements consumer.Counter.
+type rabbitMQSession struct{ *session }
+
+func (s rabbitMQSession) CountsHandBack() bool { return s.client.broker.version < v43 }
+
+// watchTimeout ends a session once a delivery is older than the consumer timeout. RabbitMQ checks that every minute.
+func (r *rabbitMQ) watchTimeout(s *session) {
+	b := r.broker
+	b.clock.at(b.clock.Now().Add(time.Minute), func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		late, before := false, b.clock.Now().Add(-b.consumerTimeout)
+		for _, m := range s.unsettled {
+			late = late || m.deliveredAt.Before(before)
+		}
+		if !late {
+			if s.lost == nil {
+				r.watchTimeout(s)
+			}
+			return
+		}
+		for _, m := range s.lose(&consumer.LostError{Reason: consumer.LostConsumerTimeout}) {
+			r.requeue(m, byNack) // 4.3 does not count it
+		}
+		r.dispatch()
+	})
+}
+
 func (r *rabbitMQ) settle(_ *session, m *message, verb consumer.Verb, _ time.Duration) {
 	switch verb {
 	case consumer.VerbRequeue:

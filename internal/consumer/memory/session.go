@@ -27,11 +27,10 @@ type session struct {
 	received  bool
 	tags      uint64
 	unsettled map[uint64]*message
-	// before is the last delivery that the prefetch does not count, because the window was widened after it. counted are the
-	// unsettled ones after it, and held those of them that wait.
-	before  uint64
-	counted int
-	held    map[uint64]bool
+	// bytes is the size of their bodies.
+	bytes int
+	// overtaken is the part of prefetch that is for overtaken retries.
+	overtaken int
 
 	// stopped: no more is sent. lost is why the session has ended, nil before that; until Close, that is activity.
 	stopped bool
@@ -40,14 +39,14 @@ type session struct {
 }
 
 func newSession(c *Client, q *queue, prefetch int) *session {
-	s := &session{client: c, queue: q, prefetch: prefetch, unsettled: make(map[uint64]*message), held: make(map[uint64]bool)}
+	s := &session{client: c, queue: q, prefetch: prefetch, unsettled: make(map[uint64]*message)}
 	s.changed.L = &c.broker.mu
 	return s
 }
 
 // ifRoom is the session where it can be sent another message, else nil.
 func (s *session) ifRoom() *session {
-	if s.stopped || s.counted >= s.prefetch {
+	if s.stopped || s.free() <= 0 {
 		return nil
 	}
 	return s
@@ -58,7 +57,7 @@ func (s *session) deliver(m *message) {
 	s.client.share.add(1)
 	s.tags++
 	s.unsettled[s.tags] = m
-	s.counted++
+	s.bytes, m.deliveredAt = s.bytes+len(m.Body), s.client.broker.clock.Now()
 	s.inbox = append(s.inbox, s.tags)
 	s.changed.Signal()
 }
@@ -103,38 +102,27 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 		return s.lost
 	}
 	delete(s.unsettled, d.Tag)
-	delete(s.held, d.Tag)
-	if d.Tag > s.before {
-		s.counted--
-	}
+	s.bytes -= len(m.Body)
 	s.queue.settle(s, m, verb, after)
 	s.queue.dispatch() // there is room for another one
 	return nil
 }
 
-// Hold implements consumer.Holder.
-func (s *session) Hold(d *consumer.Delivery) {
+// Resize implements consumer.Resizer.
+func (s *session) Resize(w consumer.Window) {
 	s.lock()
 	defer s.unlock()
-	s.held[d.Tag] = d.Tag > s.before
+	s.prefetch, s.overtaken = w.Places+w.Held+w.Overtaken, w.Overtaken
+	s.queue.dispatch()
 }
 
-// widen is the transport's Widen.
-func (s *session) widen(least, prefetch int) {
-	s.lock()
-	defer s.unlock()
-	places := s.prefetch
-	for _, counted := range s.held {
-		if counted {
-			places--
-		}
+// free returns how many more messages the session takes.
+func (s *session) free() int {
+	free := s.prefetch - len(s.unsettled)
+	if n, ok := s.queue.model.(*nats); ok && free > 0 && free <= s.overtaken && !n.hasNew() {
+		return 0
 	}
-	if places >= least || s.stopped || s.lost != nil {
-		return
-	}
-	s.before, s.counted, s.prefetch = s.tags, 0, prefetch
-	clear(s.held)
-	s.queue.dispatch()
+	return free
 }
 
 // Stop implements consumer.Session.

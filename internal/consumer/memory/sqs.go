@@ -66,7 +66,7 @@ func (q *sqs) dispatch() {
 
 // receive is one receive, and says whether anything came of it.
 func (q *sqs) receive(s *session) bool {
-	most := min(sqstopology.MaxReceiveBatch, s.prefetch-len(s.unsettled))
+	most := min(sqstopology.MaxReceiveBatch, s.free())
 	if q.fifo && len(s.client.rejected) > 0 {
 		most = 1 // its successors are not to be received each time
 	}

@@ -38,6 +38,7 @@ func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities
 	if m.Retry.Strategy == topology.DeadLetterLoop { // x-death counts, and a rejected message comes back
 		c.Counts, c.DiscardByAck = topology.CountsNothing, true
 	}
+	c.FixedWindow = m.WorkQueue.Arguments[ArgSingleActiveConsumer] == true
 	top, _ := m.WorkQueue.Arguments[ArgMaxPriority].(int64)
 	c.MaxPriority = uint8(max(0, min(top, math.MaxUint8)))
 	return c

@@ -1,0 +1,167 @@
+package consumer
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// A crash costs a delivery of every message that the process has. Messages that keep meeting the one that causes it
+// would reach the delivery limit together with it. So a suspect runs alone, while the broker delivers nothing else.
+
+// suspicion is the evidence that a message has crashed a process. A message that this process has tried has none.
+type suspicion uint8
+
+const (
+	innocent suspicion = iota
+	// possible: the message was redelivered to a process that has just started. It may be an ordinary retry.
+	possible
+	// certain: the message has lost certainLosses deliveries that no retry explains.
+	certain
+)
+
+const (
+	certainLosses = 3
+	// probation is how long a process counts as just started, after its start or its last suspect.
+	probation = 5 * time.Minute
+	// firstPatience is how long a possible suspect runs alone after one lost delivery. It doubles patienceDoublings times.
+	firstPatience     = 10 * time.Second
+	patienceDoublings = 4
+	// certainPatience only keeps a certain suspect that hangs from stopping the consumer permanently.
+	certainPatience = time.Hour
+	// A suspect waits for the deliveries that were already requested, so that they get their turn before it. A possible
+	// one does so only from gatherFrom deliveries on.
+	certainGather, possibleGather = 5 * time.Second, 250 * time.Millisecond
+	gatherFrom                    = 4
+)
+
+type suspects struct {
+	policy  *Policy
+	workers int
+	// waiting have not started, and isolated run.
+	waiting, isolated []*task
+	// startAt is the earliest start of the next one.
+	startAt time.Time
+	// starting is true until the first new message. narrow is true from a suspect until the next other message.
+	starting, narrow bool
+	// cleared counts the suspects that did not crash the process. As many possible ones may run at a time.
+	cleared int
+	// probationEnds is zero before the first delivery.
+	probationEnds time.Time
+}
+
+// judge sets the suspicion of a new delivery.
+func (s *suspects) judge(t *task, now time.Time) {
+	if s.probationEnds.IsZero() {
+		s.probationEnds = now.Add(probation)
+	}
+	onProbation := s.cleared < s.workers && now.Before(s.probationEnds)
+	switch {
+	case !t.Message.Redelivered || t.tried || s.policy.NeverGivesUp:
+	case s.policy.losses(&t.Delivery) >= certainLosses:
+		t.suspicion = certain
+	case onProbation && (t.Count > 1 || s.starting):
+		t.suspicion, s.probationEnds = possible, now.Add(probation)
+	}
+	if t.suspicion == innocent {
+		s.starting, s.narrow = false, false
+	}
+}
+
+// add takes a task if it is a suspect.
+func (s *suspects) add(t *task, now time.Time) bool {
+	if t.suspicion == innocent {
+		return false
+	}
+	if _, narrow := s.window(); !narrow || s.cleared > 1 && !s.hasCertain() {
+		switch {
+		case t.suspicion == certain:
+			s.startAt = now.Add(certainGather)
+		case !narrow && t.Count >= gatherFrom:
+			s.startAt = now.Add(possibleGather)
+		}
+	}
+	s.waiting, s.narrow = append(s.waiting, t), true
+	if t.suspicion == certain {
+		s.cleared = min(s.cleared, 1)
+	}
+	return true
+}
+
+func (s *suspects) hasCertain() bool {
+	isCertain := func(t *task) bool { return t.suspicion == certain }
+	return slices.ContainsFunc(s.waiting, isCertain) || slices.ContainsFunc(s.isolated, isCertain)
+}
+
+// window returns how many deliveries the consumer wants, if suspects limit that.
+func (s *suspects) window() (places int, narrow bool) {
+	return max(1, s.cleared), s.narrow || len(s.waiting)+len(s.isolated) > 0
+}
+
+// mayStart returns the earliest start of the next suspect.
+func (s *suspects) mayStart() (at time.Time, ok bool) {
+	return s.startAt, len(s.waiting) > 0 && len(s.isolated) < max(1, s.cleared)
+}
+
+// start takes the next suspect. Each delivery reverses the order of any two messages, so an innocent one runs before
+// the guilty one after at most two crashes.
+func (s *suspects) start() *task {
+	rank := func(t *task) uint64 { return t.key() ^ -uint64(t.Count&1) } //nolint:gosec // 0 or 1
+	t := slices.MinFunc(s.waiting, func(a, b *task) int { return cmp.Compare(rank(a), rank(b)) })
+	if s.policy.Sequenced || t.Count < gatherFrom && t.suspicion == possible {
+		t = s.waiting[0]
+	}
+	s.waiting, s.isolated = slices.DeleteFunc(s.waiting, t.is), append(s.isolated, t)
+	return t
+}
+
+// finish ends the isolation of a task. survived is false if its handler did not run to its end.
+func (s *suspects) finish(t *task, survived bool) {
+	if t.suspicion == innocent {
+		return
+	}
+	s.isolated = slices.DeleteFunc(s.isolated, t.is)
+	if survived && t.suspicion == possible && !s.hasCertain() {
+		s.cleared++
+	}
+	t.suspicion = innocent
+}
+
+// releaseAt returns when a running task's isolation ends. A possible suspect may just be slow.
+func releaseAt(t *task) time.Time {
+	if t.suspicion == certain {
+		return t.started.Add(certainPatience)
+	}
+	return t.started.Add(firstPatience << min(max(0, t.Count-1), patienceDoublings))
+}
+
+func (s *suspects) nextRelease() (at time.Time) {
+	for _, t := range s.isolated {
+		if next := releaseAt(t); at.IsZero() || next.Before(at) {
+			at = next
+		}
+	}
+	return at
+}
+
+// release ends the isolations that are due, or whose deliveries are gone. After one of a message with a single lost delivery, no such message is a
+// suspect any more, so one kill does not slow down slow handlers for long.
+func (s *suspects) release(now time.Time) (freed []*task) {
+	for _, t := range slices.Clone(s.isolated) {
+		if releaseAt(t).After(now) && !t.session.dead.Load() {
+			continue
+		}
+		s.finish(t, true)
+		if s.narrow = false; t.Count > 1 {
+			continue
+		}
+		s.starting = false
+		s.waiting = slices.DeleteFunc(s.waiting, func(t *task) bool {
+			if t.Count <= 1 {
+				t.suspicion, freed = innocent, append(freed, t)
+			}
+			return t.Count <= 1
+		})
+	}
+	return freed
+}

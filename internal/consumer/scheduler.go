@@ -1,0 +1,242 @@
+package consumer
+
+import (
+	"sync"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// scheduler drives an [intake] from several goroutines. After each change it wakes a worker, sets its one timer and
+// resizes the session's window, as far as the new state requires.
+type scheduler struct {
+	clock    Clock
+	activity activity
+	// due continues with a task whose wait is over.
+	due func(*task, Action)
+
+	mu sync.Mutex
+	intake
+	// work wakes idle workers. waking is true while one has been woken and has no task yet. It wakes the next one if
+	// there is more to do, so that a burst of short tasks does not wake them all.
+	work   sync.Cond
+	idle   int
+	waking bool
+	// closed is true once no further task can come.
+	closed bool
+
+	timerAt   time.Time
+	stopTimer func() bool
+	// firing is held while due is called.
+	firing sync.Mutex
+
+	// session is the current one, and wanted its window. resizing keeps the calls to the transport in order.
+	session  *session
+	wanted   Window
+	resizing sync.Mutex
+}
+
+// change runs a transition of the intake.
+func (q *scheduler) change(transition func(now time.Time)) {
+	now := q.clock.Now()
+	q.mu.Lock()
+	transition(now)
+	q.unlock(now)
+}
+
+// read calls f under the lock.
+func (q *scheduler) read(f func()) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	f()
+}
+
+// unlock ends a transition.
+func (q *scheduler) unlock(now time.Time) {
+	wake := q.idle > 0 && !q.waking && q.mayStart(now)
+	if wake {
+		q.waking = true
+		q.activity.add(1)
+	}
+	q.setTimer(now)
+	resize := false
+	if q.resizable && q.session != nil && !q.stopping {
+		w := q.window()
+		resize, q.wanted = w != q.wanted, w
+	}
+	q.mu.Unlock()
+	if wake {
+		q.work.Signal()
+	}
+	if resize {
+		q.resize()
+	}
+}
+
+func (q *scheduler) mayStart(now time.Time) bool {
+	if q.stopping {
+		return q.ready.len() > 0
+	}
+	from, at := q.plan()
+	return from != fromNone && !at.After(now)
+}
+
+func (q *scheduler) resize() {
+	q.resizing.Lock()
+	defer q.resizing.Unlock()
+	q.mu.Lock()
+	s, w := q.session, q.wanted
+	q.mu.Unlock()
+	if resizer, ok := s.Session.(Resizer); ok {
+		resizer.Resize(w)
+	}
+}
+
+// setTimer moves the timer to the intake's next event. q.mu is held.
+func (q *scheduler) setTimer(now time.Time) {
+	at := q.held.next()
+	if !q.isPlain() || len(q.suspects.isolated) > 0 {
+		at = q.nextEvent(now)
+	}
+	if q.closed {
+		at = time.Time{}
+	}
+	if at.Equal(q.timerAt) {
+		return
+	}
+	if q.stopTimer != nil {
+		q.stopTimer()
+	}
+	if q.timerAt, q.stopTimer = at, nil; !at.IsZero() {
+		q.stopTimer = q.clock.AfterFunc(at.Sub(now), q.fire)
+	}
+}
+
+func (q *scheduler) fire() {
+	q.firing.Lock()
+	defer q.firing.Unlock()
+	var due []*held
+	now := q.clock.Now()
+	q.mu.Lock()
+	if q.timerAt = (time.Time{}); !q.closed {
+		due = q.held.takeDue(now)
+	}
+	q.release(now)
+	q.unlock(now)
+	for _, x := range due {
+		q.due(x.task, x.next)
+	}
+}
+
+// firstPrefetch returns the prefetch that a new session begins with.
+func (q *scheduler) firstPrefetch() (prefetch int) {
+	q.read(func() {
+		if prefetch = q.prefetch; q.resizable {
+			prefetch = q.window().Places
+		}
+	})
+	return prefetch
+}
+
+// follow makes s the session whose window is resized.
+func (q *scheduler) follow(s *session) {
+	q.change(func(time.Time) { q.session, q.wanted, q.countsHandBack = s, Window{}, q.policy.countsHandBack(s.Session) })
+}
+
+// push adds a task that is due for its handler.
+func (q *scheduler) push(t *task) { q.change(func(now time.Time) { q.add(t, now) }) }
+
+// pushNew is [intake.recognize] and push for the first delivery of a message.
+func (q *scheduler) pushNew(t *task) {
+	now := t.Received
+	q.mu.Lock()
+	if !q.isPlain() || q.suspects.narrow || len(q.suspects.isolated) > 0 {
+		now = q.clock.Now()
+	}
+	q.suspects.judge(t, now)
+	q.add(t, now)
+	q.unlock(now)
+}
+
+// next waits for a worker's next task. It returns nil at the end of a shutdown.
+func (q *scheduler) next(worker int) *task {
+	now := q.clock.Now()
+	q.mu.Lock()
+	for {
+		if t := q.start(worker, now); t != nil || q.closed {
+			q.unlock(now)
+			return t
+		}
+		q.setTimer(now)
+		q.idle++
+		q.activity.add(-1)
+		q.work.Wait()
+		q.idle--
+		q.waking, now = false, q.clock.Now()
+	}
+}
+
+// done ends a worker's task. It reports whether an outage has begun or ended with it.
+func (q *scheduler) done(worker int, o *redeliver.Outcome) (began, ended bool) {
+	now := q.clock.Now()
+	q.mu.Lock()
+	was := q.outage.active
+	q.finish(worker, o, now)
+	is := q.outage.active
+	if is == was && q.isPlain() && !q.suspects.narrow && (!q.resizable || q.window() == q.wanted) {
+		q.mu.Unlock() // the worker itself takes the next task
+		return false, false
+	}
+	q.unlock(now)
+	return is && !was, was && !is
+}
+
+// holdResult says what became of a task that was to wait.
+type holdResult uint8
+
+const (
+	holdTaken holdResult = iota
+	// holdFull: the task waits, although the limit of waiting messages is reached.
+	holdFull
+	// holdClosed: a shutdown has begun.
+	holdClosed
+	// holdEnded: the task's session has ended.
+	holdEnded
+)
+
+// hold keeps a task until its action is due. Beyond limit tasks, it takes the place of a worker.
+func (q *scheduler) hold(t *task, a Action, limit int) (result holdResult) {
+	q.change(func(now time.Time) {
+		switch {
+		case q.closed:
+			result = holdClosed
+		case t.session.dead.Load(): // it is set before the session's tasks are removed, so none slips in after that
+			result = holdEnded
+		default:
+			blocking := q.held.len()-q.held.blocking >= limit
+			q.held.add(&held{task: t, next: a, due: now.Add(a.Hold), blocking: blocking})
+			if blocking || q.isFull() {
+				result = holdFull
+			}
+		}
+	})
+	return result
+}
+
+// close ends the waits, and lets the workers return once they have nothing to finish.
+func (q *scheduler) close() {
+	q.change(func(time.Time) { q.closed = true })
+	q.work.Broadcast()
+	q.firing.Lock()
+	defer q.firing.Unlock()
+}
+
+// remove takes out a session's held tasks, and those that wait for a worker unless keep says otherwise.
+func (q *scheduler) remove(s *session, keep func(*task, time.Time) bool) (queued []*task, waiting []*held) {
+	q.change(func(now time.Time) {
+		queued = q.take(func(t *task) bool { return t.session == s && (keep == nil || !keep(t, now)) })
+		waiting = q.held.take(s)
+		q.release(now)
+	})
+	return queued, waiting
+}

@@ -1,0 +1,285 @@
+package search
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// Broker is a scenario's topic on a broker.
+type Broker interface {
+	Publish(msgs ...redeliver.Message) error
+	// Open opens a consumer with connections of its own.
+	Open(ctx context.Context, cfg redeliver.Config, h redeliver.Handler) (Instance, error)
+	// Left counts the messages in the work queue and its hold queues. It may leave out unacked ones.
+	Left() (int, error)
+	// Failed returns the dead letters that it has not returned before, or all of them.
+	Failed() ([]redeliver.Message, error)
+	Counts() Counts
+}
+
+// Counts says what a broker counts as a delivery although no handler has failed. It is the table of exceptions.
+type Counts struct {
+	// Losses is what a kill or a lost connection can cost a message, and Shutdowns what a shutdown can.
+	Losses, Shutdowns int
+	// Deferrals is true if a deferral spends a retry.
+	Deferrals bool
+	// NoHeadroom is true if the broker dead-letters a message, unhandled, after max_retries + 1 deliveries.
+	NoHeadroom bool
+}
+
+// Instance is a consumer.
+type Instance interface {
+	Run(ctx context.Context) error
+	Health() redeliver.Health
+	Stats() redeliver.Stats
+	// Disconnect cuts its connections, and Kill also refuses new ones.
+	Disconnect()
+	Kill()
+}
+
+// Holder is an [Instance] whose broker tells what it has delivered to it.
+type Holder interface {
+	Unacked() (messages, bytes int)
+}
+
+// run is a scenario in progress.
+type run struct {
+	Scenario
+	broker Broker
+	start  time.Time
+	// slack is added to time limits on a real clock.
+	slack time.Duration
+	// stopped ends with the run.
+	stopped context.Context //nolint:containedctx // it is the run's lifetime
+	fleet   sync.WaitGroup
+
+	mu        sync.Mutex
+	processes []*process
+	entries   []*entry
+	byID      map[string]*entry
+	calls     []call
+	dead      map[string]bool
+	outageEnd time.Duration
+	// faults counts the ends of sessions. losses and shutdowns are the injected ones, and crashes those of messages.
+	faults, losses, shutdowns, crashes int
+	violations                         map[string]string
+}
+
+// process is one life of an instance. The run's lock guards its counters.
+type process struct {
+	run      *run
+	instance Instance
+	stop     context.CancelFunc
+	// dead is closed when it is killed or has shut down.
+	dead   chan struct{}
+	killed bool
+
+	running int
+	// failures counts the failures since the last success, from failingSince to failed. moved is the last start or end.
+	failures                    int
+	failingSince, failed, moved time.Duration
+}
+
+func (r *run) now() time.Duration { return time.Since(r.start) }
+
+// supervise keeps an instance running.
+func (r *run) supervise(index int) {
+	for r.stopped.Err() == nil {
+		ctx, stop := context.WithCancel(r.stopped)
+		p := &process{run: r, stop: stop, dead: make(chan struct{})}
+		cfg := redeliver.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: r.onEvent}
+		instance, err := r.broker.Open(ctx, cfg, p)
+		if err == nil {
+			r.mu.Lock()
+			p.instance, r.processes[index] = instance, p
+			r.mu.Unlock()
+			_ = instance.Run(ctx) // a handler that hangs is a DrainError
+			p.exit()
+		}
+		stop()
+		sleep(r.stopped, 200*ms)
+	}
+}
+
+// onEvent counts the sessions that end, and the requeues that the consumer timeout forces.
+func (r *run) onEvent(e redeliver.Event) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case e.Kind == redeliver.EventDisconnected:
+		r.faults++
+	case e.Kind == redeliver.EventHandedBack && !errors.Is(e.Err, redeliver.ErrDraining):
+		r.byID[fmt.Sprint(e.Message.Headers[idHeader])].timeouts++
+	}
+}
+
+// kill ends the process without a shutdown.
+func (p *process) kill() {
+	p.run.mu.Lock()
+	p.run.crashes++
+	p.run.mu.Unlock()
+	p.exit()
+	p.stop()
+}
+
+func (p *process) exit() {
+	p.run.mu.Lock()
+	first := !p.killed
+	p.killed = true
+	p.run.faults++
+	p.run.mu.Unlock()
+	if first {
+		p.instance.Kill()
+		close(p.dead)
+	}
+}
+
+// live returns an instance's process, after waiting for its restart. It returns nil at the end of the run.
+func (r *run) live(index int) *process {
+	for {
+		r.mu.Lock()
+		p := r.processes[index]
+		alive := p != nil && !p.killed
+		r.mu.Unlock()
+		if alive {
+			return p
+		}
+		if !sleep(r.stopped, 100*ms) {
+			return nil
+		}
+	}
+}
+
+// inject causes a fault.
+func (r *run) inject(f Fault) {
+	if f.Kind == Outage {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.outageEnd = max(r.outageEnd, r.now()+f.Lasts)
+		return
+	}
+	for index := range r.Instances {
+		if f.Kind != Deploy && index != f.Instance {
+			continue
+		}
+		p := r.live(index)
+		if p == nil {
+			return
+		}
+		r.mu.Lock()
+		if r.faults++; f.Kind == Deploy {
+			r.shutdowns++
+		} else {
+			r.losses++
+		}
+		r.mu.Unlock()
+		switch f.Kind {
+		case Disconnect:
+			p.instance.Disconnect()
+		case Kill:
+			p.exit()
+			p.stop()
+		default:
+			p.stop()
+			<-p.dead
+			r.live(index)
+		}
+	}
+}
+
+// play runs the scenario until every message has ended, or for the time limit.
+func (r *run) play(limit time.Duration) error {
+	var stop context.CancelFunc
+	r.stopped, stop = context.WithCancel(context.Background())
+	defer func() {
+		stop()
+		r.fleet.Wait()
+	}()
+	r.start, r.processes = time.Now(), make([]*process, r.Instances)
+	for index := range r.Instances {
+		r.fleet.Go(func() { r.supervise(index) })
+	}
+	for _, f := range r.Faults {
+		r.fleet.Go(func() {
+			if sleep(r.stopped, f.At) {
+				r.inject(f)
+			}
+		})
+	}
+	bursts := slices.SortedStableFunc(slices.Values(r.Bursts), func(a, b Burst) int { return cmp.Compare(a.At, b.At) })
+	for {
+		for ; len(bursts) > 0 && bursts[0].At <= r.now(); bursts = bursts[1:] {
+			if err := r.publish(bursts[0]); err != nil {
+				return fmt.Errorf("publishing: %w", err)
+			}
+		}
+		r.sample()
+		if ended, err := r.ended(); err != nil || ended && len(bursts) == 0 || r.now() > limit {
+			return err
+		}
+		pause := max(250*ms, r.now()/50)
+		if len(bursts) > 0 {
+			pause = min(pause, bursts[0].At-r.now())
+		}
+		time.Sleep(pause)
+	}
+}
+
+// ended reports whether every message is acked or dead-lettered, and no longer on the broker.
+func (r *run) ended() (bool, error) {
+	failed, err := r.broker.Failed()
+	if err != nil {
+		return false, fmt.Errorf("reading the dead letters: %w", err)
+	}
+	r.mu.Lock()
+	for _, m := range failed {
+		r.dead[fmt.Sprint(m.Headers[idHeader])] = true
+	}
+	open := slices.ContainsFunc(r.entries, func(e *entry) bool { return !e.acked && !r.dead[e.id] })
+	r.mu.Unlock()
+	if open {
+		return false, nil
+	}
+	left, err := r.broker.Left()
+	return left == 0, err
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// CountsOf returns the exceptions of a scenario's topic.
+func CountsOf(s Scenario) Counts {
+	inPlace := s.Topic.Strategy != "republish" && s.Topic.Strategy != "dead_letter_loop"
+	switch s.Topic.Broker {
+	case "sqs":
+		return Counts{Losses: 1, Shutdowns: 1, Deferrals: true, NoHeadroom: true}
+	case "nats":
+		return Counts{Losses: 1, Shutdowns: 1}
+	case "redis":
+		return Counts{Losses: 1}
+	}
+	switch {
+	case s.Topic.QueueType == "classic" || !inPlace:
+		return Counts{}
+	case s.Version == "4.3":
+		return Counts{Losses: 1}
+	default:
+		return Counts{Losses: 1, Shutdowns: 1}
+	}
+}

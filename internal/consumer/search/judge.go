@@ -1,0 +1,179 @@
+package search
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+const (
+	// mostBytes is the documented bound of the bodies that a consumer has, with bodies of 256 KiB.
+	mostBytes = 115 << 20
+	// healthyGrace is how much longer than one try of the messages before it a healthy message may wait.
+	healthyGrace = 15 * time.Second
+	// slowHandler is a handler time at which a consumer should prefetch nothing.
+	slowHandler = 15 * time.Second
+)
+
+// violate records the first example of a kind of violation. r.mu is held.
+func (r *run) violate(promise, kind, format string, args ...any) {
+	if key := promise + ": " + kind; r.violations[key] == "" {
+		r.violations[key] = fmt.Sprintf("at %s: ", r.now()) + fmt.Sprintf(format, args...)
+	}
+}
+
+// judgeWait checks C3 at the start of a call. r.mu is held.
+func (r *run) judgeWait(e *entry, now time.Duration) {
+	// The end of a session ends a wait in the consumer, and may have kept the last outcome from the broker.
+	restarted := e.faults != r.faults || r.faults > 0 && (r.slack > 0 || r.overlapsFault(e))
+	moved := e.timeouts > 0 && r.Instances > 1 // only the process that requeued it knows the rest of its wait
+	if waited := now - e.ended; waited < e.wait-r.slack/100 && !restarted && !moved {
+		r.violate("C3", "a retry was early", "%s waited %s of %s", e.id, waited, e.wait)
+	}
+}
+
+// overlapsFault reports whether a fault may have hit the message's last call. A deploy lasts a while.
+func (r *run) overlapsFault(e *entry) bool {
+	return r.has(Crashes, Hangs, Deaf) || slices.ContainsFunc(r.Faults, func(f Fault) bool {
+		return f.Kind != Outage && f.At <= e.ended && e.ended < f.At+e.Takes+2*time.Minute
+	})
+}
+
+// sample checks C5 and C6 for each instance.
+func (r *run) sample() {
+	for index := range r.Instances {
+		r.mu.Lock()
+		p := r.processes[index]
+		r.mu.Unlock()
+		if p == nil {
+			continue
+		}
+		health, stats := p.instance.Health(), p.instance.Stats()
+		var messages, bytes int
+		if holder, ok := p.instance.(Holder); ok {
+			messages, bytes = holder.Unacked()
+		}
+		r.mu.Lock()
+		if !p.killed {
+			r.judgeHealth(p, health)
+			r.judgeBounds(messages-stats.Held, bytes)
+		}
+		r.mu.Unlock()
+	}
+}
+
+func (r *run) judgeHealth(p *process, health redeliver.Health) {
+	now := r.now()
+	failing := p.failures >= 100 || p.failures >= 10 && p.failed-p.failingSince > 30*time.Second
+	switch {
+	case health.Status != redeliver.HealthOK:
+	case failing && now-p.failed < time.Minute && now > p.failed+r.slack/100:
+		r.violate("C6", "health is ok while nothing succeeds", "%d failures since %s", p.failures, p.failingSince)
+	case p.running == redeliver.DefaultWorkers && now-p.moved > 15*time.Minute:
+		r.violate("C6", "health is ok while every worker hangs", "since %s", p.moved)
+	}
+}
+
+// judgeBounds checks the bodies that an instance has, and its messages that do not wait for a retry.
+func (r *run) judgeBounds(active, bytes int) {
+	if bytes > mostBytes {
+		r.violate("C5", "a consumer has more than its bound of bodies", "%d MiB", bytes>>20)
+	}
+	slow := !slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.Kind != Healthy || b.Takes < slowHandler })
+	if slow && r.outageEnd == 0 && active > 2*redeliver.DefaultWorkers {
+		r.violate("C2", "a consumer prefetches for slow handlers", "it has %d messages", active)
+	}
+}
+
+// judge checks C1, C2 and C4 at the end.
+func (r *run) judge() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, e := range r.entries {
+		switch {
+		case r.dead[e.id]:
+			r.judgeDeadLetter(e)
+		case !e.acked:
+			r.violate("C1", "a message is lost or stuck", "%s after %d calls", e.id, e.calls)
+		}
+	}
+	r.judgeFlow()
+}
+
+// judgeDeadLetter checks that a message failed for its own faults, as far as the broker allows.
+func (r *run) judgeDeadLetter(e *entry) {
+	if e.rejected || e.fatal {
+		return
+	}
+	counts := r.broker.Counts()
+	// A shutdown that cannot finish a handler is a loss. The consumer timeout of a neighbour is one too.
+	spent := r.losses*counts.Losses + r.shutdowns*max(counts.Shutdowns, r.interruptible(counts))
+	if slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.Takes >= 2*time.Second || b.Delay >= 15*time.Minute }) {
+		spent += e.timeouts * counts.Shutdowns // there was no time to try it before the consumer timeout
+	}
+	neighbours := r.crashes * counts.Losses
+	if r.has(Hangs, Deaf) {
+		neighbours += r.faults * counts.Losses
+	}
+	switch limit := r.maxRetries(); {
+	case e.failures+spent+neighbours <= limit:
+		r.violate("C2", "a message was dead-lettered after too few failures", "%s after %d", e.id, e.failures)
+	case e.failures > 0:
+	case counts.NoHeadroom && spent+min(neighbours, isolatedAfter) > limit:
+	case spent < limit+topology.DeliveryHeadroom-isolatedAfter:
+		r.violate("C2", "a message that never failed was dead-lettered", "%s after %d calls", e.id, e.calls)
+	}
+}
+
+// isolatedAfter is how many deliveries a message can lose to one that crashes the process, before it is isolated.
+const isolatedAfter = 6
+
+// interruptible returns what a shutdown costs if it has to interrupt or abandon handlers.
+func (r *run) interruptible(counts Counts) int {
+	if r.has(Deaf) {
+		return counts.Losses
+	}
+	return 0
+}
+
+// judgeFlow checks how long healthy messages waited for their first call, if nothing else held them up.
+func (r *run) judgeFlow() {
+	if len(r.Faults) > 0 || r.has(Crashes, Hangs, Deaf) || r.maxRetries() == 0 {
+		return
+	}
+	var longest, work time.Duration
+	waitingBytes := 0
+	for _, b := range r.Bursts {
+		if longest = max(longest, b.Takes); b.Kind != Healthy && b.Kind != Invalid {
+			waitingBytes += b.N * b.Size
+		}
+	}
+	for i, e := range r.entries {
+		work += e.Takes
+		lastOfBurst := i+1 == len(r.entries) || r.entries[i+1].Burst != e.Burst
+		if e.Kind != Healthy || !lastOfBurst || waitingBytes > mostBytes/2 {
+			continue
+		}
+		// While some messages succeed, retries are work like any other.
+		var retries time.Duration
+		succeeded := false
+		for _, c := range r.calls {
+			if c.to > e.published && c.from < e.started {
+				if succeeded = succeeded || c.acked; !c.first {
+					retries += c.to - c.from
+				}
+			}
+		}
+		if !succeeded && !r.has(Defers) {
+			retries = 0
+		}
+		// One worker of an instance may be busy with a retry, and one instance may have prefetched the message.
+		limit := (work+retries)/(redeliver.DefaultWorkers-1) + 3*longest + healthyGrace + r.slack
+		if waited := e.started - e.published; waited > limit {
+			r.violate("C4", "a healthy message waited too long", "%s waited %s, and the limit is %s", e.id, waited, limit)
+		}
+	}
+}

@@ -1,0 +1,159 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// idHeader identifies a message. SQS assigns message ids itself.
+const idHeader = "search-id"
+
+var errFailed = errors.New("the handler failed")
+
+// entry is the record of one message. The run's lock guards it.
+type entry struct {
+	Burst
+	id string
+	// published, started and ended are since the start of the run. ended is that of its last handler call.
+	published, started, ended time.Duration
+	calls                     int
+	// failures counts the calls that returned a retry, and waits those that returned a retry or a deferral.
+	failures, waits int
+	// timeouts counts its requeues because the consumer timeout was near.
+	timeouts int
+	// wait is the least time that must follow the last call.
+	wait time.Duration
+	// faults is how many faults there had been at the end of the last call.
+	faults                 int
+	acked, rejected, fatal bool
+}
+
+// call is a handler call that has ended.
+type call struct {
+	from, to     time.Duration
+	first, acked bool
+}
+
+// publish sends a burst.
+func (r *run) publish(b Burst) error {
+	body := make([]byte, max(1, b.Size))
+	for i := range body {
+		body[i] = 'x'
+	}
+	messages := make([]redeliver.Message, b.N)
+	r.mu.Lock()
+	for i := range messages {
+		e := &entry{Burst: b, id: fmt.Sprint(b.Kind, "-", len(r.entries)), published: r.now()}
+		r.entries, r.byID[e.id] = append(r.entries, e), e
+		messages[i] = redeliver.Message{ID: e.id, Body: body, Headers: map[string]any{idHeader: e.id}}
+	}
+	r.mu.Unlock()
+	return r.broker.Publish(messages...)
+}
+
+// Handle implements redeliver.Handler.
+func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
+	r := p.run
+	e, from := p.begin(m)
+	if e == nil {
+		return redeliver.Defer() // the process is dead, and nothing reaches the broker
+	}
+	takes, cancelled := time.NewTimer(e.Takes), ctx.Done()
+	defer takes.Stop()
+	if e.Kind == Hangs || e.Kind == Deaf {
+		takes.Stop()
+	}
+	if e.Kind == Deaf {
+		cancelled = nil
+	}
+	var interrupted error
+	select {
+	case <-takes.C:
+	case <-cancelled:
+		interrupted = ctx.Err()
+	case <-p.dead:
+		interrupted = context.Canceled
+	}
+	if interrupted == nil && e.Kind == Crashes {
+		p.kill()
+		interrupted = context.Canceled
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	p.running--
+	p.moved, e.ended, e.faults, e.wait = r.now(), r.now(), r.faults, 0
+	if interrupted != nil {
+		return redeliver.Retry(interrupted)
+	}
+	outcome := r.outcome(e, m)
+	r.calls = append(r.calls, call{from: from, to: r.now(), first: from == e.started, acked: e.acked})
+	switch outcome.Kind() {
+	case redeliver.OutcomeAck:
+		p.failures = 0
+	case redeliver.OutcomeDefer:
+	default:
+		if p.failures++; p.failures == 1 {
+			p.failingSince = r.now()
+		}
+		p.failed = r.now()
+	}
+	return outcome
+}
+
+// begin records the start of a call. It returns nil in a dead process.
+func (p *process) begin(m *redeliver.Message) (*entry, time.Duration) {
+	r := p.run
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if p.killed {
+		return nil, 0
+	}
+	e, now := r.byID[fmt.Sprint(m.Headers[idHeader])], r.now()
+	if e.calls++; e.calls == 1 {
+		e.started = now
+	}
+	e.fatal = e.Kind == Crashes || e.Kind == Hangs || e.Kind == Deaf
+	if p.running++; p.running > redeliver.DefaultWorkers {
+		r.violate("C5", "more handlers ran than there are workers", "%d", p.running)
+	}
+	p.moved = now
+	r.judgeWait(e, now)
+	return e, now
+}
+
+// outcome decides a call that ran to its end. r.mu is held.
+func (r *run) outcome(e *entry, m *redeliver.Message) redeliver.Outcome {
+	switch {
+	case e.Kind == Invalid:
+		e.rejected = true
+		return redeliver.Reject(errFailed)
+	case r.now() < r.outageEnd, e.Kind == Bad, e.Kind == Flaky && e.waits < e.Times:
+		e.failures, e.waits, e.wait = e.failures+1, e.waits+1, r.leastDelay(m.RetryCount)
+		return redeliver.Retry(errFailed)
+	case e.Kind == Asks && e.waits < e.Times:
+		e.failures, e.waits, e.wait = e.failures+1, e.waits+1, e.Delay
+		return redeliver.RetryAfter(e.Delay, errFailed)
+	case e.Kind == Defers && e.waits < e.Times:
+		if e.waits, e.wait = e.waits+1, e.Delay; r.broker.Counts().Deferrals {
+			e.failures++
+		}
+		return redeliver.DeferFor(e.Delay)
+	default:
+		e.acked = true
+		return redeliver.Ack()
+	}
+}
+
+// leastDelay is the topic's delay for a retry count, less the jitter.
+func (r *run) leastDelay(retryCount int) time.Duration {
+	delays := r.Topic.Delays
+	if len(delays) == 0 {
+		return r.Topic.DelayMin
+	}
+	return delays[min(retryCount, len(delays)-1)] * 8 / 10
+}

@@ -1,0 +1,74 @@
+package search
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
+)
+
+// reported returns faults that users or the search have found, each on every broker that it applies to.
+func reported() map[string]Scenario {
+	const s, m = time.Second, time.Minute
+	type scene struct {
+		maxRetries, instances int
+		bursts                []Burst
+		faults                []Fault
+		rabbitMQ              bool
+	}
+	deploys := func(n int, every time.Duration) (faults []Fault) {
+		for i := range n {
+			faults = append(faults, Fault{At: time.Duration(i+1) * every, Kind: Deploy})
+		}
+		return faults
+	}
+	var fewInvalid []Burst
+	for range 20 {
+		fewInvalid = append(fewInvalid, Burst{At: s, N: 49, Kind: Healthy, Takes: ms}, Burst{At: s, N: 1, Kind: Invalid, Takes: ms})
+	}
+	outage := []Fault{{Kind: Outage, Lasts: 10 * m}}
+	scenes := map[string]scene{
+		"healthy messages behind 1,000 bad ones": {bursts: []Burst{{N: 1000, Kind: Bad, Takes: ms}, {N: 100, Kind: Healthy, Takes: ms}}},
+		"healthy messages behind slow failures":  {bursts: []Burst{{N: 60, Kind: Bad, Takes: 15 * s}, {N: 1, Kind: Healthy, Takes: ms}}},
+		"rejects in an outage":                   {bursts: fewInvalid, faults: outage},
+		"large bodies in an outage": {
+			bursts: []Burst{{At: s, N: 2000, Kind: Healthy, Takes: ms, Size: 256 << 10}}, faults: outage, rabbitMQ: true,
+		},
+		"a slow crash among slow handlers": {bursts: []Burst{
+			{N: 1, Kind: Crashes, Takes: 12 * s}, {N: 100, Kind: Healthy, Takes: 15 * s},
+		}},
+		"a slower crash in four instances": {instances: 4, bursts: []Burst{
+			{N: 40, Kind: Healthy, Takes: 3 * m}, {N: 1, Kind: Crashes, Takes: 2 * m}, {N: 100, Kind: Healthy, Takes: 3 * m},
+		}},
+		"a handler that hangs":       {bursts: []Burst{{N: 1, Kind: Hangs}, {At: 5 * time.Hour, N: 10, Kind: Healthy, Takes: ms}}, rabbitMQ: true},
+		"a handler that never ends":  {bursts: []Burst{{N: 1, Kind: Deaf}, {At: 5 * time.Hour, N: 10, Kind: Healthy, Takes: ms}}, rabbitMQ: true},
+		"a shutdown without retries": {maxRetries: redeliver.NoRetries, bursts: []Burst{{N: 8, Kind: Healthy, Takes: m}}, faults: deploys(1, s)},
+		"a short delay behind slow handlers": {bursts: []Burst{
+			{N: 72, Kind: Asks, Takes: 3 * m, Times: 1, Delay: 2 * s},
+		}},
+		"rolling deploys in an outage": {
+			maxRetries: 3, instances: 4, bursts: []Burst{{At: s, N: 1000, Kind: Healthy, Takes: ms}}, faults: append(deploys(2, m), outage...),
+		},
+		"restarts during a long deferral": {
+			bursts: []Burst{{N: 20, Kind: Defers, Takes: ms, Times: 1, Delay: 15 * m}}, faults: deploys(6, m),
+		},
+		"slow jobs in four instances": {instances: 4, bursts: []Burst{{N: 32, Kind: Healthy, Takes: m}}},
+	}
+	all := map[string]Scenario{}
+	for name, scene := range scenes {
+		for _, on := range [][2]string{{"rabbitmq", "4.3"}, {"rabbitmq", "3.10"}, {"sqs"}, {"nats"}, {"redis"}} {
+			if scene.rabbitMQ && on[1] == "" {
+				continue
+			}
+			topic := redelivertest.Topic{Broker: on[0], MaxRetries: scene.maxRetries, Delays: Simulated().Tiers}
+			if topic.MaxRetries == 0 {
+				topic.MaxRetries = 10
+			}
+			all[fmt.Sprintf("%s/%s%s", name, on[0], on[1])] = Scenario{
+				Version: on[1], Topic: topic, Instances: max(1, scene.instances), Bursts: scene.bursts, Faults: scene.faults,
+			}
+		}
+	}
+	return all
+}

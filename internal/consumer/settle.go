@@ -1,0 +1,211 @@
+package consumer
+
+import (
+	"errors"
+	"math"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// A task's outcome takes these steps. Each takes over the ownership of the task.
+//
+//	decide   asks the policy for an action
+//	begin    counts the action, and holds the task if the action has a wait
+//	perform  hands the task to a worker again, publishes its copy, or settles it
+//	settle   tells the broker
+
+// decide continues with an outcome other than Ack.
+func (c *Consumer) decide(t *task, o redeliver.Outcome) {
+	if _, undecodable := errors.AsType[*redeliver.DecodeError](o.Err()); undecodable && o.Kind() == redeliver.OutcomePark {
+		c.counters.undecodable.Add(1)
+	}
+	if t.session.dead.Load() {
+		c.drop(t, errSessionEnded)
+		return
+	}
+	limit := c.cfg.MaxHeld
+	if c.scheduler.adapts { // its window bounds them
+		limit = noLimit
+	}
+	c.begin(t, c.policyOf(t).Decide(c.facts(t), o), limit)
+}
+
+// noLimit is the limit for a task that waits without having had a worker.
+const noLimit = math.MaxInt
+
+// facts returns what the policy needs to know about a task.
+func (c *Consumer) facts(t *task) Facts {
+	now := c.clock.Now()
+	f := Facts{RetryCount: t.retries(), MessageID: t.Message.ID, Held: now.Sub(t.Received), Random: c.random()}
+	f.Age, f.AgeKnown = t.Message.Age(now)
+	if s, ok := t.session.Session.(Retainer); ok {
+		f.Retention = s.Retention()
+	}
+	return f
+}
+
+// begin begins an action. limit is that of [scheduler.hold].
+func (c *Consumer) begin(t *task, a Action, limit int) {
+	if a.Fate.waits() {
+		c.noteWait(t, a)
+	}
+	c.hold(t, a, limit)
+}
+
+// hold performs an action after its wait.
+func (c *Consumer) hold(t *task, a Action, limit int) {
+	if a.Hold <= 0 {
+		c.perform(t, a)
+		return
+	}
+	if holder := t.session.holder; holder != nil {
+		holder.Hold(&t.Delivery)
+	}
+	switch c.scheduler.hold(t, a, limit) {
+	case holdFull:
+		c.noteFull()
+	case holdClosed:
+		c.requeue(t, redeliver.ErrDraining, a.waitLeft(a.Hold))
+	case holdEnded:
+		c.drop(t, errSessionEnded)
+	}
+}
+
+// perform performs an action whose wait is over. It blocks no longer than a write to the connection.
+func (c *Consumer) perform(t *task, a Action) {
+	switch a.Verb {
+	case VerbAgain:
+		t.setRetries(a.RetryCount)
+		c.enqueue(t)
+	case VerbPublish:
+		c.publish(t, a)
+	case VerbRenew:
+		t.setRetries(max(t.retries(), a.RetryCount))
+		c.renew(t.session)
+		c.drop(t, errSessionEnded)
+	case VerbRequeue, VerbHandBack:
+		if a.Early && a.Target == nil && !c.policy.NeverGivesUp {
+			c.remember(t, a.RetryCount, a.Rest)
+		}
+		c.expect(t, a)
+		c.settle(t, a)
+	default:
+		c.settle(t, a)
+	}
+}
+
+// errStillHangs is why a message fails without a call of the handler.
+var errStillHangs = errors.New("its handler ran into the broker's consumer timeout, and has not returned")
+
+// enqueue hands a task to the workers. A message whose handler ignores its context does not get a second one.
+func (c *Consumer) enqueue(t *task) {
+	hangs := false
+	if t.limit > 0 {
+		c.scheduler.read(func() { hangs = c.scheduler.stillHangs(t) })
+	}
+	if hangs {
+		c.decide(t, redeliver.Retry(errStillHangs))
+		return
+	}
+	c.scheduler.push(t)
+}
+
+// remember keeps the retry count and the rest of the wait of a task that the consumer timeout forces back to the broker.
+func (c *Consumer) remember(t *task, retries int, rest time.Duration) {
+	c.scheduler.change(func(now time.Time) {
+		r := c.scheduler.history.of(t.key())
+		r.retries, r.due = retries, now.Add(rest)
+	})
+}
+
+// settle settles a task with the broker, and reports whether the broker took that.
+func (c *Consumer) settle(t *task, a Action) bool {
+	verb := a.Verb
+	if verb == VerbPublish { // its copy is confirmed
+		verb = VerbAck
+	}
+	if err := t.session.settle(t, verb, a.After); err != nil {
+		c.drop(t, err)
+		return false
+	}
+	c.noteSettled(t, a)
+	c.nextInLane(t, a)
+	return true
+}
+
+// nextInLane starts the next message with a settled task's key.
+func (c *Consumer) nextInLane(t *task, a Action) {
+	if t.lane == nil {
+		return
+	}
+	switch a.Fate {
+	case FateDeadLettered, FateParked, FateDiscarded:
+		if !errors.Is(a.Reason, redeliver.ErrSequenceFailed) { // that one failed because of its key, which may have been reset since
+			c.lanes.fail(t)
+		}
+	}
+	if next := c.lanes.leave(t); next != nil {
+		c.enqueue(next)
+	}
+}
+
+// requeue returns a task to the broker before its time, uncounted if the broker can do that. A broker that can delay it
+// keeps it for the rest of its wait, so that the next restart does not meet it again.
+func (c *Consumer) requeue(t *task, why error, rest time.Duration) {
+	if c.policy.Sequenced && !t.session.dead.Load() && !t.lost() {
+		return // it would come back behind its successors; closing the session requeues them all, in order
+	}
+	if !c.policy.delaysRequeue() {
+		rest = 0
+	} else if rest > 0 {
+		rest = topology.RoundUp(rest, c.policy.DelayStep)
+	}
+	if err := t.session.settle(t, VerbHandBack, rest); err != nil {
+		c.drop(t, err)
+		return
+	}
+	c.noteHandedBack(t, why)
+}
+
+// publish publishes a task's copy. The task waits for the confirm.
+func (c *Consumer) publish(t *task, a Action) {
+	if t.session.dead.Load() {
+		c.drop(t, errSessionEnded) // the broker redelivers the message, so a copy would be a duplicate
+		return
+	}
+	if t.lost() {
+		c.drop(t, redeliver.ErrLeaseLost)
+		return
+	}
+	now := c.clock.Now()
+	if a.Asked > 0 && a.Until.IsZero() {
+		a.Until = now.Add(a.Asked)
+	}
+	if a.Fate.waits() && c.policy.Strategy == topology.Hybrid && c.health.isMissing(a.Target.Name, now) {
+		c.unpublished(t, a, ErrNoQueue)
+		return
+	}
+	c.publishing.Add(1)
+	c.unconfirmed.add(t, now)
+	c.publisher.Publish(c.copyOf(t, a, now), func(err error) {
+		defer c.publishing.Done()
+		c.unconfirmed.remove(t)
+		switch {
+		case errors.Is(err, redeliver.ErrLeaseLost):
+			c.drop(t, err)
+		case err != nil:
+			c.unpublished(t, a, err)
+		default:
+			c.settle(t, a)
+		}
+	})
+}
+
+// unpublished continues with a task whose copy was not accepted.
+func (c *Consumer) unpublished(t *task, a Action, err error) {
+	next := c.policyOf(t).DecideUnpublished(c.facts(t), a, err)
+	c.noteUnpublished(t, a, next, err)
+	c.hold(t, next, noLimit)
+}
