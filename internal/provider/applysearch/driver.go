@@ -29,6 +29,8 @@ type Driver struct {
 	// MaxProgress is the largest [Interruption.After] to draw. Defaults to 3, which suits a broker that is no
 	// [WriteWatcher].
 	MaxProgress int
+	// Excepts, if set, reports whether docs/guarantees.md excepts an edit. Another one is then drawn.
+	Excepts func(old, edited Estate) bool
 	// DuplicatesAfterKill is how many messages a killed apply may duplicate.
 	DuplicatesAfterKill int
 }

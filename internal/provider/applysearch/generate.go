@@ -98,6 +98,9 @@ func (d Driver) drawStep(e Estate, seed, index int) Step {
 	}
 	return rapid.Custom(func(t *rapid.T) Step {
 		step := Step{Changes: d.drawEdit(t, e), Load: Pick(t, loads...)}
+		for d.Excepts != nil && d.Excepts(e, e.With(step.Changes...)) {
+			step.Changes = d.drawEdit(t, e)
+		}
 		if Chance(t, 40) {
 			step.Interruption = d.drawInterruption(t, len(e.With(step.Changes...).Resources) > len(e.Resources))
 			if slices.ContainsFunc(step.Changes, func(c Change) bool { return c.Attribute == "vhost" }) {

@@ -24,6 +24,7 @@ func TestApply(t *testing.T) {
 		Generators: generators(),
 		Exempt:     exemptions(),
 		Cases:      cases(),
+		Excepts:    movesBeforeDestroy,
 		Open: func(t *testing.T, e search.Estate) search.Broker {
 			started, err := node()
 			if err != nil {
@@ -35,6 +36,17 @@ func TestApply(t *testing.T) {
 		MaxProgress:         24,
 		DuplicatesAfterKill: 256,
 	})
+}
+
+// movesBeforeDestroy reports whether an edit changes the vhost of an estate that has create_before_destroy.
+func movesBeforeDestroy(old, edited search.Estate) bool {
+	moves, createsFirst := false, false
+	for address, attributes := range edited.Resources {
+		was := old.Resources[address]
+		moves = moves || was != nil && was["vhost"] != attributes["vhost"]
+		createsFirst = createsFirst || attributes["lifecycle.create_before_destroy"] == "true"
+	}
+	return moves && createsFirst
 }
 
 // lazyNode starts a node on first use, because the test of coverage needs none.
