@@ -140,7 +140,9 @@ func (q *scheduler) firstPrefetch() (prefetch int) {
 
 // follow makes s the session whose window is resized.
 func (q *scheduler) follow(s *session) {
-	q.change(func(time.Time) { q.session, q.wanted, q.countsHandBack = s, Window{}, q.policy.countsHandBack(s.Session) })
+	q.change(func(time.Time) {
+		q.session, q.wanted, q.countsHandBack = s, Window{}, q.policy.countsHandBack(s.Session)
+	})
 }
 
 // push adds a task that is due for its handler.

@@ -46,10 +46,10 @@ type acks struct {
 	mu sync.Mutex
 	// head and tail are the unsettled deliveries, in order.
 	head, tail *consumer.Delivery
-	// before is the last delivery of earlier consumers, prefetch that of the present one, and held how many of its
-	// deliveries are held.
-	before         uint64
-	prefetch, held int
+	// before is the last delivery of earlier consumers, and prefetch that of the present one. own counts its unsettled
+	// deliveries, and held those of them that are held. unsettled counts those of all consumers.
+	before                         uint64
+	prefetch, own, held, unsettled int
 	// fresh are the tags to be acknowledged, and aged those that a flush has passed by.
 	fresh, aged []uint64
 	// timer flushes after flushAfter; armed says that it runs for what waits now.
@@ -92,6 +92,8 @@ func (a *acks) deliver(d *consumer.Delivery) {
 		a.tail.Next = d
 	}
 	a.tail = d
+	a.own++
+	a.unsettled++
 	a.mu.Unlock()
 }
 
@@ -120,6 +122,9 @@ func (a *acks) forget(d *consumer.Delivery) {
 		d.Next.Prev = d.Prev
 	}
 	d.Prev, d.Next = nil, nil
+	if a.unsettled--; d.Tag > a.before {
+		a.own--
+	}
 	if d.Held {
 		d.Held = false
 		if d.Tag > a.before {

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 )
 
 // closeRetiredAfter is how long an empty channel stays open. A quorum queue loses acks if their channel closes at once.
@@ -13,6 +15,9 @@ const closeRetiredAfter = time.Second
 
 // channel is one of a session's AMQP channels. The newest has the consumer. Retired ones only have unacked messages.
 type channel struct {
+	conn *amqp.Conn
+	// annex is nil on the session's first connection.
+	annex   *annex
 	ch      *amqp091.Channel
 	closes  <-chan *amqp091.Error
 	cancels <-chan string
@@ -25,14 +30,12 @@ type channel struct {
 // Ack implements acknowledger.
 func (c *channel) Ack(tag uint64, multiple bool) error { return c.ch.Ack(tag-c.base, multiple) }
 
-func (s *session) openChannel(prefetch int) (*channel, error) {
-	ch, err := s.conn.Channel()
-	if err != nil {
-		return nil, err
+func (s *session) newChannel(conn *amqp.Conn, ch *amqp091.Channel, prefetch int) *channel {
+	c := &channel{
+		conn: conn, ch: ch, closes: ch.NotifyClose(make(chan *amqp091.Error, 1)), cancels: ch.NotifyCancel(make(chan string, 1)),
 	}
-	c := &channel{ch: ch, closes: ch.NotifyClose(make(chan *amqp091.Error, 1)), cancels: ch.NotifyCancel(make(chan string, 1))}
-	c.acks = newAcks(c, s.conn.Flush, prefetch, &s.lastSettled)
-	return c, nil
+	c.acks = newAcks(c, conn.Flush, prefetch, &s.lastSettled)
+	return c
 }
 
 // channelOf returns the channel of an unsettled delivery.
@@ -57,9 +60,9 @@ func (s *session) activate(next *channel) {
 		return
 	}
 	go func() { // the broker requeues the messages of a channel that it closes, so the session cannot go on
-		if reply := <-old.closes; reply != nil {
+		if reply := <-old.closes; reply != nil && old.acks.len() > 0 {
 			s.retiredLost.CompareAndSwap(nil, reply)
-			s.conn.Abandon()
+			s.abandon()
 		}
 	}()
 	s.closeIfDone(old)
@@ -67,7 +70,7 @@ func (s *session) activate(next *channel) {
 
 // closeIfDone closes a retired channel whose deliveries are all settled.
 func (s *session) closeIfDone(c *channel) {
-	if c == s.active.Load() || !c.acks.empty() {
+	if c == s.active.Load() || c.acks.len() > 0 {
 		return
 	}
 	s.mu.Lock()
@@ -75,7 +78,7 @@ func (s *session) closeIfDone(c *channel) {
 	if i := slices.Index(s.channels, c); i >= 0 {
 		s.channels = slices.Delete(s.channels, i, i+1)
 		s.unsent.Add(int64(c.acks.close(true)))
-		time.AfterFunc(closeRetiredAfter, func() { _ = c.ch.Close() }) // the connection may be gone by then
+		time.AfterFunc(closeRetiredAfter, func() { s.closeChannel(c) })
 	}
 }
 

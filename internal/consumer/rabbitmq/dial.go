@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"sync/atomic"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -47,8 +46,6 @@ type Config struct {
 type Broker struct {
 	cfg   Config
 	nodes *amqp.Broker
-	// oneChannel: the broker has refused a further channel, by closing the connection.
-	oneChannel atomic.Bool
 }
 
 // NewBroker reads the configuration. It connects to nothing.

@@ -20,7 +20,8 @@ import (
 var (
 	_ consumer.Transport = (*Broker)(nil)
 	_ consumer.Session   = (*session)(nil)
-	_ consumer.Widener   = (*Broker)(nil)
+	_ consumer.Resizer   = (*session)(nil)
+	_ consumer.Counter   = (*session)(nil)
 )
 
 const (
@@ -41,22 +42,26 @@ type session struct {
 	active   atomic.Pointer[channel]
 	mu       sync.Mutex
 	channels []*channel
+	// annexes are the session's further connections. The next one is not opened before annexAt.
+	annexes []*annex
+	annexAt time.Time
 	// retiredLost is why the broker closed a retired channel.
 	retiredLost atomic.Pointer[amqp091.Error]
 
 	// deliveries are those of the consumer that Receive reads.
 	deliveries *amqp.Subscription
-	// cancel cancels the newest consumer. consuming is held to replace that: see Widen.
+	// cancel cancels the newest consumer. consuming is held to replace that: see Resize.
 	cancel    func() error
 	consuming sync.Mutex
 	// successors counts the consumers that followed on another, and received those that Receive knows. next has the others.
 	successors atomic.Int64
 	received   int64
 	next       chan successor
-	// wanted is the wider window that waits for its turn, and widening says that a consumer is being replaced. Acks are
-	// not held back for it before fillAgain, in nanoseconds since 1970.
-	wanted    atomic.Pointer[width]
-	widening  atomic.Bool
+	// window is what the engine wants, and misfit is true if the consumer should be replaced for it. replacing is true
+	// while it is. Acks are not held back for that before fillAgain, in nanoseconds since 1970.
+	window    atomic.Pointer[consumer.Window]
+	misfit    atomic.Bool
+	replacing atomic.Bool
 	fillAgain atomic.Int64
 	// each: every ack is sent by itself.
 	each bool
@@ -75,6 +80,8 @@ type session struct {
 
 	// delivered is the tag of the last delivery, and settled how many deliveries were settled: see watch.
 	delivered, settled atomic.Uint64
+	// before is the last delivery of the consumers before the present one.
+	before atomic.Uint64
 	// detached: watch has ended the session.
 	detached atomic.Bool
 }
@@ -122,10 +129,11 @@ func (b *Broker) subscribe(conn *amqp.Conn, prefetch int) (*session, error) {
 	if b.cfg.Quorum {
 		s.grace.Store(int64(amqp.SettleGrace))
 	}
-	c, err := s.openChannel(prefetch)
+	ch, err := conn.Channel()
 	if err != nil {
 		return nil, err
 	}
+	c := s.newChannel(conn, ch, prefetch)
 	s.activate(c)
 	if s.deliveries, err = s.consume(c, consumerTag, prefetch); err != nil {
 		return nil, err
@@ -142,7 +150,7 @@ func (s *session) consume(c *channel, tag string, prefetch int) (*amqp.Subscript
 		return nil, err
 	}
 	s.cancel = func() error { return c.ch.Cancel(tag, false) }
-	return s.conn.Consume(c.ch, s.queue, tag)
+	return c.conn.Consume(c.ch, s.queue, tag)
 }
 
 // Receive implements consumer.Session. A cancelled consumer's buffered
@@ -157,12 +165,14 @@ func (s *session) Receive(d *consumer.Delivery) error {
 			s.end()
 			return lostError(cmp.Or(replyOf(next.err), s.reply()))
 		}
+		s.before.Store(s.delivered.Load())
 		if next.channel != s.active.Load() {
 			s.activate(next.channel)
 		}
 		next.channel.acks.follow(s.delivered.Load(), next.prefetch)
-		s.widening.Store(false)
 		s.deliveries = next.deliveries
+		s.replacing.Store(false)
+		s.review(false)
 		delivery = s.deliveries.Next()
 	}
 	c := s.active.Load()
@@ -179,11 +189,16 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	d.Tag += c.base
 	s.delivered.Store(d.Tag)
 	c.acks.deliver(d)
-	s.widen(false)
+	if s.misfit.Load() {
+		s.review(false)
+	}
 	return nil
 }
 
-// Hold implements consumer.Session.
+// CountsHandBack implements consumer.Counter.
+func (s *session) CountsHandBack() bool { return !s.quorum43 }
+
+// Hold implements consumer.Holder.
 func (s *session) Hold(d *consumer.Delivery) { s.channelOf(d.Tag).acks.hold(d) }
 
 // reply is the error that closed a channel, if there was one.
@@ -237,7 +252,7 @@ func (s *session) Diagnose(err error) error {
 
 // whyCancelled asks whether the queue is still there.
 func (s *session) whyCancelled() error {
-	switch err := s.conn.AfterCancel(s.queue); {
+	switch err := s.active.Load().conn.AfterCancel(s.queue); {
 	case amqp.ReplyCode(err) == amqp091.NotFound:
 		return &consumer.LostError{Reason: consumer.LostQueueDeleted, Err: err}
 	case err == nil && s.quorum43:
@@ -259,9 +274,13 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Durati
 	if s.over.Load() {
 		return errOver
 	}
-	s.settled.Add(1)
-	c := s.channelOf(d.Tag)
-	defer s.closeIfDone(c)
+	c, tag := s.channelOf(d.Tag), d.Tag
+	defer func() {
+		if s.settled.Add(1); tag <= s.before.Load() { // its place is not filled again
+			s.closeIfDone(c)
+			s.review(false)
+		}
+	}()
 	if verb == consumer.VerbAck && !s.each {
 		return c.acks.ack(d)
 	}
@@ -312,13 +331,17 @@ func (s *session) Stop(ctx context.Context) error {
 // Close implements consumer.Session.
 func (s *session) Close(ctx context.Context) error {
 	// A write that the network does not take must not outlast ctx.
-	defer context.AfterFunc(ctx, s.conn.Abandon)()
+	defer context.AfterFunc(ctx, s.abandon)()
 	alive := !s.over.Swap(true)
 	s.unsent.Add(int64(s.closeAcks(alive)))
 	if alive {
 		s.linger(ctx)
 	}
-	return s.conn.Close(ctx)
+	var err error
+	for _, conn := range s.connections() {
+		err = errors.Join(err, conn.Close(ctx))
+	}
+	return err
 }
 
 // linger waits until the last settlements have had amqp.SettleGrace to be

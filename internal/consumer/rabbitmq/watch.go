@@ -47,7 +47,7 @@ func (s *session) watch() {
 		}
 		if doubted++; doubted == doubts {
 			s.detached.Store(true)
-			s.conn.Abandon()
+			s.abandon()
 			return
 		}
 	}

@@ -55,12 +55,24 @@ type session struct {
 var (
 	_ consumer.Session = (*session)(nil)
 	_ consumer.Leaser  = (*session)(nil)
+	_ consumer.Resizer = (*session)(nil)
 )
+
+// maxWindow bounds a window that has grown.
+const maxWindow = 1 << 14
+
+// Resize implements consumer.Resizer.
+func (s *session) Resize(w consumer.Window) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.prefetch, s.batch = min(w.Places+w.Held+w.Overtaken, cap(s.inbox)), min(w.Places, sqsapi.BatchMax)
+	s.room.Broadcast()
+}
 
 func newSession(b *Broker, prefetch int) *session {
 	s := &session{
 		b: b, prefetch: prefetch, batch: min(prefetch, sqsapi.BatchMax),
-		inbox: make(chan *lease, prefetch), ended: make(chan struct{}),
+		inbox: make(chan *lease, max(prefetch, maxWindow)), ended: make(chan struct{}),
 		leases: make(map[uint64]*lease), settled: make(map[uint64]*lease), polls: make(map[*poll]bool),
 	}
 	s.room.L = &s.mu
