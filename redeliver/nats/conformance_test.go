@@ -22,7 +22,7 @@ type conforming struct{ *topic }
 
 func (c conforming) Now() time.Time { return time.Now() }
 func (c conforming) Exact() bool    { return false }
-func (c conforming) Disconnect()    { c.wires.cut() }
+func (c conforming) Disconnect()    { c.disconnect() }
 func (c conforming) Remove(string)  { c.t.Fatal("no scene on NATS removes a queue") }
 
 func (c conforming) Restore(string)                            { c.t.Fatal("no scene on NATS restores a queue") }

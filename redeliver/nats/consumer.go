@@ -123,11 +123,11 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 
 func open(ctx context.Context, to transport.Config, o consumer.Options) (*Consumer, error) {
 	o.Connect = func(_ topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget) (consumer.Transport, consumer.Publisher, error) {
-		broker := transport.NewBroker(to, queue, cmp.Or(o.Config.Workers, redeliver.DefaultWorkers))
+		broker := transport.NewBroker(to, queue, o.Config)
 		if len(targets) == 0 {
 			return broker, nil, nil
 		}
-		return broker, transport.NewPublisher(to), nil
+		return broker, transport.NewPublisher(broker), nil
 	}
 	shards, err := consumer.Open(ctx, o, o.Queue)
 	if err != nil {

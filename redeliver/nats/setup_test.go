@@ -33,6 +33,8 @@ type topic struct {
 	doc    topology.Manifest
 	wires  wires
 	urls   map[topology.AccessRole]string
+	// last is the consumer that was opened last.
+	last *nats.Consumer
 }
 
 // orders is the usual topic. Its leases outlast a test.
@@ -97,7 +99,15 @@ func (o *topic) run(c *nats.Consumer, err error) *nats.Consumer {
 	must(o.t, err)
 	go func() { _ = c.Run(context.Background()) }() // Close returns the same
 	o.t.Cleanup(func() { _ = c.Close() })
+	o.last = c
 	return c
+}
+
+// disconnect ends the last consumer's session. Its user is refused meanwhile, because it would reconnect otherwise.
+func (o *topic) disconnect() {
+	before := o.last.Stats().SessionsLost
+	defer o.wires.refuse(natsgo.ErrAuthorization)()
+	untilStats(o.t, o.last, func(s redeliver.Stats) bool { return s.SessionsLost > before })
 }
 
 func (o *topic) publish(id string, body []byte, header natsgo.Header) {
@@ -181,6 +191,8 @@ func always(o redeliver.Outcome) redeliver.HandlerFunc {
 type wires struct {
 	mu    sync.Mutex
 	conns []net.Conn
+	// refusal, if set, fails every dial.
+	refusal error
 	// latency delays every read. It is set before the first connection.
 	latency time.Duration
 	// drops, if set, selects the protocol messages that never reach the server, by their bodies. It sees those whose subjects
@@ -190,12 +202,15 @@ type wires struct {
 }
 
 func (w *wires) Dial(network, address string) (net.Conn, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.refusal != nil {
+		return nil, w.refusal
+	}
 	conn, err := (&net.Dialer{}).DialContext(context.Background(), network, address)
 	if err != nil {
 		return nil, err
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
 	w.conns = append(w.conns, conn)
 	return lossy{conn, w}, nil
 }
@@ -206,6 +221,18 @@ func (w *wires) cut() {
 	for _, conn := range w.conns {
 		_ = conn.Close()
 	}
+}
+
+// refuse cuts the connections, and fails new ones until repair is called.
+func (w *wires) refuse(err error) (repair func()) {
+	set := func(err error) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.refusal = err
+	}
+	set(err)
+	w.cut()
+	return func() { set(nil) }
 }
 
 // drop loses settlements and heartbeats.

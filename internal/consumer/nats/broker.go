@@ -4,17 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // Config says how to reach a topic.
@@ -39,7 +42,9 @@ type Broker struct {
 	cfg     Config
 	queue   topology.ManifestQueue
 	workers int
+	log     *slog.Logger
 
+	session atomic.Pointer[session]
 	// live is what the server said last about the queue.
 	live atomic.Pointer[live]
 	// orphans are the naks that the last session could not send.
@@ -56,14 +61,18 @@ var (
 	_ consumer.Monitor   = (*Broker)(nil)
 )
 
-// NewBroker connects to nothing. workers is how many messages the engine handles at a time.
-func NewBroker(cfg Config, queue topology.ManifestQueue, workers int) *Broker {
-	return &Broker{cfg: cfg, queue: queue, workers: workers}
+// NewBroker connects to nothing.
+func NewBroker(cfg Config, queue topology.ManifestQueue, settings redeliver.Config) *Broker {
+	settings = settings.WithDefaults()
+	log := settings.Logger.With("topic", cfg.Manifest.Topic, "queue", queue.Name)
+	return &Broker{cfg: cfg, queue: queue, workers: settings.Workers, log: log}
 }
 
 // live is the state of a queue on the server.
 type live struct {
+	// created is when the durable consumer was. Recreating its stream deletes it.
 	created                     time.Time
+	stream                      jetstream.StreamState
 	ackWait, maxAge, maxExpires time.Duration
 	maxBatch                    int
 	maxBytes                    int64
@@ -95,7 +104,7 @@ func (b *Broker) inspect(ctx context.Context, conn *api.Conn) (*live, error) {
 		created: durable.Created, ackWait: natstopology.DurationOf(settings, natstopology.AckWait),
 		maxAge:     natstopology.DurationOf(stream.Settings(), natstopology.MaxAge),
 		maxExpires: natstopology.DurationOf(settings, natstopology.MaxExpires), maxBatch: durable.Config.MaxBatch(),
-		maxBytes: natstopology.LimitOf(settings, natstopology.MaxBytes),
+		maxBytes: natstopology.LimitOf(settings, natstopology.MaxBytes), stream: stream.State,
 	}
 	if paused := durable.Pause(); paused != "" {
 		l.degraded = append(l.degraded, paused)
@@ -141,7 +150,6 @@ func (b *Broker) subscribe(ctx context.Context, conn *api.Conn, prefetch int) (*
 		}
 	}
 	b.live.Store(state)
-	b.refusal.Store(nil)
 	return openSession(b, conn, prefetch)
 }
 
@@ -158,6 +166,11 @@ func (b *Broker) Monitor() consumer.Monitored {
 	m := consumer.Monitored{InFlight: int(b.inFlight.Load()), LeasesLost: b.lost.Load(), RequestsFailed: b.failed.Load()}
 	if l := b.live.Load(); l != nil {
 		m.Degraded = slices.Clone(l.degraded)
+	}
+	if s := b.session.Load(); s != nil && s.alive.Err() == nil {
+		if why := s.outage.Load(); why != nil {
+			m.Down = []string{fmt.Sprintf("the consumer of queue %q is reconnecting to NATS: %v", b.queue.Name, *why)}
+		}
 	}
 	if why := b.refusal.Load(); why != nil {
 		m.Degraded = append(m.Degraded, fmt.Sprintf("NATS refuses pull requests for queue %q (%s); check the consumer and its leader", b.queue.Name, *why))

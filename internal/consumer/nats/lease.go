@@ -32,6 +32,9 @@ func (s *session) admit(m *nats.Msg, r receipt) {
 	}
 	s.leases.Admit(r.sequence, delivered{msg: m, deliveries: r.deliveries, stored: r.stored}, time.Now())
 	s.b.inFlight.Add(1)
+	if r.sequence > s.newest.sequence {
+		s.newest = r
+	}
 }
 
 // forget ends a lease. s.leases is locked.

@@ -15,12 +15,15 @@ import (
 )
 
 // Publisher publishes copies to the dead-letter and parked queues.
-type Publisher struct{ *link }
+type Publisher struct {
+	*link
+	b *Broker
+}
 
 var _ consumer.Publisher = Publisher{}
 
 // NewPublisher connects to nothing.
-func NewPublisher(cfg Config) Publisher { return Publisher{newLink(cfg)} }
+func NewPublisher(b *Broker) Publisher { return Publisher{newLink(b.cfg), b} }
 
 // Check implements consumer.Publisher.
 func (p Publisher) Check(ctx context.Context, targets []*topology.ManifestTarget) error {
@@ -57,10 +60,14 @@ func (p Publisher) check(ctx context.Context, target *topology.ManifestTarget) e
 	return err
 }
 
-// Publish implements consumer.Publisher.
+// Publish implements consumer.Publisher. A copy waits while the session reconnects: a failure would spend a delivery.
 func (p Publisher) Publish(c consumer.Copy, done func(error)) {
+	s := p.b.session.Load()
 	go func() {
-		err := p.copy(c)
+		err := s.awaitConnection()
+		if err == nil {
+			err = p.copy(c)
+		}
 		switch {
 		case errors.Is(err, errNoStream):
 			err = fmt.Errorf("%w: %w", consumer.ErrNoQueue, err)

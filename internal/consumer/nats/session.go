@@ -1,7 +1,6 @@
 package nats
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -12,26 +11,28 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/leases"
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// inspectEvery is how often a session reads the live state of its queue.
-const inspectEvery = 5 * time.Second
-
-// session is one subscription on a connection of its own. It sends under its lock, so no heartbeat follows a message's nak: that
-// would replace the delay with ack_wait.
+// session is one subscription. It outlasts its connection for as long as its leases do. It sends under its lock, so no
+// heartbeat follows a message's nak: that would replace the delay with ack_wait.
 type session struct {
-	b     *Broker
-	conn  *api.Conn
-	inbox string
-	pulls *nats.Subscription
+	b *Broker
+	// outage is why the session has no connection; nil if it has one.
+	outage atomic.Pointer[error]
 	// alive ends with the session, and its cause says why.
 	alive context.Context //nolint:containedctx // it is the session's lifetime
 	kill  context.CancelCauseFunc
 
 	// leases has the lock for the fields below. It also signals the last confirmation.
 	leases *leases.Table[int64, delivered]
+	// Only attach changes these four.
+	conn   *api.Conn
+	closed <-chan nats.Status
+	inbox  string
+	pulls  *nats.Subscription
 	pulling
+	// newest is the delivery with the highest sequence.
+	newest receipt
 	// unconfirmed are the settlements that the server has not answered, by their reply subjects. spare are subjects that
 	// await no answer, and subjects counts all. unsent counts the acks that were never answered.
 	unconfirmed map[string]settlement
@@ -58,27 +59,17 @@ const (
 )
 
 func openSession(b *Broker, conn *api.Conn, prefetch int) (*session, error) {
-	s := &session{b: b, conn: conn, inbox: conn.NewInbox(), leases: leases.New[int64, delivered](prefetch), unconfirmed: map[string]settlement{}}
+	s := &session{b: b, leases: leases.New[int64, delivered](prefetch), unconfirmed: map[string]settlement{}}
 	s.alive, s.kill = context.WithCancelCause(context.Background())
-	closed := conn.StatusChanged(nats.CLOSED)
-	confirmations, err := conn.Subscribe(s.inbox+".c.*", s.onConfirmation)
-	if err == nil {
-		s.pulls, err = conn.Subscribe(s.inbox+kindPull+"*", s.onPulled)
-	}
-	if err == nil { // the window bounds them
-		err = errors.Join(confirmations.SetPendingLimits(-1, -1), s.pulls.SetPendingLimits(-1, -1))
-	}
-	if err != nil {
+	s.leases.Lock()
+	defer s.leases.Unlock()
+	if err := s.attach(conn); err != nil {
 		s.kill(err)
 		return nil, err
 	}
-	s.pulls.SetClosedHandler(func(string) { s.change(func() { s.drained = s.stopped }) })
-	conn.OnDenied(">", func(err error) { s.kill(&consumer.LostError{Reason: consumer.LostAccess, Err: err}) })
-	s.change(func() {
-		s.releaseOrphans()
-		s.pull()
-	})
-	go s.keep(closed)
+	s.releaseOrphans()
+	b.session.Store(s)
+	go s.keep()
 	go s.watch()
 	return s, nil
 }
@@ -99,15 +90,8 @@ func (s *session) await(ctx context.Context, holds func() bool) {
 	}
 }
 
-// send publishes a request. A failure ends the session.
-func (s *session) send(subject, reply string, body []byte) {
-	if err := s.conn.PublishRequest(subject, reply, body); err != nil {
-		s.kill(&consumer.LostError{Reason: consumer.LostConnection, Err: cmp.Or(s.conn.LastError(), err)})
-	}
-}
-
 // keep does the session's periodic work, and cleans up at its end.
-func (s *session) keep(closed <-chan nats.Status) {
+func (s *session) keep() {
 	for {
 		select {
 		case <-time.After(max(time.Millisecond, min(time.Second, s.ackWait()/6))):
@@ -117,33 +101,10 @@ func (s *session) keep(closed <-chan nats.Status) {
 				s.resend(now)
 				s.pullAgain(now)
 			})
-		case <-closed:
-			s.kill(&consumer.LostError{Reason: consumer.LostConnection, Err: s.conn.LastError()})
 		case <-s.alive.Done():
 			s.change(s.abandon)
-			s.conn.Close()
+			s.conn.Close() // an ended session attaches no other one
 			return
-		}
-	}
-}
-
-// watch follows the queue's live state. It ends the session if the queue is gone or has become unsafe.
-func (s *session) watch() {
-	for sleep.For(s.alive, inspectEvery) == nil {
-		state, err := s.b.inspect(s.alive, s.conn)
-		_, unsafe := errors.AsType[settingsError](err)
-		switch {
-		case s.alive.Err() != nil:
-		case api.IsMissing(err):
-			s.kill(&consumer.LostError{Reason: consumer.LostQueueDeleted, Err: err})
-		case unsafe:
-			s.kill(&consumer.LostError{Reason: consumer.LostSettings, Err: err})
-		case err != nil:
-			s.b.failed.Add(1)
-		case !state.created.Equal(s.b.live.Load().created):
-			s.kill(&consumer.LostError{Reason: consumer.LostDetached})
-		default:
-			s.b.live.Store(state)
 		}
 	}
 }
@@ -188,7 +149,8 @@ func (s *session) stop(ctx context.Context) {
 
 var errClosed = errors.New("the session is closed")
 
-// Close implements consumer.Session. It releases the unsettled messages and waits for the confirmations.
+// Close implements consumer.Session. It releases the unsettled messages and waits for the confirmations, but not for a
+// new connection.
 func (s *session) Close(ctx context.Context) error {
 	defer s.kill(errClosed)
 	return within(ctx, func() {
@@ -201,7 +163,7 @@ func (s *session) Close(ctx context.Context) error {
 				s.settle(l, consumer.VerbHandBack, 0)
 			}
 		}
-		s.await(ctx, func() bool { return len(s.unconfirmed) == 0 })
+		s.await(ctx, func() bool { return len(s.unconfirmed) == 0 || !s.connected() })
 		s.kill(errClosed)
 		s.abandon()
 		s.conn.Close()

@@ -3,6 +3,7 @@ package nats
 import (
 	"context"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 	"time"
@@ -28,8 +29,15 @@ type settlement struct {
 	subject string
 	// resent: more than one answer may come.
 	ack, resent bool
-	// due is when a nak's message is to return. After expires, another consumer may have the message.
+	// sent is zero until a connection has taken it. due is when a nak's message is to return.
+	// After expires, another consumer may have the message.
 	sent, due, expires time.Time
+}
+
+// repeatable reports whether a settlement may be sent now. A nak that is due is not repeated: its message may have been
+// delivered again.
+func (x settlement) repeatable(now time.Time) bool {
+	return x.ack || x.sent.IsZero() || x.due.Sub(now) > resendAfter
 }
 
 func (x settlement) body(now time.Time) []byte {
@@ -77,13 +85,13 @@ func (s *session) replySubject() (subject string) {
 }
 
 func (s *session) submit(reply string, x settlement, now time.Time) {
-	x.sent = now
+	if s.send(x.subject, reply, x.body(now)) {
+		x.sent = now
+	}
 	s.unconfirmed[reply] = x
-	s.send(x.subject, reply, x.body(now))
 }
 
-// resend repeats the settlements that were lost, as in a leader change. A nak that is due is not repeated: its message may
-// have been delivered again. s.leases is locked.
+// resend repeats the settlements that were lost, as in a leader change. s.leases is locked.
 func (s *session) resend(now time.Time) {
 	for reply, x := range s.unconfirmed {
 		switch {
@@ -91,10 +99,23 @@ func (s *session) resend(now time.Time) {
 		case now.After(x.expires):
 			s.b.failed.Add(1)
 			s.giveUp(reply)
-		case x.ack || x.due.Sub(now) > resendAfter:
+		case x.repeatable(now):
 			x.resent = true
 			s.submit(reply, x, now)
 		}
+	}
+}
+
+// resubmit moves the unconfirmed settlements to a new connection. s.leases is locked.
+func (s *session) resubmit(now time.Time) {
+	s.spare = nil
+	for reply, x := range maps.Clone(s.unconfirmed) {
+		if now.After(x.expires) || !x.repeatable(now) {
+			s.giveUp(reply)
+			continue
+		}
+		delete(s.unconfirmed, reply)
+		s.submit(s.replySubject(), x, now)
 	}
 }
 
@@ -138,7 +159,7 @@ func (s *session) abandon() {
 		orphans = append(orphans, settlement{subject: l.Own.msg.Reply, expires: l.Renewed.Add(s.ackWait())})
 	}
 	for reply, x := range s.unconfirmed {
-		if !x.ack && time.Until(x.due) > resendAfter {
+		if !x.ack && x.repeatable(time.Now()) {
 			orphans = append(orphans, x)
 		}
 		s.giveUp(reply)

@@ -84,6 +84,9 @@ func start(ctx context.Context, opts Options) (*Server, error) {
 // NodeName is the server name of a node, which JetStream reports as a leader's name.
 func NodeName(node int) string { return fmt.Sprintf("n%d", node) }
 
+// StoreDir is the directory of a node's data.
+func (s *Server) StoreDir(node int) string { return s.path(node, "") }
+
 func (s *Server) path(node int, suffix string) string {
 	return filepath.Join(s.dir, NodeName(node)+suffix)
 }
@@ -94,7 +97,7 @@ func (s *Server) writeConfig() error {
 		routes = append(routes, fmt.Sprintf(`"nats://127.0.0.1:%d"`, port))
 	}
 	for i, port := range s.ports {
-		text := fmt.Sprintf("server_name: %s\nlisten: \"127.0.0.1:%d\"\njetstream {\nstore_dir: %q\n%s\n}\n%s\n", NodeName(i), port, s.path(i, ""), s.opts.JetStream, s.opts.Config)
+		text := fmt.Sprintf("server_name: %s\nlisten: \"127.0.0.1:%d\"\njetstream {\nstore_dir: %q\n%s\n}\n%s\n", NodeName(i), port, s.StoreDir(i), s.opts.JetStream, s.opts.Config)
 		if !s.opts.NoUsers {
 			text += fmt.Sprintf("authorization {\ntimeout: 30\nusers: [\n%s\n]\n}\n", strings.Join(s.users, "\n"))
 		}

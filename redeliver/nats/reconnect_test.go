@@ -1,0 +1,194 @@
+package nats_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
+)
+
+// gate is a handler that returns the outcomes that the test sends, and reports why it was cancelled.
+type gate struct {
+	outcomes  chan redeliver.Outcome
+	cancelled chan error
+}
+
+// consumeGated publishes messages, and waits until the consumer has all of them and its one worker has the first.
+func (o *topic) consumeGated(messages int) (*nats.Consumer, gate) {
+	o.t.Helper()
+	for i := range messages {
+		o.publish(strconv.Itoa(i), nil, nil)
+	}
+	g := gate{make(chan redeliver.Outcome), make(chan error, 100)}
+	c := o.consume(redeliver.Config{Workers: 1, Prefetch: 20}, func(ctx context.Context, _ *redeliver.Message) redeliver.Outcome {
+		select {
+		case outcome := <-g.outcomes:
+			return outcome
+		case <-ctx.Done():
+			g.cancelled <- context.Cause(ctx)
+		case <-o.t.Context().Done():
+		}
+		return redeliver.Ack()
+	})
+	untilStats(o.t, c, func(s redeliver.Stats) bool { return s.Running == 1 && s.InFlight == messages })
+	return c, g
+}
+
+func (g gate) finish(t *testing.T, outcomes ...redeliver.Outcome) {
+	t.Helper()
+	for _, outcome := range outcomes {
+		select {
+		case g.outcomes <- outcome:
+		case err := <-g.cancelled:
+			t.Fatalf("the handler was cancelled: %v", err)
+		}
+	}
+}
+
+// Handlers finish before, during and after two outages. No message is delivered twice.
+func TestSessionOutlastsItsConnection(t *testing.T) {
+	t.Parallel()
+	for name, fault := range map[string]func(*topic) (repair func()){
+		"restart": func(o *topic) func() {
+			o.server.Stop(0)
+			return func() { must(o.t, o.server.Restart(o.t.Context(), 0)) }
+		},
+		"network": func(o *topic) func() { return o.wires.refuse(errBoom) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := newTopic(t, orders())
+			c, g := o.consumeGated(8)
+			g.finish(t, redeliver.DeferFor(time.Hour))
+			for range 2 {
+				repair := fault(o)
+				untilHealth(t, c, redeliver.HealthDown, "")
+				g.finish(t, redeliver.Ack(), redeliver.RetryAfter(time.Hour, errBoom), redeliver.Reject(errBoom))
+				repair()
+				untilHealth(t, c, redeliver.HealthOK, "")
+			}
+			o.publish("new", nil, nil)
+			g.finish(t, redeliver.Ack(), redeliver.Ack())
+			until(t, func() (bool, string) { return o.left() == 3, fmt.Sprintf("%+v", c.Stats()) })
+			if s, n := c.Stats(), o.durable().Delivered.Consumer; n != 9 || s.Dropped > 0 || len(o.stored("orders-dlq")) != 2 {
+				t.Errorf("%d deliveries of 9 messages: %+v", n, s)
+			}
+		})
+	}
+}
+
+func TestSessionOutlastsARollingRestart(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	spec := orders()
+	spec.Replicas = 3
+	o := newTopicOn(t, natstest.New(t, natstest.Options{Nodes: 3}), spec)
+	c, g := o.consumeGated(4)
+	for node := range 3 {
+		o.server.Stop(node)
+		g.finish(t, redeliver.Ack())
+		must(t, o.server.Restart(t.Context(), node))
+	}
+	g.finish(t, redeliver.Ack())
+	untilHealth(t, c, redeliver.HealthOK, "")
+	must(t, c.Close())
+	if s := c.Stats(); s.Delivered != 4 || s.Dropped > 0 {
+		t.Errorf("%+v", s)
+	}
+}
+
+func TestOutageBeyondTheLeaseEndsTheSession(t *testing.T) {
+	t.Parallel()
+	spec := orders()
+	spec.AckWait = 3 * time.Second
+	o := newTopic(t, spec)
+	c, g := o.consumeGated(1)
+	repair := o.wires.refuse(errBoom)
+	if err := <-g.cancelled; !errors.Is(err, redeliver.ErrLeaseLost) {
+		t.Errorf("the handler was cancelled with %v", err)
+	}
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.SessionsLost == 1 })
+	repair()
+	g.finish(t, redeliver.Ack())
+	until(t, func() (bool, string) { return o.left() == 0, "the message is not acked" })
+}
+
+func TestShutdownDoesNotWaitForAConnection(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, orders())
+	c, g := o.consumeGated(1)
+	o.wires.refuse(errBoom)
+	untilHealth(t, c, redeliver.HealthDown, "boom")
+	g.finish(t, redeliver.Ack())
+	begun := time.Now()
+	must(t, c.Close())
+	if s := c.Stats(); time.Since(begun) > 30*time.Second || s.Dropped != 1 {
+		t.Errorf("closing took %s: %+v", time.Since(begun), s)
+	}
+}
+
+// During the outage, another message gets the sequence of one whose ack waits for the connection.
+func TestNoAckReachesAnotherMessage(t *testing.T) {
+	t.Parallel()
+	for _, fault := range []string{"recreated", "lost its tail"} {
+		t.Run(fault, func(t *testing.T) {
+			t.Parallel()
+			o := newTopic(t, orders())
+			restart := func(change func()) {
+				o.server.Stop(0)
+				change()
+				must(t, o.server.Restart(t.Context(), 0))
+				_, o.js = o.server.Connect(t)
+			}
+			backup, store := t.TempDir(), o.server.StoreDir(0)
+			restart(func() { must(t, os.CopyFS(backup, os.DirFS(store))) })
+			c, g := o.consumeGated(1)
+			repair := o.wires.refuse(errBoom)
+			untilHealth(t, c, redeliver.HealthDown, "boom")
+			g.finish(t, redeliver.Ack())
+			if fault == "recreated" {
+				must(t, o.js.DeleteStream(t.Context(), "orders"))
+				o.server.Provision(t, orders())
+			} else {
+				restart(func() { must(t, errors.Join(os.RemoveAll(store), os.CopyFS(store, os.DirFS(backup)))) })
+			}
+			o.publish("other", nil, nil)
+			durable, err := o.js.Consumer(t.Context(), "orders", "orders-consumer")
+			must(t, err)
+			_, err = durable.Next()
+			must(t, err)
+			repair()
+			untilHealth(t, c, redeliver.HealthOK, "")
+			must(t, c.Close())
+			if len(o.stored("orders")) != 1 {
+				t.Errorf("the ack has removed the other message: %+v", c.Stats())
+			}
+		})
+	}
+}
+
+func TestHeartbeatsContinueAfterARestart(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	spec := orders()
+	spec.AckWait = 10 * time.Second
+	o := newTopic(t, spec)
+	c, g := o.consumeGated(2)
+	o.server.Stop(0)
+	time.Sleep(spec.AckWait / 3)
+	must(t, o.server.Restart(t.Context(), 0))
+	time.Sleep(spec.AckWait)
+	g.finish(t, redeliver.Ack(), redeliver.Ack())
+	must(t, c.Close())
+	if n := o.durable().Delivered.Consumer; n != 2 || o.left() > 0 {
+		t.Errorf("%d deliveries of 2 messages: %+v", n, c.Stats())
+	}
+}
