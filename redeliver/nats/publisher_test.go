@@ -1,13 +1,20 @@
 package nats_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	natsgo "github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
@@ -83,5 +90,83 @@ func TestPublisherFailures(t *testing.T) {
 	fails(p, redeliver.Outgoing{}, redeliver.ErrUnroutable, "no stream")
 	if _, err := nats.OpenPublisher(t.Context(), cfg); !errors.Is(err, redeliver.ErrQueueNotFound) {
 		t.Errorf("opening without a stream: %v", err)
+	}
+}
+
+// The server closes the connection of a client that exceeds one of its limits.
+func TestOversizedMessageFailsAlone(t *testing.T) {
+	t.Parallel()
+	spec := orders()
+	spec.Subjects = []string{"orders.*"}
+	o := newTopic(t, spec)
+	o.changeStream("orders", func(c *jetstream.StreamConfig) { c.MaxMsgSize = 500_000 })
+	p := o.publisher(-1)
+	must(t, p.Publish(t.Context(), redeliver.Outgoing{RoutingKey: "orders." + strings.Repeat("x", 3990)}))
+	for name, large := range map[string]redeliver.Outgoing{
+		"max_payload":      {RoutingKey: "orders.a", Body: make([]byte, 17<<20)},
+		"max_msg_size":     {RoutingKey: "orders.a", Body: make([]byte, 600_000)},
+		"headers":          {RoutingKey: "orders.a", Headers: map[string]any{"h": strings.Repeat("x", 70_000)}},
+		"max_control_line": {RoutingKey: "orders." + strings.Repeat("x", 5000)},
+	} {
+		all := slices.Repeat([]redeliver.Outgoing{{RoutingKey: "orders.a"}}, 100)
+		all[50] = large
+		err := p.Publish(t.Context(), all...)
+		if e, _ := errors.AsType[*redeliver.PublishError](err); e == nil || len(e.Failed) != 1 ||
+			!errors.Is(err, redeliver.ErrInvalidMessage) || errors.Is(err, redeliver.ErrUnconfirmed) {
+			t.Errorf("%s: %.300v", name, err)
+		}
+	}
+}
+
+// inOrder is a configuration that tries these addresses in order. "" stands for the server.
+func (o *topic) inOrder(role topology.AccessRole, addresses ...string) nats.Config {
+	cfg, server := o.config(role), strings.TrimPrefix(o.server.Address(), "nats://")
+	var urls []string
+	for _, address := range addresses {
+		urls = append(urls, strings.Replace(cfg.URL, server, cmp.Or(address, server), 1))
+	}
+	cfg.URL, cfg.Options = strings.Join(urls, ","), append(cfg.Options, natsgo.DontRandomize())
+	return cfg
+}
+
+func TestNodeThatDropsTheHandshakeIsSkipped(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, orders())
+	for _, greeting := range []string{"", `INFO {"auth_required":true,"max_payload":1024}` + "\r\n"} {
+		listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
+		must(t, err)
+		t.Cleanup(func() { _ = listener.Close() })
+		go func() {
+			for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+				_, _ = conn.Write([]byte(greeting))
+				_ = conn.Close()
+			}
+		}()
+		_, err = nats.OpenPublisher(t.Context(), o.inOrder(topology.AccessPublisher, listener.Addr().String()))
+		if !errors.Is(err, redeliver.ErrUnreachable) || strings.Contains(err.Error(), "password") {
+			t.Errorf("got %v", err)
+		}
+		p, err := nats.OpenPublisher(t.Context(), o.inOrder(topology.AccessPublisher, listener.Addr().String(), ""))
+		must(t, err)
+		must(t, errors.Join(p.Publish(t.Context(), redeliver.Outgoing{}), p.Close()))
+	}
+}
+
+// The client reports only the failure of the last address.
+func TestErrorOfACredentialsCallbackIsReported(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, orders())
+	closed, err := testproc.Ports(1)
+	must(t, err)
+	sign := func([]byte) ([]byte, error) { return nil, errBoom }
+	for _, credentials := range []natsgo.Option{
+		func(o *natsgo.Options) error { o.UserJWT = func() (string, error) { return "", errBoom }; return nil },
+		natsgo.UserJWT(func() (string, error) { return "jwt", nil }, sign),
+	} {
+		cfg := o.inOrder(topology.AccessPublisher, "", "127.0.0.1:"+strconv.Itoa(closed[0]))
+		cfg.Options = append(cfg.Options, credentials)
+		if _, err := nats.OpenPublisher(t.Context(), cfg); !errors.Is(err, errBoom) {
+			t.Errorf("got %v", err)
+		}
 	}
 }

@@ -33,9 +33,16 @@ func OpenSender(ctx context.Context, cfg Config) (Sender, error) {
 	return s, nil
 }
 
+// maxControlLine bounds a subject and the inbox prefix. It is the server's default, less the rest of a publish command.
+// The server does not announce its limit, and closes the connection of a client that exceeds it.
+const maxControlLine = 4096 - 64
+
 // Send implements publisher.Transport.
 func (s Sender) Send(msg *redeliver.Message, route topology.Destination, done func(error)) {
 	header, err := natstopology.EncodeHeaders(route.DeduplicationID, msg.Headers)
+	if limit := maxControlLine - len(s.cfg.Connection.Inbox); len(route.RoutingKey) > limit {
+		err = fmt.Errorf("its subject has %d bytes; shorten RoutingKey to %d", len(route.RoutingKey), limit)
+	}
 	if err != nil {
 		done(fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, err))
 		return

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-version"
@@ -48,6 +49,8 @@ type Conn struct {
 	watches map[*watch]struct{}
 	// noReplies is set once the server has refused a subscription. It says so only once, and no later request is answered.
 	noReplies error
+	// callbackErr is the last error of a credentials callback.
+	callbackErr atomic.Pointer[error]
 }
 
 type watch struct {
@@ -111,7 +114,7 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 	if cfg.TLS != nil {
 		options = append(options, nats.Secure(cfg.TLS.Clone()))
 	}
-	options = append(append(options, cfg.Options...), c.chainErrorHandler)
+	options = append(append(options, cfg.Options...), c.chainErrorHandler, c.noteCallbackErrors)
 	done := make(chan error)
 	go func() {
 		conn, err := nats.Connect(cfg.URL, options...)
@@ -127,6 +130,9 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 	case <-ctx.Done():
 		err = ctx.Err()
 	}
+	if failed := c.callbackErr.Load(); err != nil && failed != nil && ctx.Err() == nil {
+		err = fmt.Errorf("getting the credentials: %w", *failed)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot connect to NATS at %s: %w%s", hosts, err, hint(err))
 	}
@@ -135,6 +141,30 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 		return nil, fmt.Errorf("the NATS server at %s has version %s: upgrade it to %s or later", hosts, have, natstopology.MinServerVersion)
 	}
 	return c, nil
+}
+
+// noteCallbackErrors keeps the errors of credentials callbacks. The client reports only why its last address failed.
+func (c *Conn) noteCallbackErrors(o *nats.Options) error {
+	if jwt := o.UserJWT; jwt != nil {
+		o.UserJWT = func() (string, error) {
+			token, err := jwt()
+			return token, c.noteCallbackError(err)
+		}
+	}
+	if sign := o.SignatureCB; sign != nil {
+		o.SignatureCB = func(nonce []byte) ([]byte, error) {
+			signature, err := sign(nonce)
+			return signature, c.noteCallbackError(err)
+		}
+	}
+	return nil
+}
+
+func (c *Conn) noteCallbackError(err error) error {
+	if err != nil {
+		c.callbackErr.Store(&err)
+	}
+	return err
 }
 
 func hint(err error) string {
