@@ -87,8 +87,9 @@ func TestClientsFollowACrashFailover(t *testing.T) {
 	o.do("client", "kill", "type", "master")
 	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "not replicated"}))
 	master.Kill()
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.SessionsLost > 0 }) // the client would hide a quick failover
+	untilHealth(t, c, redeliver.HealthDown, "") // the client would hide a quick failover
 	o.do("cluster", "failover", "takeover")
+	untilHealth(t, c, redeliver.HealthDegraded, "paused")
 	c.Resume()
 
 	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "new"}))

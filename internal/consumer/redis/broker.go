@@ -32,6 +32,7 @@ type Broker struct {
 
 	session                 atomic.Pointer[session]
 	leasesLost, deletedSeen atomic.Uint64
+	requestsFailed          atomic.Uint64
 	// pinned: an old pending entry keeps the stream from being trimmed.
 	pinned atomic.Bool
 
@@ -105,9 +106,12 @@ func (b *Broker) Widen(s consumer.Session, least, prefetch int) { s.(*session).w
 
 // Monitor implements consumer.Monitor.
 func (b *Broker) Monitor() consumer.Monitored {
-	m := consumer.Monitored{LeasesLost: b.leasesLost.Load()}
+	m := consumer.Monitored{LeasesLost: b.leasesLost.Load(), RequestsFailed: b.requestsFailed.Load()}
 	if s := b.session.Load(); s != nil {
 		m.InFlight = s.leases.Len()
+		if why := s.outage.Load(); why != nil && s.alive.Err() == nil {
+			m.Down = []string{fmt.Sprintf("the consumer of queue %q is reconnecting to Redis: %v", b.queue.Name, *why)}
+		}
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -6,6 +6,7 @@
 //	session.go    a consumer of the group, and its window
 //	lease.go      the entries that the engine has
 //	turn.go       the session's loop: one round trip settles a batch and reads the next
+//	outage.go     how a session outlasts failed requests
 //	fetch.go      new entries, due retries and expired leases
 //	settle.go     acks, retries and renewals, also those of an ended session
 //	publisher.go  copies for the dead-letter and parked queues

@@ -66,6 +66,18 @@ func (cfg Config) BindError(queue topology.ManifestQueue, err error) error {
 	return e
 }
 
+// isPermanent reports whether a failure lasts until an operator acts.
+func isPermanent(err error) bool {
+	kind := kindOf(err)
+	return !errors.Is(kind, redeliver.ErrUnreachable) && !errors.Is(kind, redeliver.ErrRefused)
+}
+
+// isUnavailable reports whether a failure says that there is no master to talk to, whatever the command was.
+func isUnavailable(err error) bool {
+	return err != nil && !isReply(err) ||
+		redis.IsReadOnlyError(err) || redis.IsLoadingError(err) || redis.IsMasterDownError(err) || redis.IsClusterDownError(err)
+}
+
 // lost says why a failed request ends a session.
 func lost(err error) error {
 	reason := consumer.LostConnection

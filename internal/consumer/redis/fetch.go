@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 const (
@@ -103,7 +105,7 @@ func (s *session) watch() {
 		for errors.Is(err, redis.Nil) {
 			err = s.awaitEntry()
 		}
-		if err != nil {
+		if err != nil && isPermanent(err) {
 			s.kill(lost(fmt.Errorf("waiting for new entries: %w", err)))
 			return
 		}
@@ -111,6 +113,9 @@ func (s *session) watch() {
 		s.unread = true
 		s.leases.Unlock()
 		signal(s.wake)
+		if err != nil { // the loop's read finds out whether the failure lasts
+			_ = sleep.For(s.alive, retryEvery)
+		}
 	}
 }
 

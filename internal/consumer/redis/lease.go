@@ -18,6 +18,8 @@ type entry struct {
 	moved, deleted bool
 }
 
+func (e *entry) pending() bool { return !e.moved && !e.deleted }
+
 func (e *entry) size() (bytes int) {
 	for _, text := range e.fields {
 		bytes += len(text)
@@ -72,11 +74,24 @@ func (s *session) lose(l *lease) {
 // renew queues a renewal for each lease that has used a third of its time. s.leases is locked.
 func (s *session) renew(now time.Time) {
 	for l := range s.leases.All() {
-		if now.Sub(l.Renewed) >= s.b.lease()/3 && !l.Own.moved && !l.Own.deleted {
+		if now.Sub(l.Renewed) >= s.b.lease()/3 && l.Own.pending() {
 			l.Renewed = now
 			s.queue = append(s.queue, settlement{lease: l, verb: verbRenew})
 		}
 	}
+}
+
+// leaseLeft is the time until another consumer may claim the first of the session's entries.
+func (s *session) leaseLeft() time.Duration {
+	s.leases.Lock()
+	defer s.leases.Unlock()
+	oldest := time.Now()
+	for l := range s.leases.All() {
+		if l.Own.pending() && l.Renewed.Before(oldest) {
+			oldest = l.Renewed
+		}
+	}
+	return s.b.lease() - time.Since(oldest)
 }
 
 // Lease implements consumer.Leaser.

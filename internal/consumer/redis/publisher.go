@@ -54,7 +54,8 @@ func (b *Broker) Publish(c consumer.Copy, done func(error)) {
 // Blocked implements consumer.Publisher. Redis refuses an entry instead of blocking it.
 func (*Broker) Blocked() (string, bool) { return "", false }
 
-// sendCopies adds a batch's copies to a pipeline. finish takes their replies, and fails if the connection did.
+// sendCopies adds a batch's copies to a pipeline. finish takes their replies, and fails if the server is unavailable.
+// The copies are then queued again.
 func (s *session) sendCopies(ctx context.Context, pipe redis.Pipeliner, batch []settlement) (finish func() error) {
 	var (
 		copies  []settlement
@@ -67,11 +68,14 @@ func (s *session) sendCopies(ctx context.Context, pipe redis.Pipeliner, batch []
 	}
 	return func() (failure error) {
 		for i, x := range copies {
-			err := s.finishCopy(x, replies[i])
-			if replyErr := replies[i].Err(); replyErr != nil && !isReply(replyErr) && !errors.Is(replyErr, consumer.ErrUnpublishable) {
-				failure, err = replyErr, redeliver.ErrLeaseLost
+			if err := replies[i].Err(); isUnavailable(err) && !errors.Is(err, consumer.ErrUnpublishable) {
+				failure = err
+				s.leases.Lock()
+				s.enqueue(x)
+				s.leases.Unlock()
+			} else {
+				go x.copy.done(s.finishCopy(x, replies[i]))
 			}
-			go x.copy.done(err)
 		}
 		return failure
 	}

@@ -14,7 +14,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// session is one consumer of the group, under a name that is never used again. It ends at its first failed request.
+// session is one consumer of the group, under a name that is never used again. It outlasts failed requests for as long
+// as its leases do.
 type session struct {
 	b     *Broker
 	owner string
@@ -25,6 +26,8 @@ type session struct {
 	// wake tells the loop to plan again. idle tells the watcher that the group has no unread entry.
 	wake, idle chan struct{}
 	unsent     atomic.Int64
+	// outage is why the last turn failed; nil if it did not.
+	outage atomic.Pointer[error]
 
 	// leases has the lock for the fields below.
 	leases *leases.Table[string, entry]

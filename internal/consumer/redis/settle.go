@@ -120,7 +120,7 @@ func (b *Broker) settleArgs(owner string, batch []settlement) []any {
 	return args
 }
 
-// finishSettle takes the reply to a batch. After an error, the batch is queued again for the session's remains.
+// finishSettle takes the reply to a batch. After an error, the batch is queued again.
 func (s *session) finishSettle(ctx context.Context, batch []settlement, reply *redis.Cmd) error {
 	if redis.HasErrorPrefix(reply.Err(), "NOSCRIPT") {
 		reply = settleScript.Eval(ctx, s.b.conn, s.b.keys(), s.b.settleArgs(s.owner, batch)...)
@@ -145,7 +145,7 @@ func (s *session) finishSettle(ctx context.Context, batch []settlement, reply *r
 		case x.Own.moved, x.Own.deleted:
 		case x.verb == verbRenew:
 			s.lose(x.lease)
-		default:
+		case s.outage.Load() == nil: // otherwise an attempt whose reply was lost may have settled it
 			s.b.leasesLost.Add(1)
 		}
 	}

@@ -41,14 +41,17 @@ type turn struct {
 // run takes turns until the session ends.
 func (s *session) run() {
 	defer close(s.ended)
-	hung := time.AfterFunc(s.b.lease(), func() { s.kill(lost(fmt.Errorf("the server did not answer within the lease of %s", s.b.lease()))) })
+	hung := time.AfterFunc(s.b.lease(), func() {
+		err := fmt.Errorf("the server did not answer within the lease of %s", s.b.lease())
+		if why := s.outage.Load(); why != nil {
+			err = fmt.Errorf("%w: %w", err, *why)
+		}
+		s.kill(lost(err))
+	})
 	defer hung.Stop()
 	timer := time.NewTimer(0)
 	for s.alive.Err() == nil {
 		t, pause := s.plan(time.Now())
-		if t.sweep {
-			hung.Reset(s.b.lease())
-		}
 		if pause > 0 {
 			timer.Reset(pause)
 			select {
@@ -57,7 +60,9 @@ func (s *session) run() {
 			case <-s.alive.Done():
 			}
 		} else if err := s.take(s.alive, t); err != nil {
-			s.kill(lost(err))
+			s.fail(err)
+		} else if t.sweep {
+			hung.Reset(s.leaseLeft())
 		}
 	}
 }
@@ -71,7 +76,9 @@ func (s *session) plan(now time.Time) (t turn, pause time.Duration) {
 	} else if len(s.queue) > 0 && now.Before(s.flushAt) && !s.ripe() {
 		return t, s.flushAt.Sub(now)
 	}
-	t.want = s.capacity()
+	if s.outage.Load() == nil {
+		t.want = s.capacity()
+	}
 	t.claim = t.sweep || t.want > 0 && !now.Before(s.claimAt) && (!s.claimed || !s.unread)
 	t.read = !t.claim && t.want > 0 && s.unread
 	if len(s.queue) == 0 && !t.claim && !t.read {
@@ -140,6 +147,9 @@ func (s *session) take(ctx context.Context, t turn) error {
 	}
 	if err == nil && t.claim {
 		entries, err = s.claim(ctx, t.want)
+	}
+	if err == nil && s.outage.Load() != nil { // the claim has shown that the server is a master
+		err = s.resume(ctx)
 	}
 	return err
 }
