@@ -81,6 +81,7 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	o.Dialer = quietDialer(o)
 	var single *redis.Client
 	if _, found := splitSentinels(cfg.URL); found.master != "" {
 		single = found.client(cfg, o)
@@ -95,6 +96,7 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 		c.UniversalClient = redis.NewClusterClient(&redis.ClusterOptions{
 			Addrs: []string{o.Addr}, Username: o.Username, Password: o.Password, TLSConfig: o.TLSConfig, ReadTimeout: o.ReadTimeout,
 			MaxRetries: -1, DialerRetries: 1, DisableIdentity: true, ContextTimeoutEnabled: true, Protocol: o.Protocol,
+			Dialer: o.Dialer,
 		})
 	}
 	return c, err
@@ -134,6 +136,14 @@ func (c *Conn) Close() error {
 		return nil
 	}
 	return c.UniversalClient.Close()
+}
+
+// Master returns a client of the server that has a key. Its pipelines use one connection, and follow no redirection.
+func (c *Conn) Master(ctx context.Context, key string) (redis.UniversalClient, error) {
+	if cluster, ok := c.UniversalClient.(*redis.ClusterClient); ok {
+		return cluster.MasterForKey(ctx, key)
+	}
+	return c.UniversalClient, nil
 }
 
 // Refresh has a cluster's client look up the masters again, in the background. A dead master sends no redirection, so the
