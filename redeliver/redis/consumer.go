@@ -48,6 +48,13 @@ type Config struct {
 	// Defaults to the defaults of redeliver.PublisherConfig.
 	Publisher redeliver.PublisherConfig
 
+	// WaitForReplicas is how many replicas must have a message before [OpenPublisher]'s publisher confirms it. A failover
+	// can lose confirmed messages unless this counts every replica that may be promoted. Publishing fails while fewer are
+	// connected. The user also needs the ACL rule +wait. Consumers do not use it.
+	//
+	// Defaults to 0: the master alone confirms.
+	WaitForReplicas int
+
 	// TLS, if set, makes TLS mandatory.
 	//
 	// Defaults to TLS with the system's roots if the URL starts with rediss://.

@@ -14,16 +14,19 @@ import (
 // a permission is missing. The context bounds opening only.
 //
 // The publisher never creates the stream. It adds nothing to a stream that has lost the topic's group, and fails with
-// redeliver.ErrUnroutable instead. A confirmation means that the master has the entry; replicas get it later. Redis drops
-// no duplicates. Delay and OrderingKey are refused, and Exchange and RoutingKey are ignored.
+// redeliver.ErrUnroutable instead. A confirmation means that the master has the entry, and so have cfg.WaitForReplicas
+// replicas. Redis drops no duplicates. Delay and OrderingKey are refused, and Exchange and RoutingKey are ignored.
 //
 // It does not use cfg.Handler or cfg.Consumer. The user needs the permissions of the role publisher.
 func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error) {
 	to, err := cfg.connection()
+	if err == nil && cfg.WaitForReplicas < 0 {
+		err = fmt.Errorf("WaitForReplicas is %d; use a positive number, or 0 to wait for none", cfg.WaitForReplicas)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("opening a publisher: %w", err)
 	}
-	sender, err := transport.OpenSender(ctx, to)
+	sender, err := transport.OpenSender(ctx, to, cfg.WaitForReplicas)
 	if err != nil {
 		return nil, fmt.Errorf("opening a publisher: %w", err)
 	}

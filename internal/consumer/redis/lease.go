@@ -20,8 +20,10 @@ type entry struct {
 
 func (e *entry) pending() bool { return !e.moved && !e.deleted }
 
-func (e *entry) size() (bytes int) {
-	for _, text := range e.fields {
+func (e *entry) size() int { return sizeOf(e.fields) }
+
+func sizeOf(fields []string) (bytes int) {
+	for _, text := range fields {
 		bytes += len(text)
 	}
 	return bytes
