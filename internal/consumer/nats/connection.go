@@ -119,13 +119,14 @@ func (s *session) reconnect(err error) {
 		if s.alive.Err() != nil {
 			return
 		}
-		if s.b.failed.Add(1); attempt <= 1 { // why the connection ended, and why there is no new one
+		if attempt <= 1 { // why the connection ended, and why there is no new one
 			s.b.log.Warn("no connection; handlers continue while their leases last", "error", err)
 		}
 		if err = sleep.For(s.alive, redialEvery); err == nil {
 			err = s.redial()
 		}
 	}
+	s.b.failed.Add(1)
 	s.b.log.Info("reconnected")
 }
 

@@ -27,7 +27,7 @@ func (s *session) fail(err error) {
 		s.kill(lost(err))
 		return
 	}
-	if s.b.requestsFailed.Add(1); s.outage.Swap(&err) == nil {
+	if s.outage.Swap(&err) == nil {
 		s.b.log.Warn("no connection; handlers continue while their leases last", "error", err)
 	}
 	s.b.conn.Refresh(s.alive)
@@ -48,6 +48,7 @@ func (s *session) resume(ctx context.Context) error {
 	for _, p := range pending {
 		owned[p.ID] = p.RetryCount
 	}
+	s.b.requestsFailed.Add(1)
 	s.b.log.Info("reconnected")
 	s.leases.Lock()
 	defer s.leases.Unlock()
