@@ -28,7 +28,8 @@ func (o *topic) consumeGated(messages int) (*nats.Consumer, gate) {
 		o.publish(strconv.Itoa(i), nil, nil)
 	}
 	g := gate{make(chan redeliver.Outcome), make(chan error, 100)}
-	c := o.consume(redeliver.Config{Workers: 1, Prefetch: 20}, func(ctx context.Context, _ *redeliver.Message) redeliver.Outcome {
+	settings := redeliver.Config{Workers: 1, Prefetch: 20}
+	c := o.consume(settings, func(ctx context.Context, _ *redeliver.Message) redeliver.Outcome {
 		select {
 		case outcome := <-g.outcomes:
 			return outcome
@@ -78,7 +79,8 @@ func TestSessionOutlastsItsConnection(t *testing.T) {
 			o.publish("new", nil, nil)
 			g.finish(t, redeliver.Ack(), redeliver.Ack())
 			until(t, func() (bool, string) { return o.left() == 3, fmt.Sprintf("%+v", c.Stats()) })
-			if s, n := c.Stats(), o.durable().Delivered.Consumer; n != 9 || s.Dropped > 0 || len(o.stored("orders-dlq")) != 2 {
+			s, n := c.Stats(), o.durable().Delivered.Consumer
+			if n != 9 || s.Dropped > 0 || len(o.stored("orders-dlq")) != 2 {
 				t.Errorf("%d deliveries of 9 messages: %+v", n, s)
 			}
 		})

@@ -48,8 +48,8 @@ type Config struct {
 	// Defaults to the defaults of redeliver.PublisherConfig.
 	Publisher redeliver.PublisherConfig
 
-	// WaitForReplicas is how many replicas must have a message before [OpenPublisher]'s publisher confirms it. A failover
-	// can lose confirmed messages unless this counts every replica that may be promoted. Publishing fails while fewer are
+	// WaitForReplicas is how many replicas must have a message before a publisher confirms it. A failover can lose
+	// confirmed messages unless this counts every replica that may be promoted. Publishing fails while fewer are
 	// connected. The user also needs the ACL rule +wait. Consumers do not use it.
 	//
 	// Defaults to 0: the master alone confirms.

@@ -153,7 +153,8 @@ func TestWaitForReplicas(t *testing.T) {
 		wantBindError(t, err, redeliver.ErrPermission, "+wait")
 		o.allowWait()
 		err = o.waitingPublisher("", 1, 3*time.Second).Publish(t.Context(), redeliver.Outgoing{})
-		if !errors.Is(err, redeliver.ErrUnconfirmed) || !strings.Contains(err.Error(), "0 of 1 replicas") || o.left() != 1 {
+		if !errors.Is(err, redeliver.ErrUnconfirmed) || !strings.Contains(err.Error(), "0 of 1 replicas") ||
+			o.left() != 1 {
 			t.Errorf("without a replica, %d copies are stored: %v", o.left(), err)
 		}
 		o.server.NewReplica(t, opts)
@@ -175,8 +176,9 @@ func TestSentinelFailoverLosesNothingThatEveryReplicaHas(t *testing.T) {
 				o.server.NewReplica(t, redistest.Options{Args: []string{"--replica-priority", "0"}})
 			}
 			sentinel, failover := o.server.NewSentinel(t, "")
+			sentinels := newProxy(t, "").address + "," + sentinel // the first one drops the handshake
 			url := fmt.Sprintf("redis+sentinel://%s:%s@%s/%s",
-				o.user(topology.AccessPublisher), o.server.Password(), newProxy(t, "").address+","+sentinel, redistest.MasterName)
+				o.user(topology.AccessPublisher), o.server.Password(), sentinels, redistest.MasterName)
 			p := o.waitingPublisher(url, c.awaited, time.Minute)
 			confirmed := map[string]bool{}
 			publish := func() {

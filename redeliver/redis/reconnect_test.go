@@ -64,7 +64,8 @@ func (p *proxy) serve(ctx context.Context, client net.Conn) {
 	for reply := make([]byte, 1<<16); ; {
 		n, err := server.Read(reply)
 		command := p.loses.Load()
-		lost := command != nil && strings.Contains(*request.Load(), *command) && bytes.Contains(reply[:n], []byte("payload"))
+		lost := command != nil && strings.Contains(*request.Load(), *command) &&
+			bytes.Contains(reply[:n], []byte("payload"))
 		if err != nil || lost && p.loses.CompareAndSwap(command, nil) {
 			return
 		}
@@ -94,7 +95,8 @@ func (o *topic) consumeGated(messages int) (*redis.Consumer, gate) {
 		o.publish(strconv.Itoa(i))
 	}
 	g := gate{make(chan redeliver.Outcome), make(chan error, 100)}
-	c := o.consume(redeliver.Config{Workers: 1, Prefetch: 20}, func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
+	settings := redeliver.Config{Workers: 1, Prefetch: 20}
+	c := o.consume(settings, func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
 		if m.RetryCount > 0 {
 			o.t.Errorf("message %q has spent a delivery", m.ID)
 		}
@@ -205,7 +207,8 @@ func TestClientsFollowAFailoverBehindOneAddress(t *testing.T) {
 			o.do("failover")
 			o.server, o.admin = replica, replica.Connect(t)
 			until(t, func() (bool, string) {
-				return strings.Contains(o.do("info", "replication").String(), "role:master"), "the replica is not promoted"
+				info := o.do("info", "replication").String()
+				return strings.Contains(info, "role:master"), info
 			})
 			p.to.Store(new(replica.Address()))
 			g.finish(t, first)

@@ -74,8 +74,8 @@ func isPermanent(err error) bool {
 
 // isUnavailable reports whether a failure says that there is no master to talk to, whatever the command was.
 func isUnavailable(err error) bool {
-	return err != nil && !isReply(err) ||
-		redis.IsReadOnlyError(err) || redis.IsLoadingError(err) || redis.IsMasterDownError(err) || redis.IsClusterDownError(err)
+	return err != nil && !isReply(err) || redis.IsReadOnlyError(err) ||
+		redis.IsLoadingError(err) || redis.IsMasterDownError(err) || redis.IsClusterDownError(err)
 }
 
 // lost says why a failed request ends a session.

@@ -34,8 +34,8 @@ func (s *session) fail(err error) {
 	_ = sleep.For(s.alive, retryEvery) // the loop checks alive
 }
 
-// resume ends an outage by comparing the session with what its consumer owns. It ends the leases of entries that another
-// consumer has claimed or the server has lost, and hands back entries whose delivery never arrived.
+// resume ends an outage by comparing the session with what its consumer owns. It ends the leases of entries that
+// another consumer has claimed or the server has lost, and hands back entries whose delivery never arrived.
 func (s *session) resume(ctx context.Context) error {
 	q := s.b.queue.Redis
 	pending, err := s.b.conn.XPendingExt(ctx, &redis.XPendingExtArgs{

@@ -97,7 +97,8 @@ func (s *Server) writeConfig() error {
 		routes = append(routes, fmt.Sprintf(`"nats://127.0.0.1:%d"`, port))
 	}
 	for i, port := range s.ports {
-		text := fmt.Sprintf("server_name: %s\nlisten: \"127.0.0.1:%d\"\njetstream {\nstore_dir: %q\n%s\n}\n%s\n", NodeName(i), port, s.StoreDir(i), s.opts.JetStream, s.opts.Config)
+		text := fmt.Sprintf("server_name: %s\nlisten: \"127.0.0.1:%d\"\njetstream {\nstore_dir: %q\n%s\n}\n%s\n",
+			NodeName(i), port, s.StoreDir(i), s.opts.JetStream, s.opts.Config)
 		if !s.opts.NoUsers {
 			text += fmt.Sprintf("authorization {\ntimeout: 30\nusers: [\n%s\n]\n}\n", strings.Join(s.users, "\n"))
 		}
