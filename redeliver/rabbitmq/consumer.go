@@ -26,13 +26,13 @@ type Config struct {
 
 	// Credentials, if set, supplies the user and the password for every connection instead of the URL, so a new
 	// connection uses a rotated password. For an OAuth 2 access token, it is called again before the token expires, and
-	// the connection stays open.
+	// the connection stays open. A failed renewal is logged and tried again.
 	//
 	// Defaults to the credentials in URL.
 	Credentials func(ctx context.Context) (Credentials, error)
 
 	// Addresses are other nodes of the same cluster, as "host" or "host:port". They are tried in order if the previous
-	// node does not answer.
+	// node does not answer, or closes the connection.
 	//
 	// Defaults to none: the node in URL.
 	Addresses []string
@@ -178,7 +178,7 @@ func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*tr
 		loopQueue = rmqtopology.RejectsTo(m)
 	}
 	return transport.NewBroker(transport.Config{
-		Check: cfg.checkDead(m, queue), LoopQueue: loopQueue,
+		Check: cfg.checkDead(m, queue), LoopQueue: loopQueue, Log: log,
 		URL: cfg.URL, Credentials: credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: name,
 		Topic: m.Topic, VHost: m.VHost, Queue: queue.Name, Headers: m.Headers,
 		Quorum: queue.Type == rmqtopology.Quorum, SingleActive: m.Sequence != nil, AckEach: cfg.Consumer.AckEach,

@@ -17,7 +17,7 @@ import (
 // exchange under load. Its user needs what build_permissions returns for the role publisher, or for delayed_publisher if
 // messages have a delay.
 //
-// It does not use cfg.Handler, cfg.Consumer or cfg.AcceptLoss.
+// It does not use cfg.Handler or cfg.AcceptLoss, and only the Logger of cfg.Consumer.
 func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error) {
 	doc := cfg.Manifest.Contract()
 	if doc.Topic == "" {

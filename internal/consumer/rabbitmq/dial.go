@@ -1,10 +1,13 @@
 package rabbitmq
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -40,6 +43,8 @@ type Config struct {
 	// OnBlocked, where it is set, is told when the broker begins to take no copies, with its reason, and when it takes them
 	// again. It must return quickly.
 	OnBlocked func(reason string, blocked bool)
+	// Log receives warnings; nil discards them.
+	Log *slog.Logger
 }
 
 // Broker dials the nodes of one broker. It implements consumer.Transport.
@@ -50,7 +55,14 @@ type Broker struct {
 
 // NewBroker reads the configuration. It connects to nothing.
 func NewBroker(cfg Config) (*Broker, error) {
-	nodes, err := amqp.NewBroker(amqp.Config{URL: cfg.URL, Credentials: cfg.Credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, VHost: cfg.VHost, Name: cfg.Name})
+	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
+	nodes, err := amqp.NewBroker(amqp.Config{
+		URL: cfg.URL, Credentials: cfg.Credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, VHost: cfg.VHost, Name: cfg.Name,
+		OnRenewalError: func(err error, expires time.Time) {
+			cfg.Log.Warn("the credentials could not be renewed, and the broker closes the connection when they expire; "+
+				"check Config.Credentials", "expires", expires, "error", err)
+		},
+	})
 	if err != nil {
 		return nil, fmt.Errorf("rabbitmq config: %w", err)
 	}

@@ -44,14 +44,17 @@ func (b *Broker) dialError(address string, err error) error {
 	case errors.Is(err, amqp091.ErrSASL):
 		return b.bindError(redeliver.ErrCredentials, address,
 			"the broker offers none of the authentication mechanisms that the URL asks for (auth_mechanism)", nil)
-	case errors.Is(err, amqp091.ErrCredentials), amqp.ReplyCode(err) == amqp091.AccessRefused:
+	case errors.Is(err, amqp.ErrHandshake):
+		return b.bindError(redeliver.ErrUnreachable, address, "check that the node is running and not in maintenance, "+
+			"and any proxy in front of it; the node's log may have the reason", err)
+	case amqp.ReplyCode(err) == amqp091.AccessRefused:
 		return b.bindError(redeliver.ErrCredentials, address,
 			"check the user and the password in the URL (percent-encode special characters), and that the user exists; "+
 				"the broker's log has the reason", serverReply(err))
 	case amqp.AtLimit(err):
 		return b.bindError(redeliver.ErrRefused, address, "the connection limit of the node, vhost or user is reached; "+
 			"close connections, or raise the limit", err)
-	case errors.Is(err, amqp091.ErrVhost), amqp.ReplyCode(err) == amqp091.NotAllowed:
+	case amqp.ReplyCode(err) == amqp091.NotAllowed:
 		return b.bindError(redeliver.ErrVHost, address,
 			fmt.Sprintf("the vhost must exist and the user must have permissions in it; the manifest says vhost %q, "+
 				"so check that the URL points to the broker where Terraform created it", b.cfg.VHost), serverReply(err))

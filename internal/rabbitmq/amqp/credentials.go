@@ -66,8 +66,15 @@ func (b *Broker) keepFresh(c *Conn, expires time.Time) {
 		if sleep.For(ctx, max(renewAgain, rest-rest/renewAt)) != nil {
 			return
 		}
-		if next, err := b.cfg.Credentials(ctx); err == nil && c.UpdateSecret(next.Password, "renewed before it expires") == nil {
+		next, err := b.cfg.Credentials(ctx)
+		if err == nil {
+			err = c.UpdateSecret(next.Password, "renewed before it expires")
+		}
+		switch {
+		case err == nil:
 			expires = next.Expires
+		case ctx.Err() == nil && b.cfg.OnRenewalError != nil:
+			b.cfg.OnRenewalError(Said(err), expires)
 		}
 	}
 }

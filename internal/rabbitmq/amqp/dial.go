@@ -32,6 +32,8 @@ type Config struct {
 	SASL func() (amqp091.Authentication, error)
 	// Credentials are asked for each connection, instead of those in URL, and again before they expire. Optional.
 	Credentials func(context.Context) (Credentials, error)
+	// OnRenewalError is called when the credentials of an open connection could not be renewed. Optional.
+	OnRenewalError func(err error, expires time.Time)
 	// Addresses are further nodes ("host" or "host:port") with the same credentials.
 	Addresses []string
 	// TLS is used with amqps; nil is the library's default. It is not modified.
@@ -151,7 +153,7 @@ func (b *Broker) Dial(ctx context.Context, purpose string) (*Conn, error) {
 // sameEverywhere: the node answered, and the others would say the same.
 func sameEverywhere(err error) bool {
 	switch ReplyCode(err) {
-	case amqp091.AccessRefused: // ErrSASL, ErrCredentials and ErrVhost have this code too
+	case amqp091.AccessRefused: // ErrSASL has this code too
 		return true
 	case amqp091.NotAllowed:
 		return !AtLimit(err)
@@ -202,7 +204,7 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 				}
 			}
 			made.out = newBatch(conn)
-			made.in = newWire(made.out)
+			made.in = newWire(&handshakeConn{Conn: made.out})
 			return made.in, nil
 		},
 	}
@@ -218,7 +220,7 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 		if made.socket != nil { // after a failed handshake the library leaves it open
 			made.Abandon()
 		}
-		return nil, err
+		return nil, handshakeError(err)
 	}
 	made.in.frameMax.Store(int64(conn.Config.FrameSize))
 	made.Connection = conn

@@ -1,0 +1,63 @@
+package amqp
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"net"
+	"slices"
+
+	"github.com/rabbitmq/amqp091-go"
+)
+
+// ErrHandshake says that a node closed the connection during the handshake and gave no reason.
+var ErrHandshake = errors.New("the connection was closed during the AMQP handshake")
+
+// handshakeError replaces amqp091-go's guesses: it blames a dropped connection on the password or on the vhost.
+func handshakeError(err error) error {
+	if errors.Is(err, amqp091.ErrCredentials) || errors.Is(err, amqp091.ErrVhost) {
+		return ErrHandshake
+	}
+	return err
+}
+
+const (
+	connectionStartOk = 10<<16 | 11
+	// capabilitiesField begins the table of capabilities among the client's properties, and loginReply is an entry of it.
+	capabilitiesField = "\x0ccapabilitiesF"
+	loginReply        = "\x1cauthentication_failure_closet\x01"
+)
+
+// handshakeConn adds the capability authentication_failure_close to connection.start-ok. Without it, RabbitMQ refuses
+// a login by closing the socket, as a failing node does. amqp091-go overwrites the capabilities in its configuration.
+type handshakeConn struct {
+	net.Conn
+	writes int
+}
+
+// Write implements net.Conn. The first write is the protocol header, and the second begins with connection.start-ok.
+func (c *handshakeConn) Write(p []byte) (int, error) {
+	if c.writes++; c.writes != 2 {
+		return c.Conn.Write(p)
+	}
+	if _, err := c.Conn.Write(withLoginReply(p)); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+// withLoginReply returns the start of a frame with loginReply added, if it is connection.start-ok.
+func withLoginReply(frame []byte) []byte {
+	const frameSizeAt, propertiesSizeAt = 3, frameHead + 4
+	before, table, found := bytes.Cut(frame, []byte(capabilitiesField))
+	if !found || len(before) < propertiesSizeAt || len(table) < 4 ||
+		binary.BigEndian.Uint32(frame[frameHead:]) != connectionStartOk {
+		return frame
+	}
+	tableSizeAt := len(before) + len(capabilitiesField)
+	frame = slices.Concat(frame[:tableSizeAt+4], []byte(loginReply), table[4:])
+	for _, at := range []int{frameSizeAt, propertiesSizeAt, tableSizeAt} {
+		binary.BigEndian.PutUint32(frame[at:], binary.BigEndian.Uint32(frame[at:])+uint32(len(loginReply)))
+	}
+	return frame
+}
