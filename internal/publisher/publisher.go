@@ -119,7 +119,7 @@ func (p *Publisher) prepare(ctx context.Context, e *entry) (err error) {
 		CorrelationID: out.CorrelationID, ReplyTo: out.ReplyTo, Priority: out.Priority,
 	}
 	for name, value := range e.msg.Headers {
-		if n, ok := value.(int); ok { // amqp091-go would truncate it to 32 bits
+		if n, ok := value.(int); ok { // the type that arrives does not depend on the value
 			e.msg.Headers[name] = int64(n)
 		}
 	}

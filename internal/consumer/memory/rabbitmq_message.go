@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
@@ -161,7 +162,10 @@ func sentValue(value any) (any, error) {
 	case nil, bool, int8, uint8, int16, uint16, int32, uint32, int64, float32, float64, string:
 		return v, nil
 	case int:
-		return int32(v), nil //nolint:gosec // as amqp091-go does
+		if v < math.MinInt32 || v > math.MaxInt32 {
+			return int64(v), nil
+		}
+		return int32(v), nil
 	case []byte:
 		return bytes.Clone(v), nil
 	case time.Time:

@@ -1,6 +1,8 @@
 package amqp
 
 import (
+	"math"
+
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -11,10 +13,7 @@ import (
 func copyHeaders(headers map[string]any, expiration, userID string, set map[string]any, unset []string) amqp091.Table {
 	made := topology.CopyHeaders(headers, expiration, userID, set, unset)
 	for name, value := range made {
-		switch value.(type) {
-		case map[string]any, []any:
-			made[name] = table(value)
-		}
+		made[name] = table(value)
 	}
 	return made
 }
@@ -39,11 +38,11 @@ func Copy(d *amqp091.Delivery, set map[string]any, unset []string) amqp091.Publi
 	}
 }
 
-// Table is the reverse of PlainHeaders. It copies the headers only if they are nested.
+// Table is the reverse of PlainHeaders. It copies the headers only if a value may have to be converted.
 func Table(headers map[string]any) amqp091.Table {
 	for _, value := range headers {
 		switch value.(type) {
-		case map[string]any, []any:
+		case map[string]any, amqp091.Table, []any, int:
 			return table(headers).(amqp091.Table)
 		}
 	}
@@ -93,9 +92,16 @@ func plain(value any) any {
 	}
 }
 
-// table is the reverse of plain.
+// table is the reverse of plain. It also widens an int that amqp091-go would truncate to 32 bits.
 func table(value any) any {
 	switch v := value.(type) {
+	case int:
+		if v < math.MinInt32 || v > math.MaxInt32 {
+			return int64(v)
+		}
+		return value
+	case amqp091.Table:
+		return table(map[string]any(v))
 	case map[string]any:
 		made := make(amqp091.Table, len(v))
 		for name, inner := range v {
