@@ -65,7 +65,7 @@ func sendError(route topology.Destination, err error) error {
 		return fmt.Errorf("%w: %w", redeliver.ErrRefused, err)
 	case errors.Is(err, amqp.ErrNotConnected):
 		return publisher.TemporaryError{Err: fmt.Errorf("%w: %w", redeliver.ErrUnreachable, err)}
-	case amqp.ReplyCode(err) == amqp091.PreconditionFailed: // one message, such as an oversized one, closed the channel and would again
+	case amqp.ReplyCode(err) == amqp091.PreconditionFailed: // one message closed the channel and would again
 		return fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, err)
 	default:
 		return publisher.TemporaryError{Err: fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, err)}

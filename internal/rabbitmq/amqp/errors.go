@@ -3,6 +3,8 @@ package amqp
 import (
 	"errors"
 	"fmt"
+	"regexp"
+	"strconv"
 
 	"github.com/rabbitmq/amqp091-go"
 )
@@ -89,6 +91,22 @@ func ReplyCode(err error) int {
 		return reply.Code
 	}
 	return 0
+}
+
+// oversizedReply matches the reason with which RabbitMQ refuses a body above max_message_size.
+var oversizedReply = regexp.MustCompile(`message size \d+ is larger than (?:configured )?max size (\d+)`)
+
+// sizeLimit returns the broker's max_message_size, if a channel was closed because a message exceeded it.
+func sizeLimit(reply *amqp091.Error) (limit int, ok bool) {
+	if reply == nil {
+		return 0, false
+	}
+	match := oversizedReply.FindStringSubmatch(reply.Reason)
+	if match == nil {
+		return 0, false
+	}
+	limit, err := strconv.Atoi(match[1])
+	return limit, err == nil
 }
 
 // closeReason is why the messages that were on their way failed when their

@@ -132,10 +132,15 @@ type lane struct {
 	room     int        // how many may be in flight on a link
 	prompt   int        // how many messages in a row were decided promptly, since the last widening
 	heard    time.Time  // when the broker last confirmed or refused one
+	// safeSize is the largest body that the broker is known to take: see mustWait.
+	safeSize int
 }
 
+// assumedSafeSize is a body size that every broker is taken to accept, until one refuses it.
+const assumedSafeSize = 64 << 10
+
 func newLane(p *Publisher, exchange string) *lane {
-	return &lane{p: p, exchange: exchange, wake: sync.NewCond(&p.mu), room: p.opts.Window}
+	return &lane{p: p, exchange: exchange, wake: sync.NewCond(&p.mu), room: p.opts.Window, safeSize: assumedSafeSize}
 }
 
 // run writes messages until the publisher is closed. Writing may block for as
@@ -171,6 +176,8 @@ func (l *lane) next() (*link, *outgoing) {
 		case k == nil:
 			l.widen()
 			l.wake.Wait()
+		case l.mustWait(k):
+			l.wake.Wait()
 		default:
 			o := l.queue.pop()
 			limit := k.conn.Config.FrameSize
@@ -189,6 +196,13 @@ func (l *lane) next() (*link, *outgoing) {
 			return k, o
 		}
 	}
+}
+
+// mustWait reports whether the next message has to wait until a link is empty. RabbitMQ does not announce its
+// max_message_size, and closes the channel of a message that exceeds it. So a body that is larger than any before it
+// is alone on its channel. The publisher's lock is held.
+func (l *lane) mustWait(k *link) bool {
+	return k.flight.n > 0 && len(l.queue.head.msg.Body) > l.safeSize || k.testsSize()
 }
 
 // free is a link with room for a message, nil where there is none. It keeps to one
@@ -210,6 +224,7 @@ func (l *lane) free() *link {
 // timeout. The publisher's lock is held.
 func (l *lane) hear(decided outgoings, now time.Time) {
 	l.heard = now
+	l.safeSize = max(l.safeSize, len(decided.head.msg.Body))
 	l.room = min(2*l.room, l.p.opts.Window)
 	l.prompt += decided.n
 	if now.Sub(decided.head.since) > l.p.timeout/promptPart {
@@ -375,8 +390,8 @@ func (l *lane) expire(list []finished, now time.Time) []finished {
 		go k.ch.Close() // it may be as slow as its messages; the connection's end ends it too
 		return true
 	})
-	if now.Sub(l.heard) < l.p.timeout {
-		return list // it moves
+	if now.Sub(l.heard) < l.p.timeout || slices.ContainsFunc(l.links, (*link).testsSize) {
+		return list // it moves, or waits for a large message, which has its own timeout
 	}
 	for l.queue.n > 0 && now.Sub(l.queue.head.since) >= l.p.timeout {
 		list = l.queue.pop().finish(list, l.stalled())

@@ -188,12 +188,21 @@ func (k *link) lose(reply *amqp091.Error) {
 	l.p.mu.Lock()
 	k.markReturned(outgoings{})
 	err := closeReason(reply)
+	limit, oversized := sizeLimit(reply)
+	if oversized {
+		l.safeSize, l.heard = min(l.safeSize, limit), time.Now()
+		err = fmt.Errorf("%w: an oversized message closed the channel", ErrUnconfirmed)
+	}
 	list := l.takeAhead(nil, len(l.ahead))
 	for k.flight.n > 0 {
 		o := k.flight.pop()
-		if confirm := o.confirm.Load(); confirm != nil && confirm.Acked() {
+		switch confirm := o.confirm.Load(); {
+		case confirm != nil && confirm.Acked():
 			list = o.finish(list, o.verdict())
-		} else {
+		case oversized && len(o.msg.Body) > limit:
+			list = o.finish(list, fmt.Errorf("%w: its body has %d bytes and the broker's max_message_size is %d; "+
+				"make it smaller, or raise max_message_size", ErrUnsendable, len(o.msg.Body), limit))
+		default:
 			list = o.finish(list, err)
 		}
 	}
@@ -222,6 +231,11 @@ func (k *link) expire(list []finished, now time.Time) []finished {
 		list = o.finish(list, fmt.Errorf("%w within %s", ErrUnconfirmed, limit.Round(time.Second)))
 	}
 	return list
+}
+
+// testsSize reports whether the message in flight may be too large for the broker. The publisher's lock is held.
+func (k *link) testsSize() bool {
+	return k.flight.n > 0 && len(k.flight.head.msg.Body) > k.lane.safeSize
 }
 
 // waits says whether somebody waits for a message in flight. The publisher's
