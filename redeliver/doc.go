@@ -63,7 +63,7 @@
 //
 // # Monitoring
 //
-// [Stats] has the counters, and [Config].OnEvent reports each event as it happens. [Health] serves readiness probes and
-// operators. [Config].Telemetry connects OpenTelemetry (package redeliver/redeliverotel). Package
+// [Stats] has the counters, and [Config].OnEvent reports each event as it happens. [HealthHandler] serves [Health] to
+// probes and operators. [Config].Telemetry connects OpenTelemetry (package redeliver/redeliverotel). Package
 // redeliver/redelivertest runs handlers against an in-memory broker with a fake clock.
 package redeliver

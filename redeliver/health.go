@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// HealthStatus summarises a consumer's health.
+// HealthStatus summarises the health of a consumer or, as [PublisherHealth] describes, of a publisher.
 type HealthStatus string
 
 // The statuses, from good to bad.
@@ -20,7 +20,7 @@ const (
 	HealthDown HealthStatus = "down"
 )
 
-// Health is a snapshot of a consumer's health. It is cheap to get, and encodes as JSON for an HTTP endpoint.
+// Health is a snapshot of a consumer's or publisher's health. It is cheap to get, and encodes as JSON for an HTTP endpoint.
 type Health struct {
 	// Status is the overall status.
 	Status HealthStatus `json:"status"`
@@ -28,10 +28,17 @@ type Health struct {
 	Topic string `json:"topic,omitempty"`
 	// Reasons explain to an operator why the status is not ok. It is empty if the status is ok.
 	Reasons []string `json:"reasons,omitempty"`
-	// Since is when the current subscription began, or the last one ended. It is zero before the first.
+	// Since is when the current subscription began, or the last one ended. It is zero before the first. For a
+	// publisher, it is when its attempts began to fail, and zero while they succeed.
 	Since time.Time `json:"since,omitzero"`
 	// Parts are the consumers that a group or a sharded topic is made of; empty for a single one.
 	Parts []Health `json:"parts,omitempty"`
+}
+
+// HealthReporter reports its health. Consumers and groups implement it, and [PublisherHealth] returns one.
+type HealthReporter interface {
+	// Health returns the current health. It does not block.
+	Health() Health
 }
 
 // Err returns nil unless the consumer is down. Use it for a readiness probe: a degraded consumer is ready, and a

@@ -27,6 +27,21 @@ type Publisher interface {
 	Close() error
 }
 
+// PublisherHealth returns the reporter of a publisher's health. It tells how the last attempt to publish ended, and
+// sends nothing, so an idle publisher does not notice an outage. Invalid messages do not count. The status is
+//
+//   - down after Close, and for 30 seconds after the broker was unreachable, did not confirm, or refused the login;
+//   - degraded after those 30 seconds, and after any other failure, such as a missing queue or permission;
+//   - ok before the first attempt, and as soon as a message is confirmed.
+//
+// The publishers of this module are their own reporters. Any other is always ok, unless it implements [HealthReporter].
+func PublisherHealth(p Publisher) HealthReporter {
+	if reporter, ok := p.(HealthReporter); ok {
+		return reporter
+	}
+	return NewGroup()
+}
+
 // Outgoing is a message to publish. Publish does not modify it.
 type Outgoing struct {
 	// Body is the payload. Amazon SQS accepts only text that is not empty.

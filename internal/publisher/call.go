@@ -127,7 +127,10 @@ func (c *call) sendNext(ctx context.Context) {
 	}
 	e.inFlight = true
 	c.inFlight++
-	c.p.transport.Send(e.msg, e.route, func(err error) { c.results <- result{e, err} })
+	c.p.transport.Send(e.msg, e.route, func(err error) {
+		c.p.observe(err) // also after the call has returned
+		c.results <- result{e, err}
+	})
 }
 
 // record takes the result of an attempt, and reports whether it is a temporary failure.

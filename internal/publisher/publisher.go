@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -46,6 +47,8 @@ type Publisher struct {
 	now       func() time.Time
 	// history lists the headers that a new message must not inherit from a received one.
 	history []string
+	// failure is nil unless the last attempt failed.
+	failure atomic.Pointer[failure]
 
 	mu     sync.Mutex
 	closed bool

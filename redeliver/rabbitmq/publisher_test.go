@@ -248,3 +248,23 @@ func TestPublisherOutlastsRestart(t *testing.T) {
 	}
 	w.drained("orders", "before", "during")
 }
+
+func TestPublisherHealth(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	via := newProxy(t, w.urlAs(topology.AccessPublisher))
+	p := w.publisherWith(via.url, redeliver.PublisherConfig{RetryTimeout: -1})
+	expect := func(want redeliver.HealthStatus) {
+		t.Helper()
+		err := p.Publish(t.Context(), redeliver.Outgoing{})
+		if h := redeliver.PublisherHealth(p).Health(); h.Status != want {
+			t.Errorf("after %v: %+v, want %s", err, h, want)
+		}
+	}
+	w.deleteQueue("orders")
+	expect(redeliver.HealthDegraded)
+	w.declare()
+	expect(redeliver.HealthOK)
+	via.close()
+	expect(redeliver.HealthDown)
+}

@@ -84,7 +84,7 @@ func (s service) run(ctx context.Context, listener net.Listener) error {
 		return err
 	}
 	mux := http.NewServeMux()
-	mux.Handle("/", healthHandler(group.Health))
+	mux.Handle("/", redeliver.HealthHandler(group))
 	mux.Handle("GET /metrics", s.metrics)
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Second}
 	go func() { _ = server.Serve(listener) }() // until it is closed

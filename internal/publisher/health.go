@@ -1,0 +1,62 @@
+package publisher
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// downFor is how long a failure makes a publisher down. It has to end without a success: a service that is not ready
+// gets no requests, and may then never publish again.
+const downFor = 30 * time.Second
+
+// failure is the last of a run of failed attempts.
+type failure struct {
+	err error
+	// since is when the run began, and at when this attempt failed.
+	since, at time.Time
+}
+
+// observe records the result of an attempt for Health.
+func (p *Publisher) observe(err error) {
+	last := p.failure.Load()
+	switch {
+	case errors.Is(err, redeliver.ErrInvalidMessage): // the message's fault
+	case err != nil:
+		now := p.now()
+		next := &failure{err: err, since: now, at: now}
+		if last != nil {
+			next.since = last.since
+		}
+		p.failure.Store(next)
+	case last != nil:
+		p.failure.Store(nil)
+	}
+}
+
+// Health implements redeliver.HealthReporter, as redeliver.PublisherHealth describes.
+func (p *Publisher) Health() redeliver.Health {
+	h := redeliver.Health{Status: redeliver.HealthOK, Topic: p.manifest.Topic}
+	p.mu.Lock()
+	closed := p.closed
+	p.mu.Unlock()
+	switch f := p.failure.Load(); {
+	case closed:
+		h.Status, h.Reasons = redeliver.HealthDown, []string{redeliver.ErrPublisherClosed.Error()}
+	case f != nil:
+		h.Status, h.Since = redeliver.HealthDegraded, f.since
+		h.Reasons = []string{fmt.Sprintf("the last attempt to publish failed at %s: %v", f.at.Format(time.RFC3339), f.err)}
+		if isOutage(f.err) && p.now().Sub(f.at) < downFor {
+			h.Status = redeliver.HealthDown
+		}
+	}
+	return h
+}
+
+// isOutage reports whether a failure means that the broker cannot be used at all.
+func isOutage(err error) bool {
+	return errors.Is(err, redeliver.ErrUnreachable) || errors.Is(err, redeliver.ErrUnconfirmed) ||
+		errors.Is(err, redeliver.ErrCredentials) || errors.Is(err, redeliver.ErrVHost)
+}
