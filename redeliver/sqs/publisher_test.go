@@ -215,3 +215,19 @@ func TestPublisherReportsFailures(t *testing.T) {
 		}
 	})
 }
+
+func TestPublisherKeepsIntegers(t *testing.T) {
+	inFake(t, func(w *world) {
+		headers := map[string]any{
+			"int": 3000000000, "int8": int8(-128), "uint8": uint8(255), "int16": int16(-32768), "uint16": uint16(65535),
+			"uint32": uint32(4000000000),
+		}
+		w.mustPublish(w.publisher(), redeliver.Outgoing{Body: []byte("order"), Headers: headers})
+		got := w.receive(1)[0].Headers
+		for name, value := range headers {
+			if want, _ := topology.HeaderInteger(value); got[name] != want {
+				w.t.Errorf("header %q arrived as %v, want %v", name, got[name], value)
+			}
+		}
+	})
+}

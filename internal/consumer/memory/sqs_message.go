@@ -50,12 +50,8 @@ func attribute(value any) (received any, ok bool) {
 		return strconv.FormatBool(v), true
 	case []byte:
 		return bytes.Clone(v), len(v) > 0
-	case int:
-		return int64(v), true
-	case int32:
-		return int64(v), true
-	case int64:
-		return v, true
+	case int, int8, int16, int32, int64, uint8, uint16, uint32:
+		return topology.HeaderInteger(v)
 	case float64:
 		if math.IsNaN(v) || math.IsInf(v, 0) {
 			return strconv.FormatFloat(v, 'f', -1, 64), true

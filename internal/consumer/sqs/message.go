@@ -121,12 +121,9 @@ func attributeOf(value any) (attribute types.MessageAttributeValue, ok bool) {
 		return types.MessageAttributeValue{DataType: aws.String(typeBinary), BinaryValue: v}, len(v) > 0
 	case bool:
 		return text(typeString, strconv.FormatBool(v))
-	case int:
-		return text(typeNumber, strconv.Itoa(v))
-	case int32:
-		return text(typeNumber, strconv.FormatInt(int64(v), 10))
-	case int64:
-		return text(typeNumber, strconv.FormatInt(v, 10))
+	case int, int8, int16, int32, int64, uint8, uint16, uint32:
+		n, _ := topology.HeaderInteger(v)
+		return text(typeNumber, strconv.FormatInt(n, 10))
 	case float64:
 		if math.IsNaN(v) || math.IsInf(v, 0) {
 			return text(typeString, number(v))
