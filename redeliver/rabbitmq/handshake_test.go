@@ -68,7 +68,11 @@ func TestNodeDropsTheHandshake(t *testing.T) {
 				t.Fatalf("with a second node: %v", err)
 			}
 			_ = c.Close()
-			for _, wrong := range []string{"wrong", strings.Repeat("long", 2000)} {
+			passwords := []string{"wrong"}
+			if brokertest.HasVersion(w.broker, "4.3") { // its login frame may take two writes
+				passwords = append(passwords, strings.Repeat("long", 1500))
+			}
+			for _, wrong := range passwords {
 				cfg.Credentials = func(context.Context) (rabbitmq.Credentials, error) {
 					return rabbitmq.Credentials{User: w.user, Password: wrong}, nil
 				}

@@ -45,8 +45,8 @@ func (b *Broker) dialError(address string, err error) error {
 		return b.bindError(redeliver.ErrCredentials, address,
 			"the broker offers none of the authentication mechanisms that the URL asks for (auth_mechanism)", nil)
 	case errors.Is(err, amqp.ErrHandshake):
-		return b.bindError(redeliver.ErrUnreachable, address, "check that the node is running and not in maintenance, "+
-			"and any proxy in front of it; the node's log may have the reason", err)
+		return b.bindError(redeliver.ErrUnreachable, address, "check the node's log, any proxy in front of it, "+
+			"and that a token fits the broker's initial_frame_max", err)
 	case amqp.ReplyCode(err) == amqp091.AccessRefused:
 		return b.bindError(redeliver.ErrCredentials, address,
 			"check the user and the password in the URL (percent-encode special characters), and that the user exists; "+
