@@ -21,7 +21,7 @@ const maxReason = 1024
 func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 	made := Copy{Message: &t.Message, Receipt: t.Receipt, Set: make(map[string]any), Target: a.Target}
 	h := c.policy.Headers
-	if c.policy.republishes() {
+	if c.policy.republishes() || c.policy.Strategy == topology.DeadLetterLoop {
 		c.setHistory(&made, t, a, now)
 	}
 	if c.policy.Routes {
@@ -80,7 +80,7 @@ func (c *Consumer) setHistory(made *Copy, t *task, a Action, now time.Time) {
 		made.Set[h.RetryCount] = int32(count + h.RetryCountFrom) //nolint:gosec // at most max_retries + 1
 		made.Unset = append(made.Unset, h.RetryCountAlso...)
 	}
-	if h.FirstSeen != "" {
+	if h.FirstSeen != "" && c.policy.republishes() {
 		seen := t.Message.FirstSeen
 		if seen.IsZero() {
 			seen = now

@@ -34,6 +34,8 @@ type Policy struct {
 	DelayMin, DelayMax time.Duration
 	// Holds are the hold queues of each tier; empty where nothing is republished.
 	Holds []holdTier
+	// Loop is where dead_letter_loop publishes a retry; nil if it has to be rejected.
+	Loop *topology.ManifestTarget
 	// HoldFrom is the shortest delay that waits in a hold queue, where there are any: 0 is all of them.
 	HoldFrom time.Duration
 	// Jitter is the factor by which the tiers' delays vary both ways, where they are waited in the consumer.
@@ -79,6 +81,7 @@ func NewPolicy(m topology.Manifest, can topology.Capabilities, cfg redeliver.Con
 		DelayMax:     time.Duration(m.Retry.DelayMax),
 		Jitter:       m.Retry.Jitter,
 		GiveUpAfter:  time.Duration(m.Retry.GiveUpAfter),
+		Loop:         rmqtopology.LoopTarget(m),
 		DeadLetter:   m.DeadLetter,
 		PublishFinal: m.Final == topology.FinalPublish,
 		Sequenced:    m.Sequence != nil,
@@ -149,6 +152,9 @@ func (p *Policy) Targets() []*topology.ManifestTarget {
 			targets = append(targets, shard.target)
 		}
 	}
+	if p.Loop != nil {
+		targets = append(targets, p.Loop)
+	}
 	if p.PublishFinal && p.DeadLetter != nil {
 		targets = append(targets, p.DeadLetter)
 	}
@@ -166,7 +172,8 @@ func (p *Policy) RetryCount(d *Delivery) int {
 	if p.republishes() {
 		count = p.headerCount(d.Message.Headers)
 	} else if p.Strategy == topology.DeadLetterLoop {
-		count = rmqtopology.Rejections(d.Message.Headers, p.Queue)
+		// A copy has its count in a header, because RabbitMQ 4 discards a published x-death. That counts the rejects since.
+		count = p.headerCount(d.Message.Headers) + clamp(rmqtopology.Rejections(d.Message.Headers, p.Queue), p.MaxRetries)
 	}
 	// In a sequenced topic retries happen here, and what the broker counts as requeued are sessions that ended. If it counts
 	// every delivery, it also dead-letters by that count, and the handler has to know it.

@@ -175,11 +175,14 @@ func (c *Consumer) noteHandedBack(t *task, why error) {
 
 // noteUnpublished counts, logs and tells of a copy that was not taken.
 func (c *Consumer) noteUnpublished(t *task, a, next Action, err error) {
+	if errors.Is(err, ErrMustReject) { // the message is retried all the same
+		return
+	}
 	attrs := messageAttrs(t, "target", a.Target.Name, "delay", next.Hold, "error", err, "reason", a.Reason)
 	if a.Fate.waits() && errors.Is(err, ErrNoQueue) {
 		c.counters.holdQueueMissing.Add(1)
 		c.health.miss(a.Target.Name, c.clock.Now())
-		c.log.Warn("a hold queue is missing: the message waits in the consumer; apply the Terraform configuration that has the topic's ladder", attrs...)
+		c.log.Warn("a hold queue is missing or not bound: the message waits in the consumer; apply the Terraform configuration that has the topic's ladder", attrs...)
 		c.emitFor(t, redeliver.Event{Kind: redeliver.EventHoldQueueMissing, Delay: next.Hold, Target: a.Target.Name, Err: err})
 		return
 	}

@@ -16,6 +16,8 @@ type Capabilities struct {
 	DeliveryLimit int64
 	// NativeDeadLetter: the broker moves a rejected message to the dead-letter queue by itself.
 	NativeDeadLetter bool
+	// DropsDeadLetters: the broker drops a rejected message that the dead-letter queue does not take.
+	DropsDeadLetters bool
 	// DiscardByAck: without a dead-letter queue the broker drops no rejected message, so a consumer discards it by an ack.
 	DiscardByAck bool
 	// Routes: a message has a routing key and perhaps an exchange, and a copy gets new ones.

@@ -76,8 +76,8 @@ func (w *world) checkAtLeast(what string, got *uint64, least uint64) {
 }
 
 // deadLetterQueueMissing: a message that is given up has nowhere to go. Where it
-// is published, and the work queue has a dead-letter exchange of its own, it is
-// rejected once; without, it waits until the queue is there.
+// is published, and the work queue dead-letters at least once, it is
+// rejected once; otherwise, it waits until the queue is there.
 func deadLetterQueueMissing(w *world) {
 	s := story{id: "a", outcomes: says(redeliver.Reject(errBoom))}
 	w.Remove(w.doc.DeadLetter.Name)
@@ -85,7 +85,8 @@ func deadLetterQueueMissing(w *world) {
 	w.publish(s)
 	want := expect(w.v, w.doc, redeliver.Config{}, s)
 	_, rejects := w.doc.WorkQueue.Arguments[rmqtopology.ArgDeadLetterExchange]
-	waits := w.doc.Final == topology.FinalPublish && !rejects
+	keeps := w.doc.WorkQueue.Arguments[rmqtopology.ArgDeadLetterStrategy] == "at-least-once"
+	waits := w.doc.Final == topology.FinalPublish && (!rejects || !keeps)
 	if waits {
 		w.until(redeliver.EventSetAsideFailed)
 		w.Restore(w.doc.DeadLetter.Name)
@@ -102,7 +103,7 @@ func deadLetterQueueMissing(w *world) {
 		w.checkSetAside(&got, w.doc.DeadLetter.Name)
 	}
 	w.checkStats(got, want.stats)
-	switch keeps := w.doc.WorkQueue.Arguments[rmqtopology.ArgDeadLetterStrategy] == "at-least-once"; {
+	switch {
 	case waits:
 		w.find(w.doc.DeadLetter, []string{"a"})
 	case keeps && w.Exact(): // a real broker looks for the queue after three minutes

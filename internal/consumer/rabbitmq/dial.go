@@ -28,8 +28,10 @@ type Config struct {
 	Name string
 	// Topic, VHost and Queue are the manifest's.
 	Topic, VHost, Queue string
-	// LoopQueue is the hold queue that rejected messages must reach; "" if retries are not rejects.
+	// LoopQueue is the hold queue of a dead-letter loop; "" under other strategies.
 	LoopQueue string
+	// LoopKeepsKey says that a retry goes there with the message's own routing key.
+	LoopKeepsKey bool
 	// Headers are the manifest's. An error that a copy carries in one of them is cut where the copy would not fit a frame.
 	Headers topology.Headers
 	// Quorum says that the queue is a quorum queue.

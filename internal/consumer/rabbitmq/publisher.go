@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -12,6 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 var _ consumer.Publisher = (*Publisher)(nil)
@@ -31,6 +33,8 @@ const (
 type Publisher struct {
 	broker *Broker
 	out    *amqp.Publisher
+	// loopForbidden says that the broker has refused a retry of a dead-letter loop since the last Check.
+	loopForbidden atomic.Bool
 }
 
 // NewPublisher makes a publisher. It connects when it is first used.
@@ -42,9 +46,11 @@ func NewPublisher(b *Broker) *Publisher {
 // Check implements consumer.Publisher. It fails only for a missing exchange or permission. A broker that blocks
 // publishers, refuses a further connection or does not answer can still be consumed from, and copies are tried later.
 func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarget) error {
+	p.loopForbidden.Store(false)
 	checked := make(map[string]bool)
 	for _, target := range targets {
-		if checked[target.Exchange] {
+		// A loop needs no permission, and its exchange may route a probe back to the work queue.
+		if checked[target.Exchange] || target.Name == p.broker.cfg.LoopQueue {
 			continue
 		}
 		checked[target.Exchange] = true
@@ -63,11 +69,40 @@ func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarge
 
 // Publish implements consumer.Publisher.
 func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
-	p.publish(c.Target, copyOf(c), done)
+	if c.Target.Name == p.broker.cfg.LoopQueue {
+		p.publishToLoop(c, done)
+		return
+	}
+	p.publish(p.out.Publish, c.Target, copyOf(c), done)
 }
 
-func (p *Publisher) publish(target *topology.ManifestTarget, msg amqp091.Publishing, done func(error)) {
-	p.out.Publish(target.Exchange, target.RoutingKey, msg, func(err error) {
+// publishToLoop publishes a retry by the route that a reject would take.
+func (p *Publisher) publishToLoop(c consumer.Copy, done func(error)) {
+	cfg, target := &p.broker.cfg, *c.Target
+	if cfg.LoopKeepsKey {
+		target.RoutingKey = c.Message.RoutingKey
+	}
+	// The broker also routes a reject by the keys in CC, which a copy does not have.
+	if p.loopForbidden.Load() || cfg.LoopKeepsKey && c.Message.Headers[topology.HeaderCC] != nil {
+		go done(consumer.ErrMustReject)
+		return
+	}
+	p.publish(p.out.PublishAnyKey, &target, copyOf(c), func(err error) {
+		if errors.Is(err, amqp.ErrForbidden) {
+			if !p.loopForbidden.Swap(true) {
+				cfg.Log.Warn("retries are rejected instead of published, so the broker drops them if the hold queue loses its "+
+					"binding; grant write permission on the dead-letter exchange, and restart the consumer", "error", err)
+			}
+			err = consumer.ErrMustReject
+		}
+		done(err)
+	})
+}
+
+type sendFunc func(exchange, key string, msg amqp091.Publishing, done func(error))
+
+func (p *Publisher) publish(send sendFunc, target *topology.ManifestTarget, msg amqp091.Publishing, done func(error)) {
+	send(target.Exchange, target.RoutingKey, msg, func(err error) {
 		if err == nil {
 			done(nil)
 			return
@@ -75,7 +110,7 @@ func (p *Publisher) publish(target *topology.ManifestTarget, msg amqp091.Publish
 		var large *amqp.TooLargeError
 		if errors.As(err, &large) {
 			if msg := large.Message(); shorten(msg.Headers, p.broker.cfg.Headers.OfDeadLetter(), large.Size-large.Max) {
-				p.publish(target, msg, done)
+				p.publish(send, target, msg, done)
 				return
 			}
 		}
@@ -84,6 +119,8 @@ func (p *Publisher) publish(target *topology.ManifestTarget, msg amqp091.Publish
 			err = fmt.Errorf("%w: %w", consumer.ErrUnpublishable, err)
 		case errors.Is(err, amqp.ErrUnroutable), errors.Is(err, amqp.ErrNoExchange):
 			err = fmt.Errorf("%w: %w", consumer.ErrNoQueue, err)
+		case errors.Is(err, amqp.ErrNacked):
+			err = fmt.Errorf("%w: %w", redeliver.ErrRefused, err)
 		}
 		done(fmt.Errorf("publishing to queue %q through exchange %q with routing key %q: %w", target.Name, target.Exchange, target.RoutingKey, err))
 	})

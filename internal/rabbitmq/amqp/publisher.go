@@ -96,6 +96,19 @@ func NewPublisher(o Options) *Publisher {
 // msg refers to must not change before that. done must return quickly, since
 // the messages of the same lane wait for it, and may be called for several at once.
 func (p *Publisher) Publish(exchange, key string, msg amqp091.Publishing, done func(error)) {
+	name := [2]string{exchange}
+	if p.opts.PerKey {
+		name[1] = key
+	}
+	p.publish(name, exchange, key, msg, done)
+}
+
+// PublishAnyKey is Publish for routing keys that are not known in advance. They share their channels even with PerKey.
+func (p *Publisher) PublishAnyKey(exchange, key string, msg amqp091.Publishing, done func(error)) {
+	p.publish([2]string{exchange}, exchange, key, msg, done)
+}
+
+func (p *Publisher) publish(name [2]string, exchange, key string, msg amqp091.Publishing, done func(error)) {
 	msg.DeliveryMode = amqp091.Persistent
 	size, err := headerSize(exchange, key, &msg)
 	if err != nil {
@@ -103,10 +116,6 @@ func (p *Publisher) Publish(exchange, key string, msg amqp091.Publishing, done f
 		return
 	}
 	o := &outgoing{key: key, msg: msg, size: size, done: done, since: time.Now()}
-	name := [2]string{exchange}
-	if p.opts.PerKey {
-		name[1] = key
-	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {

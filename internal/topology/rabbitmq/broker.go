@@ -2,6 +2,7 @@ package rabbitmq
 
 import (
 	"math"
+	"strconv"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -12,7 +13,11 @@ var Broker = topology.Broker{
 	Name: Name, Title: "RabbitMQ", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw,
 	Limits: func(m topology.Manifest) topology.Limits {
 		limit, limited := DeliveriesOf(m.WorkQueue).Limit("4")
-		return topology.Limits{Redeliveries: limit, Limited: limited}
+		limits := topology.Limits{Redeliveries: limit, Limited: limited}
+		if loop := LoopTarget(m); loop != nil {
+			limits.Other = strconv.Quote(loop.Exchange) + loop.RoutingKey
+		}
+		return limits
 	},
 	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
 	Grant: func(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
@@ -32,6 +37,7 @@ func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities
 		c.Counts = topology.CountsRequeues
 	}
 	_, c.NativeDeadLetter = m.WorkQueue.Arguments[ArgDeadLetterExchange]
+	c.DropsDeadLetters = m.WorkQueue.Arguments[ArgDeadLetterStrategy] != "at-least-once"
 	if m.Convention == topology.Custom { // a policy may set the exchange, and the exchange may lead elsewhere
 		c.NativeDeadLetter = m.DeadLetter != nil && m.Final == topology.FinalBroker
 	}

@@ -89,6 +89,9 @@ func consumerWrites(m topology.Manifest) []string {
 	if m.Retry.Strategy == topology.Republish || m.Retry.Strategy == topology.Hybrid {
 		exchanges = holdExchanges(m)
 	}
+	if loop := LoopTarget(m); loop != nil {
+		exchanges = append(exchanges, loop.Exchange)
+	}
 	if m.Final == topology.FinalPublish && m.DeadLetter != nil {
 		exchanges = append(exchanges, m.DeadLetter.Exchange)
 	}
