@@ -178,7 +178,7 @@ func (c *Consumer) Health() redeliver.Health {
 			delete(v.missing, queue)
 			continue
 		}
-		degraded("hold queue %q is missing, so its retries wait in the consumer; "+
+		degraded("hold queue %q is missing or not bound, so its retries wait in the consumer; "+
 			"apply the Terraform configuration that has the topic's ladder", queue)
 	}
 	for target, t := range v.setAside {
