@@ -20,7 +20,7 @@ const (
 	HealthDown HealthStatus = "down"
 )
 
-// Health is a snapshot of a consumer's or publisher's health. It is cheap to get, and encodes as JSON for an HTTP endpoint.
+// Health is a snapshot of a consumer's or publisher's health. It is cheap to get, and encodes as JSON.
 type Health struct {
 	// Status is the overall status.
 	Status HealthStatus `json:"status"`

@@ -172,8 +172,9 @@ func (p *Policy) RetryCount(d *Delivery) int {
 	if p.republishes() {
 		count = p.headerCount(d.Message.Headers)
 	} else if p.Strategy == topology.DeadLetterLoop {
-		// A copy has its count in a header, because RabbitMQ 4 discards a published x-death. That counts the rejects since.
-		count = p.headerCount(d.Message.Headers) + clamp(rmqtopology.Rejections(d.Message.Headers, p.Queue), p.MaxRetries)
+		// A copy has its count in a header, because RabbitMQ 4 discards a published x-death.
+		rejectsSinceCopy := rmqtopology.Rejections(d.Message.Headers, p.Queue)
+		count = p.headerCount(d.Message.Headers) + clamp(rejectsSinceCopy, p.MaxRetries)
 	}
 	// In a sequenced topic retries happen here, and what the broker counts as requeued are sessions that ended. If it counts
 	// every delivery, it also dead-letters by that count, and the handler has to know it.

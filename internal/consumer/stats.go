@@ -182,7 +182,8 @@ func (c *Consumer) noteUnpublished(t *task, a, next Action, err error) {
 	if a.Fate.waits() && errors.Is(err, ErrNoQueue) {
 		c.counters.holdQueueMissing.Add(1)
 		c.health.miss(a.Target.Name, c.clock.Now())
-		c.log.Warn("a hold queue is missing or not bound: the message waits in the consumer; apply the Terraform configuration that has the topic's ladder", attrs...)
+		c.log.Warn("a hold queue is missing or not bound: the message waits in the consumer; "+
+			"apply the Terraform configuration that has the topic's ladder", attrs...)
 		c.emitFor(t, redeliver.Event{Kind: redeliver.EventHoldQueueMissing, Delay: next.Hold, Target: a.Target.Name, Err: err})
 		return
 	}

@@ -47,7 +47,8 @@ func (p *Publisher) Health() redeliver.Health {
 		h.Status, h.Reasons = redeliver.HealthDown, []string{redeliver.ErrPublisherClosed.Error()}
 	case f != nil:
 		h.Status, h.Since = redeliver.HealthDegraded, f.since
-		h.Reasons = []string{fmt.Sprintf("the last attempt to publish failed at %s: %v", f.at.Format(time.RFC3339), f.err)}
+		at := f.at.Format(time.RFC3339)
+		h.Reasons = []string{fmt.Sprintf("the last attempt to publish failed at %s: %v", at, f.err)}
 		if isOutage(f.err) && p.now().Sub(f.at) < downFor {
 			h.Status = redeliver.HealthDown
 		}

@@ -319,9 +319,9 @@ func (p *proxy) cut() {
 // The publishing connection fails at the start. The consumer opens anyway, and publishes later.
 func TestFailedProbeDoesNotPreventConsuming(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, parking)
+	w, log := newWorld(t, parking), &lockedBuffer{}
 	cfg := w.config(redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Park(errBoom) }),
-		redeliver.Config{Logger: slog.New(slog.DiscardHandler)})
+		redeliver.Config{Logger: slog.New(slog.NewTextHandler(log, nil))})
 	var connections atomic.Int32
 	cfg.Credentials = func(context.Context) (rabbitmq.Credentials, error) {
 		if connections.Add(1) == 1 {
@@ -334,6 +334,9 @@ func TestFailedProbeDoesNotPreventConsuming(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
+	if !strings.Contains(log.String(), errBoom.Error()) {
+		t.Errorf("the log lacks the callback's error: %s", log)
+	}
 	go func() { _ = c.Run(t.Context()) }()
 	w.publish("a")
 	w.drained("orders-parked", "a")

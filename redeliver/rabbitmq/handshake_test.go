@@ -76,7 +76,8 @@ func TestNodeDropsTheHandshake(t *testing.T) {
 				cfg.Credentials = func(context.Context) (rabbitmq.Credentials, error) {
 					return rabbitmq.Credentials{User: w.user, Password: wrong}, nil
 				}
-				if _, err := rabbitmq.Open(t.Context(), cfg); !errors.Is(err, redeliver.ErrCredentials) || strings.Contains(err.Error(), wrong) {
+				_, err := rabbitmq.Open(t.Context(), cfg)
+				if !errors.Is(err, redeliver.ErrCredentials) || strings.Contains(err.Error(), wrong) {
 					t.Errorf("with a wrong password: %v", err)
 				}
 			}
@@ -100,7 +101,9 @@ func TestFailedRenewalIsLogged(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	brokertest.WaitFor(t, func() (bool, string) { return strings.Contains(log.String(), "the vault is sealed"), log.String() })
+	brokertest.WaitFor(t, func() (bool, string) {
+		return strings.Contains(log.String(), "the vault is sealed"), log.String()
+	})
 	if strings.Contains(log.String(), w.pass) {
 		t.Error("the password is in the log")
 	}

@@ -82,14 +82,17 @@ func TestLoopLosesItsBinding(t *testing.T) {
 			w.unbind(loopHold, "#", loopExchange)
 			w.publish(ids(5)...)
 			l.await(redeliver.EventAcked, 6)
-			if h := l.Health(); h.Status != redeliver.HealthDegraded || !strings.Contains(fmt.Sprint(h.Reasons), loopHold) {
+			h := l.Health()
+			if h.Status != redeliver.HealthDegraded || !strings.Contains(fmt.Sprint(h.Reasons), loopHold) {
 				t.Errorf("without the binding: %+v", h)
 			}
 
 			w.bind(loopHold, "#", loopExchange)
 			w.publish("after")
 			l.await(redeliver.EventAcked, 7)
-			brokertest.WaitFor(t, func() (bool, string) { return l.Health().Status == redeliver.HealthOK, fmt.Sprint(l.Health()) })
+			brokertest.WaitFor(t, func() (bool, string) {
+				return l.Health().Status == redeliver.HealthOK, fmt.Sprint(l.Health())
+			})
 		})
 	}
 }
@@ -134,7 +137,8 @@ func TestLoopWithoutWritePermission(t *testing.T) {
 	})
 	w.publish(ids(5)...)
 	l.await(redeliver.EventDiscarded, 5)
-	if h, s := l.Health(), l.Stats(); h.Status != redeliver.HealthOK || s.Retried != 5*loopRetries || s.SetAsideFailed != 0 {
+	h, s := l.Health(), l.Stats()
+	if h.Status != redeliver.HealthOK || s.Retried != 5*loopRetries || s.SetAsideFailed != 0 {
 		t.Errorf("%+v, %+v", h, s)
 	}
 	if n := strings.Count(l.log.String(), "grant write permission"); n != 1 {
@@ -170,7 +174,9 @@ func TestDeadLetterWithoutARouteIsKept(t *testing.T) {
 		s.Convention, s.QueueType = topology.RabbitKit, rmqtopology.Classic
 		s.Retry.Strategy, s.Retry.MaxRetries, s.HoldDelays = topology.Republish, 1, s.Retry.Delays
 	})
-	l := w.consume(redeliver.Config{}, func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Reject(errBoom) })
+	l := w.consume(redeliver.Config{}, func(context.Context, *redeliver.Message) redeliver.Outcome {
+		return redeliver.Reject(errBoom)
+	})
 	w.deleteQueue(w.doc.DeadLetter.Name)
 	w.publish(ids(5)...)
 	l.await(redeliver.EventSetAsideFailed, 5)

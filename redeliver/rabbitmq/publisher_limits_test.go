@@ -31,8 +31,10 @@ func TestPublisherKeepsIntegers(t *testing.T) {
 	}
 	p := w.publisherAt(w.urlAs(topology.AccessPublisher))
 	w.mustPublish(p, redeliver.Outgoing{ID: "all", Headers: headers})
-	w.mustPublish(p, redeliver.Outgoing{ID: "table", Headers: map[string]any{"table": amqp091.Table{"cents": 3000000000}}})
-	w.mustFail(p, redeliver.Outgoing{Headers: map[string]any{"list": []any{uint64(math.MaxUint64)}}}, redeliver.ErrInvalidMessage, "uint64")
+	table := amqp091.Table{"cents": 3000000000}
+	w.mustPublish(p, redeliver.Outgoing{ID: "table", Headers: map[string]any{"table": table}})
+	w.mustFail(p, redeliver.Outgoing{Headers: map[string]any{"list": []any{uint64(math.MaxUint64)}}},
+		redeliver.ErrInvalidMessage, "uint64")
 	w.consume(redeliver.Config{}, failsOnceThenRejects).await(redeliver.EventDeadLettered, 2)
 	for _, d := range w.drained(w.doc.DeadLetter.Name, "all", "table") {
 		if d.MessageId == "table" {
@@ -77,7 +79,8 @@ func TestOversizedMessageFailsAlone(t *testing.T) {
 	}
 	over := make([]byte, limit+1)
 	err := p.Publish(t.Context(), redeliver.Outgoing{ID: "first"}, redeliver.Outgoing{Body: over},
-		redeliver.Outgoing{ID: "largest", Body: over[:limit]}, redeliver.Outgoing{Body: over}, redeliver.Outgoing{ID: "last"})
+		redeliver.Outgoing{ID: "largest", Body: over[:limit]}, redeliver.Outgoing{Body: over},
+		redeliver.Outgoing{ID: "last"})
 	senders.Wait()
 	failed, _ := errors.AsType[*redeliver.PublishError](err)
 	if failed == nil || len(failed.Failed) != 2 || errors.Is(err, redeliver.ErrUnconfirmed) {

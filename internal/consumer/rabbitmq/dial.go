@@ -59,7 +59,8 @@ type Broker struct {
 func NewBroker(cfg Config) (*Broker, error) {
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	nodes, err := amqp.NewBroker(amqp.Config{
-		URL: cfg.URL, Credentials: cfg.Credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, VHost: cfg.VHost, Name: cfg.Name,
+		URL: cfg.URL, Credentials: cfg.Credentials, Addresses: cfg.Addresses, TLS: cfg.TLS,
+		VHost: cfg.VHost, Name: cfg.Name,
 		OnRenewalError: func(err error, expires time.Time) {
 			cfg.Log.Warn("the credentials could not be renewed, and the broker closes the connection when they expire; "+
 				"check Config.Credentials", "expires", expires, "error", err)

@@ -60,6 +60,9 @@ func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarge
 		switch {
 		case errors.Is(err, amqp.ErrNoExchange), errors.Is(err, amqp.ErrForbidden):
 			return p.broker.publishError(target, err)
+		case errors.Is(err, redeliver.ErrCredentials):
+			p.broker.cfg.Log.Warn("the connection for copies failed; it is opened again when needed", "error", err)
+			return nil
 		case err != nil:
 			return nil //nolint:nilerr // subscribing reports what keeps the consumer from working too
 		}
@@ -90,8 +93,9 @@ func (p *Publisher) publishToLoop(c consumer.Copy, done func(error)) {
 	p.publish(p.out.PublishAnyKey, &target, copyOf(c), func(err error) {
 		if errors.Is(err, amqp.ErrForbidden) {
 			if !p.loopForbidden.Swap(true) {
-				cfg.Log.Warn("retries are rejected instead of published, so the broker drops them if the hold queue loses its "+
-					"binding; grant write permission on the dead-letter exchange, and restart the consumer", "error", err)
+				cfg.Log.Warn("retries are rejected instead of published, so the broker drops them "+
+					"if the hold queue loses its binding; grant write permission on the dead-letter exchange, "+
+					"and restart the consumer", "error", err)
 			}
 			err = consumer.ErrMustReject
 		}

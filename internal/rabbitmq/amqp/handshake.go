@@ -23,7 +23,7 @@ func handshakeError(err error) error {
 
 const (
 	connectionStartOk = 10<<16 | 11
-	// capabilitiesField begins the table of capabilities among the client's properties, and loginReply is an entry of it.
+	// capabilitiesField begins the client's table of capabilities, and loginReply is an entry of it.
 	capabilitiesField = "\x0ccapabilitiesF"
 	loginReply        = "\x1cauthentication_failure_closet\x01"
 )

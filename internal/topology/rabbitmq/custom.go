@@ -88,7 +88,8 @@ func (s Spec) validateLoop() error {
 		return fmt.Errorf("retry strategy %q waits in one hold queue, and topic %q has %d; set hold_queues to the queue that the work queue dead-letters to",
 			topology.DeadLetterLoop, s.Topic, len(s.HoldDelays))
 	case s.customHolds[0].Route != nil:
-		return fmt.Errorf("hold queue %q has an exchange or a routing key, and retry strategy %q takes the work queue's dead-letter route; leave them out",
+		return fmt.Errorf("hold queue %q has an exchange or a routing key, and retry strategy %q "+
+			"takes the work queue's dead-letter route; leave them out",
 			s.customHolds[0].Name, topology.DeadLetterLoop)
 	}
 	return nil
@@ -106,9 +107,9 @@ func RejectsTo(m topology.Manifest) string {
 	}
 }
 
-// LoopTarget is the hold queue of a dead-letter loop with the work queue's dead-letter route, by which consumers publish
-// retries. If [RejectsByKey], each message's own routing key replaces the target's. It is nil under other strategies,
-// and if a policy sets the exchange, which the manifest then does not name.
+// LoopTarget is the hold queue of a dead-letter loop with the work queue's dead-letter route, by which consumers
+// publish retries. If [RejectsByKey], each message's own routing key replaces the target's. It is nil under other
+// strategies, and if a policy sets the exchange, which the manifest then does not name.
 func LoopTarget(m topology.Manifest) *topology.ManifestTarget {
 	exchange, known := m.WorkQueue.Arguments[ArgDeadLetterExchange].(string)
 	if m.Retry.Strategy != topology.DeadLetterLoop || !known {
