@@ -68,7 +68,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 						Optional: true, Computed: true, Validators: tfutil.OneOf(topology.Strategies()),
 						MarkdownDescription: "Where a retry waits: `in_place` (in the consumer; the default), `broker_delayed` (in the work queue; RabbitMQ " + rmqtopology.BrokerDelayedSince + " or later), " +
 							"`republish` (in a hold queue), `hybrid` (in a hold queue from `hold_from`, otherwise in place) or, under `custom`, " +
-							"`dead_letter_loop` (rejected into one hold queue). Changing to or from `broker_delayed` recreates the queue, " +
+							"`dead_letter_loop` (sent to one hold queue). Changing to or from `broker_delayed` recreates the queue, " +
 							"unless `settings_via = \"policy\"`. " +
 							"See [Retry strategies](../guides/strategies) for the permissions and limits of each.",
 					},
