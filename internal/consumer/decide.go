@@ -123,8 +123,7 @@ const (
 //	                    broker_delayed: given back at once, and the broker delays it.
 //	                    republish: copied to the tier's hold queue with the count + 1.
 //	                    hybrid: as in_place below hold_from, as republish from there on
-//	                    dead_letter_loop: copied by the work queue's dead-letter route, or else rejected, and the hold
-//	                    queue sends it back.
+//	                    dead_letter_loop: copied by the work queue's dead-letter route, and the hold queue sends it back.
 //	                    If the broker can delay a requeued message, it is requeued at once with the delay; a deferred one
 //	                    as Capabilities.Defers says. If the wait would outlast the queue's retention, it is given up
 //	Retry, budget       given up: the queue's dead-letter exchange carries it; published where the manifest says so;
@@ -215,8 +214,8 @@ func (p *Policy) Hop(f Facts, remaining time.Duration) Action {
 	return p.asked(remaining, a)
 }
 
-// ErrMustReject says that a retry of a dead-letter loop cannot be published by the route that a reject takes.
-var ErrMustReject = errors.New("only the broker can route this retry")
+// ErrNoLoopCopy says that a retry of a dead-letter loop cannot be published by the route that a reject takes.
+var ErrNoLoopCopy = errors.New("the retry cannot be published to the loop")
 
 // mostTries is how many copies are sent in vain before a redrive policy carries a message.
 const mostTries = 50
@@ -225,7 +224,8 @@ const mostTries = 50
 //
 //   - A copy for a hold queue: the message waits the delay in place. If the hold queue is missing under hybrid or
 //     dead_letter_loop, it is then retried as in place; else it is published again.
-//   - A retry of dead_letter_loop that cannot or may not be published is rejected into the loop.
+//   - A retry of dead_letter_loop that cannot or may not be published is rejected into the loop if the queue
+//     dead-letters at least once. Otherwise it waits in place, because a reject without a route is dropped.
 //   - A copy that can never be published: the message is rejected, where the queue has a dead-letter exchange.
 //   - A copy for the dead-letter or the parked queue: where the strategy republishes and the queue has a dead-letter
 //     exchange, the message is rejected, once, and the broker carries it, unless the broker would drop it for the same
@@ -239,8 +239,10 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
 	never := errors.Is(why, ErrUnpublishable)
 	wouldDrop := p.DropsDeadLetters && (errors.Is(why, ErrNoQueue) || errors.Is(why, redeliver.ErrRefused))
 	switch {
-	case p.Loop != nil && a.Fate == FateRetried && (never || errors.Is(why, ErrMustReject)):
-		a.Verb, a.Target, a.Hold = VerbDeadLetter, nil, 0
+	case p.Loop != nil && a.Fate == FateRetried && (never || errors.Is(why, ErrNoLoopCopy)):
+		if a.Verb, a.Target, a.Hold = VerbDeadLetter, nil, 0; p.DropsDeadLetters {
+			return p.inPlace(f, a, p.Delays[0])
+		}
 		return a
 	case p.NativeDeadLetter && !a.Fate.waits() && (never || p.republishes() && !wouldDrop):
 		return p.reject(a.Cause, a.Reason)
@@ -281,10 +283,7 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 		return p.asked(asked, a)
 	case p.Strategy == topology.DeadLetterLoop && a.Fate == FateRetried && asked-p.Delays[0] <= remaining:
 		// The hold queue's delay follows the wait here.
-		a.Verb, a.Hold, a.Delay = VerbDeadLetter, max(0, asked-p.Delays[0]), max(asked, p.Delays[0])
-		if p.Loop != nil { // the broker confirms a copy, but drops a reject that has no route
-			a.Verb, a.Target = VerbPublish, p.Loop
-		}
+		a.Verb, a.Target, a.Hold, a.Delay = VerbPublish, p.Loop, max(0, asked-p.Delays[0]), max(asked, p.Delays[0])
 		return a
 	case asked > p.MaxUnacked:
 		return p.final(CauseDelayTooLong, &redeliver.DelayError{Asked: asked, Possible: p.MaxUnacked, Err: o.Err()})

@@ -25,8 +25,8 @@ func TestDeferModes(t *testing.T) {
 func TestCrashLoop(t *testing.T) {
 	t.Parallel()
 	p := Policy{Capabilities: topology.Capabilities{DeliveryLimit: 13}, DeadLetter: &topology.ManifestTarget{}, PublishFinal: true}
-	for deliveries, want := range map[int64]Verb{4: 0, 7: 0, 8: VerbAgain, 13: VerbAgain, 14: VerbPublish} {
-		if a, ok := p.CrashLoop(Facts{Random: 0.5}, deliveries); a.Verb != want || ok != (want != 0) || (a.Hold > 0) != (want == VerbAgain) {
+	for deliveries, want := range map[int64]Verb{4: 0, 13: 0, 14: VerbPublish} {
+		if a, ok := p.CrashLoop(deliveries); a.Verb != want || ok != (want != 0) {
 			t.Errorf("delivery %d: %+v, want %s", deliveries, a, want)
 		}
 	}

@@ -34,7 +34,7 @@ type Policy struct {
 	DelayMin, DelayMax time.Duration
 	// Holds are the hold queues of each tier; empty where nothing is republished.
 	Holds []holdTier
-	// Loop is where dead_letter_loop publishes a retry; nil if it has to be rejected.
+	// Loop is where dead_letter_loop publishes a retry; nil under other strategies.
 	Loop *topology.ManifestTarget
 	// HoldFrom is the shortest delay that waits in a hold queue, where there are any: 0 is all of them.
 	HoldFrom time.Duration

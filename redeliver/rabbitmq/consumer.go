@@ -178,8 +178,9 @@ func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*tr
 		loopQueue = rmqtopology.RejectsTo(m)
 	}
 	return transport.NewBroker(transport.Config{
-		Check: cfg.checkDead(m, queue), LoopQueue: loopQueue, LoopKeepsKey: rmqtopology.RejectsByKey(m), Log: log,
-		URL: cfg.URL, Credentials: credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: name,
+		Check: cfg.checkDead(m, queue), LoopQueue: loopQueue, Log: log,
+		LoopKeepsKey: rmqtopology.RejectsByKey(m) && m.WorkQueue.Arguments[rmqtopology.ArgDeadLetterExchange] != nil,
+		URL:          cfg.URL, Credentials: credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: name,
 		Topic: m.Topic, VHost: m.VHost, Queue: queue.Name, Headers: m.Headers,
 		Quorum: queue.Type == rmqtopology.Quorum, SingleActive: m.Sequence != nil, AckEach: cfg.Consumer.AckEach,
 		OnBlocked: func(reason string, blocked bool) {

@@ -23,15 +23,20 @@ const (
 
 // newLoop provisions a work queue that dead-letters to a hold queue, which dead-letters back. Without a key, rejected
 // messages keep their own.
-func newLoop(t *testing.T, key string) *world {
+func newLoop(t *testing.T, key string, changes ...func(route topology.Arguments)) *world {
 	t.Helper()
 	const delay = 20 * time.Millisecond
 	route := topology.Arguments{rmqtopology.ArgDeadLetterExchange: loopExchange}
 	if key != "" {
 		route[rmqtopology.ArgDeadLetterKey] = key
 	}
+	for _, change := range changes {
+		change(route)
+	}
 	w := newWorld(t, func(s *rmqtopology.Spec) {
-		s.Convention, s.AllowMessageLoss = topology.Custom, true
+		if s.Convention, s.AllowMessageLoss = topology.Custom, true; len(changes) > 0 {
+			s.QueueType = rmqtopology.Quorum
+		}
 		s.Retry = topology.RetryPolicy{Strategy: topology.DeadLetterLoop, MaxRetries: loopRetries}
 		s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: route}
 		s.Bindings = []rmqtopology.Binding{{Source: "amq.fanout"}}
@@ -100,7 +105,9 @@ func TestLoopLosesItsBinding(t *testing.T) {
 // A message keeps its count and its routing key while consumers that copy it and consumers that reject it take turns.
 func TestLoopCountsCopiesAndRejects(t *testing.T) {
 	t.Parallel()
-	w := newLoop(t, "retry")
+	w := newLoop(t, "retry", func(route topology.Arguments) { // only then is a reject safe
+		route[rmqtopology.ArgDeadLetterStrategy], route[rmqtopology.ArgOverflow] = "at-least-once", "reject-publish"
+	})
 	readOnly := w.withNewUser()
 	readOnly.permit("^$", "^orders$")
 	w.publish("a")
@@ -125,16 +132,15 @@ func TestLoopCountsCopiesAndRejects(t *testing.T) {
 	}
 }
 
+// The retries wait in the consumer, so they need no binding.
 func TestLoopWithoutWritePermission(t *testing.T) {
 	t.Parallel()
 	w := newLoop(t, "retry")
 	w.permit("^$", "^orders$")
-	l := w.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
-		if got := rmqtopology.Rejections(m.Headers, "orders"); got != int64(m.RetryCount) {
-			t.Errorf("retry %d follows %d rejects", m.RetryCount, got)
-		}
+	l := w.consume(redeliver.Config{}, func(context.Context, *redeliver.Message) redeliver.Outcome {
 		return redeliver.Retry(errBoom)
 	})
+	w.unbind(loopHold, "#", loopExchange)
 	w.publish(ids(5)...)
 	l.await(redeliver.EventDiscarded, 5)
 	h, s := l.Health(), l.Stats()

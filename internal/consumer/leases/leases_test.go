@@ -36,24 +36,19 @@ func TestNextKeepsTheOrder(t *testing.T) {
 func TestWindow(t *testing.T) {
 	t.Parallel()
 	table := leases.New[string, struct{}](2)
-	want := func(free, active, places int) {
+	want := func(free, freeForNew, active int) {
 		t.Helper()
-		if got := [3]int{table.Free(), table.Active(), table.Places()}; got != [3]int{free, active, places} {
-			t.Fatalf("free, active and places are %v", got)
+		if got := [3]int{table.Free(false), table.Free(true), table.Active()}; got != [3]int{free, freeForNew, active} {
+			t.Fatalf("free, free for new messages and active are %v", got)
 		}
 	}
 	table.Admit("a", struct{}{}, time.Time{})
 	table.Admit("b", struct{}{}, time.Time{})
-	for range 2 {
-		table.Hold(&consumer.Delivery{Tag: table.ByKey("a").Tag})
-	}
-	table.Widen(1, 5)
-	want(0, 1, 1)
-	table.Widen(2, 5)
-	table.Forget(table.ByKey("a")) // it belongs to the old window
-	want(5, 0, 5)
-	table.Admit("c", struct{}{}, time.Time{})
-	want(4, 1, 5)
+	want(0, 0, 2)
+	table.Resize(consumer.Window{Places: 2, Held: 1})
+	want(1, 1, 1)
+	table.Resize(consumer.Window{Places: 2, Overtaken: 2})
+	want(0, 2, 0)
 }
 
 func TestLostLeaseCancelsItsHandler(t *testing.T) {

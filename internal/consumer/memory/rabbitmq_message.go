@@ -22,7 +22,9 @@ func (r *rabbitMQ) accept(m redeliver.Message) (*message, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.Body, m.Headers = bytes.Clone(m.Body), headers
+	if m.Headers = headers; !r.broker.clock.running { // a simulation shares its large bodies
+		m.Body = bytes.Clone(m.Body)
+	}
 	m.Topic, m.RetryCount, m.Redelivered, m.FirstSeen = "", 0, false, time.Time{} // no part of a message
 	m.OriginalExchange, m.OriginalRoutingKey = "", ""
 	m.Timestamp = m.Timestamp.Truncate(time.Second)

@@ -47,6 +47,9 @@ type Broker struct {
 	session atomic.Pointer[session]
 	// live is what the server said last about the queue.
 	live atomic.Pointer[live]
+	// hasNew is true if the stream has messages that were never delivered. Only those are worth taking retries out of
+	// the way for, because a kill costs each of them a delivery.
+	hasNew atomic.Bool
 	// orphans are the naks that the last session could not send.
 	orphans atomic.Pointer[[]settlement]
 	// refusal is why the last pull was refused; nil after one that was not.
@@ -57,7 +60,6 @@ type Broker struct {
 
 var (
 	_ consumer.Transport = (*Broker)(nil)
-	_ consumer.Widener   = (*Broker)(nil)
 	_ consumer.Monitor   = (*Broker)(nil)
 )
 
@@ -106,6 +108,7 @@ func (b *Broker) inspect(ctx context.Context, conn *api.Conn) (*live, error) {
 		maxExpires: natstopology.DurationOf(settings, natstopology.MaxExpires), maxBatch: durable.Config.MaxBatch(),
 		maxBytes: natstopology.LimitOf(settings, natstopology.MaxBytes), stream: stream.State,
 	}
+	b.hasNew.Store(durable.NumPending > 0)
 	if paused := durable.Pause(); paused != "" {
 		l.degraded = append(l.degraded, paused)
 	}
@@ -157,9 +160,6 @@ func (b *Broker) pullSubject() string {
 	q := b.queue.JetStream
 	return natstopology.APIPrefix(b.cfg.Connection.Domain) + "CONSUMER.MSG.NEXT." + q.Stream + "." + q.Consumer
 }
-
-// Widen implements consumer.Widener.
-func (b *Broker) Widen(s consumer.Session, least, prefetch int) { s.(*session).widen(least, prefetch) }
 
 // Monitor implements consumer.Monitor.
 func (b *Broker) Monitor() consumer.Monitored {

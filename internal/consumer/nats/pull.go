@@ -32,7 +32,7 @@ type pulling struct {
 
 // pull asks for the free places, once half of those that no worker needs are free. s.leases is locked.
 func (s *session) pull() {
-	free := s.leases.Free() - s.asked
+	free := s.leases.Free(s.b.hasNew.Load()) - s.asked
 	if s.stopped || s.paused || free < max(1, (s.leases.Places()-s.b.workers)/2) || len(s.unconfirmed) >= maxUnconfirmed {
 		return
 	}
@@ -72,6 +72,7 @@ func (s *session) onPulled(m *nats.Msg) {
 	}
 	if r, ok := parseReceipt(m.Reply); ok {
 		s.asked = max(0, s.asked-1)
+		s.b.hasNew.Store(r.pending > 0)
 		s.admit(m, r)
 		if s.asked == 0 {
 			s.pull()
@@ -94,19 +95,10 @@ func (s *session) onPulled(m *nats.Msg) {
 	}
 }
 
-// Hold implements consumer.Holder.
-func (s *session) Hold(d *consumer.Delivery) {
+// Resize implements consumer.Resizer.
+func (s *session) Resize(w consumer.Window) {
 	s.leases.Lock()
 	defer s.leases.Unlock()
-	s.leases.Hold(d)
+	s.leases.Resize(w)
 	s.pull()
-}
-
-// widen opens a new window of the size prefetch, unless the current one has least places beside the held messages.
-func (s *session) widen(least, prefetch int) {
-	s.leases.Lock()
-	defer s.leases.Unlock()
-	if s.leases.Widen(least, prefetch) {
-		s.pull()
-	}
 }

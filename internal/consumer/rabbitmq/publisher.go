@@ -87,17 +87,16 @@ func (p *Publisher) publishToLoop(c consumer.Copy, done func(error)) {
 	}
 	// The broker also routes a reject by the keys in CC, which a copy does not have.
 	if p.loopForbidden.Load() || cfg.LoopKeepsKey && c.Message.Headers[topology.HeaderCC] != nil {
-		go done(consumer.ErrMustReject)
+		go done(consumer.ErrNoLoopCopy)
 		return
 	}
 	p.publish(p.out.PublishAnyKey, &target, copyOf(c), func(err error) {
 		if errors.Is(err, amqp.ErrForbidden) {
 			if !p.loopForbidden.Swap(true) {
-				cfg.Log.Warn("retries are rejected instead of published, so the broker drops them "+
-					"if the hold queue loses its binding; grant write permission on the dead-letter exchange, "+
-					"and restart the consumer", "error", err)
+				cfg.Log.Warn("retries cannot be published to the hold queue, so they wait in the consumer, unless the work "+
+					"queue dead-letters at least once; grant write permission with the role loop_consumer, and restart the consumer", "error", err)
 			}
-			err = consumer.ErrMustReject
+			err = consumer.ErrNoLoopCopy
 		}
 		done(err)
 	})

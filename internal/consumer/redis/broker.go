@@ -50,7 +50,6 @@ type trouble struct {
 
 var (
 	_ consumer.Transport = (*Broker)(nil)
-	_ consumer.Widener   = (*Broker)(nil)
 	_ consumer.Monitor   = (*Broker)(nil)
 )
 
@@ -100,9 +99,6 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 	}
 	return s, nil
 }
-
-// Widen implements consumer.Widener.
-func (b *Broker) Widen(s consumer.Session, least, prefetch int) { s.(*session).widen(least, prefetch) }
 
 // Monitor implements consumer.Monitor.
 func (b *Broker) Monitor() consumer.Monitored {

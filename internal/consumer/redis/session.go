@@ -45,7 +45,7 @@ type session struct {
 var (
 	_ consumer.Session = (*session)(nil)
 	_ consumer.Leaser  = (*session)(nil)
-	_ consumer.Holder  = (*session)(nil)
+	_ consumer.Resizer = (*session)(nil)
 	_ consumer.Batcher = (*session)(nil)
 )
 
@@ -100,20 +100,12 @@ func MessageOf(entryID, bodyField string, fields []string) redeliver.Message {
 	return redeliver.Message{ID: m.ID, Body: m.Body, Headers: m.Headers, Timestamp: redistopology.AddedAt(entryID)}
 }
 
-// Hold implements consumer.Holder.
-func (s *session) Hold(d *consumer.Delivery) {
+// Resize implements consumer.Resizer.
+func (s *session) Resize(w consumer.Window) {
 	s.leases.Lock()
 	defer s.leases.Unlock()
-	s.leases.Hold(d)
-}
-
-// widen opens a new window of the size prefetch, unless the current one has least places beside the held messages.
-func (s *session) widen(least, prefetch int) {
-	s.leases.Lock()
-	defer s.leases.Unlock()
-	if s.leases.Widen(least, prefetch) {
-		signal(s.wake)
-	}
+	s.leases.Resize(w)
+	signal(s.wake)
 }
 
 // Stop implements consumer.Session.

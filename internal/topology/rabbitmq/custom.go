@@ -108,14 +108,18 @@ func RejectsTo(m topology.Manifest) string {
 }
 
 // LoopTarget is the hold queue of a dead-letter loop with the work queue's dead-letter route, by which consumers
-// publish retries. If [RejectsByKey], each message's own routing key replaces the target's. It is nil under other
-// strategies, and if a policy sets the exchange, which the manifest then does not name.
+// publish retries. If [RejectsByKey], each message's own routing key replaces the target's. If a policy sets the route,
+// the manifest does not name it, and the default exchange serves. It is nil under other strategies.
 func LoopTarget(m topology.Manifest) *topology.ManifestTarget {
-	exchange, known := m.WorkQueue.Arguments[ArgDeadLetterExchange].(string)
-	if m.Retry.Strategy != topology.DeadLetterLoop || !known {
+	if m.Retry.Strategy != topology.DeadLetterLoop {
 		return nil
 	}
 	target := m.HoldTarget(m.HoldQueues[0])
+	exchange, known := m.WorkQueue.Arguments[ArgDeadLetterExchange].(string)
+	if !known {
+		target.Exchange, target.RoutingKey = "", target.Name
+		return target
+	}
 	target.Exchange = exchange
 	if key, fixed := m.WorkQueue.Arguments[ArgDeadLetterKey].(string); fixed {
 		target.RoutingKey = key

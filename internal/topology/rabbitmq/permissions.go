@@ -21,8 +21,11 @@ func Permissions(m topology.Manifest, role topology.AccessRole) (topology.Permis
 	var read, write []string
 	var notes []string
 	switch role {
-	case topology.AccessConsumer:
+	case topology.AccessConsumer, topology.AccessLoopConsumer:
 		read, write = workQueueNames(m), consumerWrites(m)
+		if loop := LoopTarget(m); loop != nil && role == topology.AccessLoopConsumer {
+			write = append(write, loop.Exchange)
+		}
 	case topology.AccessPublisher, topology.AccessDelayedPublisher:
 		for _, b := range m.Bindings {
 			write = append(write, b.Exchange)
@@ -88,9 +91,6 @@ func consumerWrites(m topology.Manifest) []string {
 	var exchanges []string
 	if m.Retry.Strategy == topology.Republish || m.Retry.Strategy == topology.Hybrid {
 		exchanges = holdExchanges(m)
-	}
-	if loop := LoopTarget(m); loop != nil {
-		exchanges = append(exchanges, loop.Exchange)
 	}
 	if m.Final == topology.FinalPublish && m.DeadLetter != nil {
 		exchanges = append(exchanges, m.DeadLetter.Exchange)
