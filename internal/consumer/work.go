@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,8 +95,9 @@ func (c *Consumer) handle(t *task) redeliver.Outcome {
 		ctx = leased
 	}
 	timeout := c.cfg.HandlerTimeout
-	if t.limit > 0 && (timeout == 0 || t.limit < timeout) {
-		timeout = t.limit
+	if t.limit > 0 { // the consumer timeout runs from the delivery
+		left := max(t.limit-t.started.Sub(t.Received), t.limit/8)
+		timeout = min(cmp.Or(timeout, left), left)
 	}
 	if c.probe == nil {
 		return c.handleWithin(ctx, msg, timeout)

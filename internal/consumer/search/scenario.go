@@ -186,7 +186,8 @@ func (s *Scenario) drawBurst(t *rapid.T, scale Scale) Burst {
 			b.Kind = Bad
 		}
 	case Bad:
-		if !scale.Virtual { // their retries are slow once nothing else succeeds
+		// Their retries run one at a time once nothing else succeeds.
+		if b.N = min(b.N, int(time.Hour/b.Takes)); !scale.Virtual {
 			b.N = min(b.N, 5)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // Play runs a scenario, and returns its violations by kind. virtual is true on the clock of testing/synctest.
 func Play(s Scenario, b Broker, virtual bool) map[string]string {
 	r := &run{Scenario: s, broker: b, byID: map[string]*entry{}, dead: map[string]bool{}, violations: map[string]string{}}
-	limit := 30 * 24 * time.Hour
+	limit := 10 * 24 * time.Hour
 	if !virtual {
 		limit, r.slack = 6*time.Minute, 20*time.Second
 	}
