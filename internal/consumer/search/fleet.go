@@ -195,6 +195,9 @@ func (r *run) inject(f Fault) {
 	}
 }
 
+// mostCrashes ends a scenario whose crashes do not.
+const mostCrashes = 300
+
 // play runs the scenario until every message has ended, or for the time limit.
 func (r *run) play(limit time.Duration) error {
 	var stop context.CancelFunc
@@ -222,7 +225,10 @@ func (r *run) play(limit time.Duration) error {
 			}
 		}
 		r.sample()
-		if ended, err := r.ended(); err != nil || ended && len(bursts) == 0 || r.now() > limit {
+		r.mu.Lock()
+		crashLoop := r.crashes > mostCrashes
+		r.mu.Unlock()
+		if ended, err := r.ended(); err != nil || ended && len(bursts) == 0 || r.now() > limit || crashLoop {
 			return err
 		}
 		pause := max(250*ms, r.now()/50)

@@ -43,6 +43,11 @@ func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities
 	}
 	if m.Retry.Strategy == topology.DeadLetterLoop { // x-death counts, and a rejected message comes back
 		c.Counts, c.DiscardByAck = topology.CountsNothing, true
+		if m.WorkQueue.Type == Quorum { // at its delivery limit, the broker would send a message into the loop
+			if c.DeliveryLimit, _ = m.WorkQueue.Arguments[ArgDeliveryLimit].(int64); c.DeliveryLimit <= 0 {
+				c.DeliveryLimit = implicitDeliveryLimit
+			}
+		}
 	}
 	c.FixedWindow = m.WorkQueue.Arguments[ArgSingleActiveConsumer] == true
 	top, _ := m.WorkQueue.Arguments[ArgMaxPriority].(int64)
