@@ -124,3 +124,5 @@ func benchManifest(b testing.TB) string {
 	}
 	return string(m.Encode())
 }
+
+func (*firehose) Resize(Window) {}

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"testing"
@@ -44,7 +45,7 @@ type verdict struct {
 	kind  string // "ack", "retry", "defer", "park", "final"
 	cause Cause
 	hold  time.Duration
-	early bool
+	rest  time.Duration
 }
 
 // TestDecideExhaustively goes through every outcome, in every state of the
@@ -82,13 +83,11 @@ func TestDecideExhaustively(t *testing.T) {
 	expect := func(name string, o redeliver.Outcome, b budget, held time.Duration) verdict {
 		possible := max(0, testBound-held)
 		wait := func(kind string, tier time.Duration) verdict {
-			if o.Delay() > possible {
+			if o.Delay() > testBound {
 				return verdict{kind: "final", cause: CauseDelayTooLong}
 			}
-			if o.Delay() > 0 {
-				return verdict{kind: kind, hold: o.Delay()}
-			}
-			return verdict{kind: kind, hold: min(tier, possible), early: tier > possible}
+			delay := cmp.Or(o.Delay(), tier)
+			return verdict{kind: kind, hold: min(delay, possible), rest: max(0, delay-possible)}
 		}
 		switch name {
 		case "ack":
@@ -143,10 +142,7 @@ func TestDecideExhaustively(t *testing.T) {
 
 // checkAction compares an action with a verdict under a policy.
 func checkAction(p Policy, retryCount int, want verdict, got Action) error {
-	if want.kind == "retry" && want.early && p.Counts == topology.CountsNothing && retryCount > 0 {
-		want = verdict{kind: "final", cause: CauseDelayTooLong} // handed back, it would start again from 0
-	}
-	expected := Action{Hold: want.hold, Delay: want.hold, Asked: got.Asked, Early: want.early, Cause: want.cause, Reason: got.Reason}
+	expected := Action{Hold: want.hold, Delay: want.hold, Asked: got.Asked, Early: want.rest > 0, Rest: want.rest, Cause: want.cause, Reason: got.Reason}
 	switch want.kind {
 	case "ack":
 		expected.Fate, expected.Verb = FateAcked, VerbAck
@@ -169,7 +165,7 @@ func checkAction(p Policy, retryCount int, want verdict, got Action) error {
 			expected.Fate, expected.Verb = FateDeadLettered, VerbDeadLetter
 		}
 	}
-	if want.early && expected.Verb == VerbAgain {
+	if want.rest > 0 && expected.Verb == VerbAgain {
 		expected.Verb = VerbHandBack
 	}
 	if got != expected {
@@ -201,8 +197,8 @@ func TestDecideReasons(t *testing.T) {
 		}
 	}
 	var tooLong *redeliver.DelayError
-	got := p.Decide(Facts{Held: 20 * time.Minute}, redeliver.DeferFor(41*time.Minute))
-	if !errors.As(got.Reason, &tooLong) || tooLong.Asked != 41*time.Minute || tooLong.Possible != 40*time.Minute {
+	got := p.Decide(Facts{Held: 20 * time.Minute}, redeliver.DeferFor(61*time.Minute))
+	if !errors.As(got.Reason, &tooLong) || tooLong.Asked != 61*time.Minute || tooLong.Possible != time.Hour {
 		t.Errorf("a delay too long: reason %v", got.Reason)
 	}
 }

@@ -72,9 +72,11 @@ func (c *Consumer) drain() error {
 
 	stranded := c.unconfirmed.list()
 	q.read(func() {
-		for _, t := range q.running {
+		for worker, t := range q.running {
 			if t != nil {
 				stranded = append(stranded, strand(t, "handler", t.started))
+			} else if q.settling[worker].State != "" {
+				stranded = append(stranded, q.settling[worker])
 			}
 		}
 	})

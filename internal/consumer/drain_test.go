@@ -252,7 +252,7 @@ func TestNotStartedInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := setup{
 			broker: newFakeBroker(message("slow"), message("a"), message("b")),
-			config: redeliver.Config{Workers: 1},
+			config: redeliver.Config{Workers: 1, Prefetch: 10},
 			handler: func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 				if m.ID == "slow" {
 					time.Sleep(28 * time.Minute) // of 30, and 22.5 that a delivery may be held

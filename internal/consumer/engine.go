@@ -148,7 +148,7 @@ func New(o Options) (*Consumer, error) {
 func (c *Consumer) newScheduler(o Options) *scheduler {
 	p, workers := &c.policy, c.cfg.Workers
 	resizable := !p.FixedWindow && !p.Sequenced && !o.Dead
-	q := &scheduler{clock: c.clock, activity: c.activity, due: c.perform, intake: intake{
+	q := &scheduler{clock: c.clock, activity: c.activity, due: c.perform, settling: make([]redeliver.Stranded, workers), intake: intake{
 		policy: p, workers: workers, prefetch: c.cfg.Prefetch, running: make([]*task, workers),
 		resizable: resizable, adapts: resizable && o.Config.Prefetch == 0 && o.Config.MaxHeld == 0,
 		outage:   outage{Outage: c.cfg.Outage, workers: workers, failed: map[uint64]struct{}{}},

@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"reflect"
@@ -190,8 +189,8 @@ func TestLongWaitsAreHandedBack(t *testing.T) {
 		}}
 		r := run(t, setup{broker: b, handler: a.handle, spec: func(s *rmqtopology.Spec) { s.Retry.Delays = []time.Duration{15 * time.Minute} }})
 		pass(24 * time.Hour)
-		// 15 minutes held, then 7.5 of 15, which is three quarters of the half hour.
-		if want := []time.Duration{0, 15 * time.Minute, 22*time.Minute + 30*time.Second}; !slices.Equal(a.at, want) {
+		// 15 minutes held, then 7.5 of 15, which is three quarters of the half hour. The next delivery waits the rest.
+		if want := []time.Duration{0, 15 * time.Minute, 30 * time.Minute}; !slices.Equal(a.at, want) {
 			t.Errorf("called after %v, want %v", a.at, want)
 		}
 		if want := []Verb{VerbHandBack, VerbAck}; !slices.Equal(b.verbs("a"), want) {
@@ -206,26 +205,26 @@ func TestLongWaitsAreHandedBack(t *testing.T) {
 	})
 }
 
-// TestTimeInTheBufferCounts: a message that waited for a worker has less time
-// left to be held.
-func TestTimeInTheBufferCounts(t *testing.T) {
+// A message that waited for a worker has less time left to be held. It still waits its whole delay, and keeps its retries.
+func TestTimeInTheBufferIsNoFault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker(message("slow"), message("next"))
-		var reason error
-		r := run(t, setup{broker: b, config: redeliver.Config{Workers: 1}, handler: func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
-			if m.ID == "slow" {
+		begun, retried := time.Now(), time.Duration(0)
+		handle := func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+			switch {
+			case m.ID == "slow":
 				time.Sleep(20 * time.Minute)
-				return redeliver.Ack()
+			case m.RetryCount == 0:
+				return redeliver.RetryAfter(3*time.Minute, errBoom)
+			default:
+				retried = time.Since(begun)
 			}
-			return redeliver.RetryAfter(3*time.Minute, errBoom)
-		}})
-		pass(time.Hour)
-		for _, e := range r.events.of(redeliver.EventDeadLettered) {
-			reason = e.Err
+			return redeliver.Ack()
 		}
-		var delay *redeliver.DelayError
-		if !errors.As(reason, &delay) || delay.Possible != 2*time.Minute+30*time.Second {
-			t.Errorf("dead-lettered because: %v", reason)
+		r := run(t, setup{broker: b, config: redeliver.Config{Workers: 1, Prefetch: 10}, handler: handle})
+		pass(time.Hour)
+		if s := r.Stats(); s.Acked != 2 || s.HandedBack != 1 || retried != 23*time.Minute {
+			t.Errorf("retried after %s: %+v", retried, s)
 		}
 		if err := r.wait(); err != nil {
 			t.Error(err)

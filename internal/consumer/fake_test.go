@@ -148,6 +148,13 @@ func (s *fakeSession) Settle(d *Delivery, verb Verb, _ time.Duration) error {
 	return nil
 }
 
+func (s *fakeSession) Resize(w Window) {
+	s.b.mu.Lock()
+	defer s.b.mu.Unlock()
+	s.prefetch = w.Places + w.Held + w.Overtaken
+	s.b.changed.Broadcast()
+}
+
 func (s *fakeSession) Unsent() int { return s.unsent }
 
 func (s *fakeSession) Stop(ctx context.Context) error {

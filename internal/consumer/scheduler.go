@@ -25,6 +25,9 @@ type scheduler struct {
 	// closed is true once no further task can come.
 	closed bool
 
+	// settling has each worker's last message, from the end of its handler until the worker asks for the next.
+	settling []redeliver.Stranded
+
 	timerAt   time.Time
 	stopTimer func() bool
 	// firing is held while due is called.
@@ -87,9 +90,7 @@ func (q *scheduler) resize() {
 	q.mu.Lock()
 	s, w := q.session, q.wanted
 	q.mu.Unlock()
-	if resizer, ok := s.Session.(Resizer); ok {
-		resizer.Resize(w)
-	}
+	s.Resize(w)
 }
 
 // setTimer moves the timer to the intake's next event. q.mu is held.
@@ -164,6 +165,7 @@ func (q *scheduler) pushNew(t *task) {
 func (q *scheduler) next(worker int) *task {
 	now := q.clock.Now()
 	q.mu.Lock()
+	q.settling[worker].State = ""
 	for {
 		if t := q.start(worker, now); t != nil || q.closed {
 			q.unlock(now)
@@ -183,6 +185,7 @@ func (q *scheduler) done(worker int, o *redeliver.Outcome) (began, ended bool) {
 	now := q.clock.Now()
 	q.mu.Lock()
 	was := q.outage.active
+	q.settling[worker] = strand(q.running[worker], "connection", now)
 	q.finish(worker, o, now)
 	is := q.outage.active
 	if is == was && q.isPlain() && !q.suspects.narrow && (!q.resizable || q.window() == q.wanted) {

@@ -31,6 +31,9 @@ type Session interface {
 	// wait before it delivers a requeued message again: 0, but for a policy whose broker waits.
 	Settle(d *Delivery, verb Verb, after time.Duration) error
 
+	// Resize changes the prefetch. It takes effect in the background, and never requeues a delivery.
+	Resize(w Window)
+
 	// Stop tells the broker to send no more. Deliveries can still be settled.
 	Stop(ctx context.Context) error
 
@@ -47,12 +50,6 @@ type Window struct {
 	Held, Overtaken int
 	// Slack is how many more places a transport may take while messages wait, if resizing is slow.
 	Slack int
-}
-
-// Resizer is a session whose prefetch can change.
-type Resizer interface {
-	// Resize sets the window. It takes effect in the background, and never requeues a delivery.
-	Resize(w Window)
 }
 
 // Counter is a session whose broker's version decides what it counts.

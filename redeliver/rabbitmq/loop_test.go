@@ -42,15 +42,22 @@ func newLoop(t *testing.T, key string, changes ...func(route topology.Arguments)
 		s.Bindings = []rmqtopology.Binding{{Source: "amq.fanout"}}
 		*s = s.WithExampleHolds([]time.Duration{delay})
 	})
-	ch := brokertest.Channel(t, w.broker, w.vhost)
-	w.deleteQueue(loopHold)
-	if _, err := ch.QueueDeclare(loopHold, true, false, false, false, amqp091.Table{
-		rmqtopology.ArgMessageTTL: delay.Milliseconds(), rmqtopology.ArgDeadLetterExchange: "amq.fanout",
-	}); err != nil {
-		t.Fatal(err)
-	}
+	w.declareLoop(delay, "amq.fanout", "")
 	w.bind(loopHold, "#", loopExchange)
 	return w
+}
+
+// declareLoop gives the hold queue its way back. An empty key keeps each message's own.
+func (w *world) declareLoop(delay time.Duration, exchange, key string) {
+	w.t.Helper()
+	arguments := amqp091.Table{rmqtopology.ArgMessageTTL: delay.Milliseconds(), rmqtopology.ArgDeadLetterExchange: exchange}
+	if key != "" {
+		arguments[rmqtopology.ArgDeadLetterKey] = key
+	}
+	w.deleteQueue(loopHold)
+	if _, err := brokertest.Channel(w.t, w.broker, w.vhost).QueueDeclare(loopHold, true, false, false, false, arguments); err != nil {
+		w.t.Fatal(err)
+	}
 }
 
 func (w *world) bind(queue, key, exchange string) {

@@ -73,7 +73,7 @@ func newWorldOn(t *testing.T, b *brokertest.Broker, change ...func(*rmqtopology.
 	for _, f := range change {
 		f(&w.spec)
 	}
-	if !w.spec.AllowMessageLoss {
+	if !w.spec.AllowMessageLoss && w.spec.DeadLetterQueue == "" {
 		w.spec.DeadLetterQueue = w.spec.DeadLetterQueueName()
 	}
 	var err error

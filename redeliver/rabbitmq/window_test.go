@@ -2,6 +2,7 @@ package rabbitmq_test
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -75,15 +78,14 @@ func TestLostConnectionWithManyChannels(t *testing.T) {
 	l.mustStop()
 }
 
-// The user may open only three channels. The window grows all the same.
+// The user may open only ten channels. The window grows all the same, and no waiting message returns.
 func TestWideningUnderAChannelLimit(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	w := newWorld(t)
-	if status, answer := brokertest.Request(t, w.broker, http.MethodPut, "/api/user-limits/"+w.user+"/max-channels", map[string]int{"value": 3}); status != http.StatusNoContent {
+	if status, answer := brokertest.Request(t, w.broker, http.MethodPut, "/api/user-limits/"+w.user+"/max-channels", map[string]int{"value": 10}); status != http.StatusNoContent {
 		t.Fatalf("limiting the channels: %d %s", status, answer)
 	}
-	w.publish(append(ids(1000), "good")...)
+	w.publish(append(ids(2000), "good")...)
 	l := w.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 		if m.ID == "good" {
 			return redeliver.Ack()
@@ -91,8 +93,8 @@ func TestWideningUnderAChannelLimit(t *testing.T) {
 		return waitLong
 	})
 	l.await(redeliver.EventAcked, 1)
-	if s := l.Stats(); s.SessionsLost > 1 {
-		t.Errorf("%d sessions were lost", s.SessionsLost)
+	if s := l.Stats(); s.SessionsLost > 0 || s.Delivered != 2001 {
+		t.Errorf("%+v", s)
 	}
 	l.mustStop()
 }
@@ -140,5 +142,46 @@ func TestForeignCountAfterARestart(t *testing.T) {
 		})
 		l.await(redeliver.EventDeferred, 1)
 		l.mustStop()
+	}
+}
+
+// A new AMQP consumer would go behind the standby, so the window keeps its size.
+func TestSingleActiveConsumerStaysActive(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, func(s *rmqtopology.Spec) {
+		s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmqtopology.ArgSingleActiveConsumer: true}}
+	})
+	handle := func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		if strings.HasSuffix(m.ID, "0") {
+			return waitLong
+		}
+		return redeliver.Ack()
+	}
+	active, standby := w.consume(redeliver.Config{}, handle), w.consume(redeliver.Config{}, handle)
+	w.publish(ids(500)...)
+	active.await(redeliver.EventAcked, 450)
+	if s := standby.Stats(); s.Delivered > 0 {
+		t.Errorf("the standby got %d messages", s.Delivered)
+	}
+}
+
+// Slow handlers prefetch nothing, so instances that start later get their share.
+func TestSlowHandlersPrefetchNothing(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.publish(ids(32)...)
+	var instances []*live
+	for range 3 {
+		l := w.consume(redeliver.Config{DrainTimeout: time.Second}, func(ctx context.Context, _ *redeliver.Message) redeliver.Outcome {
+			<-ctx.Done()
+			return redeliver.Retry(ctx.Err())
+		})
+		brokertest.WaitFor(t, func() (bool, string) { return l.Stats().Running == redeliver.DefaultWorkers, fmt.Sprint(l.Stats()) })
+		instances = append(instances, l)
+	}
+	for _, l := range instances {
+		if s := l.Stats(); s.Delivered > redeliver.DefaultWorkers+1 {
+			t.Errorf("an instance has %d messages", s.Delivered)
+		}
 	}
 }

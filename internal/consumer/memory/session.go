@@ -108,7 +108,7 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 	return nil
 }
 
-// Resize implements consumer.Resizer.
+// Resize implements consumer.Session.
 func (s *session) Resize(w consumer.Window) {
 	s.lock()
 	defer s.unlock()

@@ -95,7 +95,7 @@ func (s *session) onPulled(m *nats.Msg) {
 	}
 }
 
-// Resize implements consumer.Resizer.
+// Resize implements consumer.Session.
 func (s *session) Resize(w consumer.Window) {
 	s.leases.Lock()
 	defer s.leases.Unlock()

@@ -46,7 +46,6 @@ type session struct {
 var (
 	_ consumer.Session  = (*session)(nil)
 	_ consumer.Leaser   = (*session)(nil)
-	_ consumer.Resizer  = (*session)(nil)
 	_ consumer.Batcher  = (*session)(nil)
 	_ consumer.Retainer = (*session)(nil)
 )

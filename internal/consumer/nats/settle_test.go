@@ -13,7 +13,7 @@ import (
 func TestReplySubjectIsReusedOnlyAfterItsLastAnswer(t *testing.T) {
 	t.Parallel()
 	for _, resent := range []bool{false, true} {
-		s := &session{leases: leases.New[int64, delivered](1), unconfirmed: map[string]settlement{}, stopped: true}
+		s := &session{b: &Broker{}, leases: leases.New[int64, delivered](1), unconfirmed: map[string]settlement{}, stopped: true}
 		first := s.replySubject()
 		s.unconfirmed[first] = settlement{ack: true, resent: resent}
 		if s.replySubject() == first {

@@ -20,7 +20,7 @@ const (
 	maxPrefetch = 65535
 )
 
-// Resize implements consumer.Resizer. An AMQP consumer keeps its prefetch, so a new one replaces it. The new one gets a
+// Resize implements consumer.Session. An AMQP consumer keeps its prefetch, so a new one replaces it. The new one gets a
 // new channel if many messages wait on the old one: RabbitMQ searches a channel's unacked messages for every ack. The
 // old consumer is cancelled. Otherwise a lost connection would deliver one channel's messages to the next, and count
 // each time.

@@ -20,7 +20,6 @@ import (
 var (
 	_ consumer.Transport = (*Broker)(nil)
 	_ consumer.Session   = (*session)(nil)
-	_ consumer.Resizer   = (*session)(nil)
 	_ consumer.Counter   = (*session)(nil)
 )
 

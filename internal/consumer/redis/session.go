@@ -45,7 +45,6 @@ type session struct {
 var (
 	_ consumer.Session = (*session)(nil)
 	_ consumer.Leaser  = (*session)(nil)
-	_ consumer.Resizer = (*session)(nil)
 	_ consumer.Batcher = (*session)(nil)
 )
 
@@ -100,7 +99,7 @@ func MessageOf(entryID, bodyField string, fields []string) redeliver.Message {
 	return redeliver.Message{ID: m.ID, Body: m.Body, Headers: m.Headers, Timestamp: redistopology.AddedAt(entryID)}
 }
 
-// Resize implements consumer.Resizer.
+// Resize implements consumer.Session.
 func (s *session) Resize(w consumer.Window) {
 	s.leases.Lock()
 	defer s.leases.Unlock()

@@ -6,6 +6,7 @@
 //	ledger.go    the handler, and its record of each message
 //	judge.go     the promises
 //	search.go    running many scenarios, and shrinking one that fails
+//	real.go      scenarios on a real broker
 //	proxy.go     the connections of an instance to a real broker
 //
 // This package's tests run the engine against the brokers in memory, on the virtual clock of testing/synctest. Each

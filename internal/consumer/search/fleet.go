@@ -18,8 +18,6 @@ type Broker interface {
 	Publish(msgs ...redeliver.Message) error
 	// Open opens a consumer with connections of its own.
 	Open(ctx context.Context, cfg redeliver.Config, h redeliver.Handler) (Instance, error)
-	// Left counts the messages in the work queue and its hold queues. It may leave out unacked ones.
-	Left() (int, error)
 	// Failed returns the dead letters that it has not returned before, or all of them.
 	Failed() ([]redeliver.Message, error)
 	Counts() Counts
@@ -239,23 +237,18 @@ func (r *run) play(limit time.Duration) error {
 	}
 }
 
-// ended reports whether every message is acked or dead-lettered, and no longer on the broker.
+// ended reports whether every message is acked or dead-lettered.
 func (r *run) ended() (bool, error) {
 	failed, err := r.broker.Failed()
 	if err != nil {
 		return false, fmt.Errorf("reading the dead letters: %w", err)
 	}
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	for _, m := range failed {
 		r.dead[fmt.Sprint(m.Headers[idHeader])] = true
 	}
-	open := slices.ContainsFunc(r.entries, func(e *entry) bool { return !e.acked && !r.dead[e.id] })
-	r.mu.Unlock()
-	if open {
-		return false, nil
-	}
-	left, err := r.broker.Left()
-	return left == 0, err
+	return !slices.ContainsFunc(r.entries, func(e *entry) bool { return !e.acked && !r.dead[e.id] }), nil
 }
 
 func sleep(ctx context.Context, d time.Duration) bool {

@@ -161,7 +161,7 @@ func (s *Scenario) drawStrategy(t *rapid.T) {
 	case "dead_letter_loop":
 		topic.Delays = topic.Delays[:1]
 	case "broker_delayed":
-		if topic.QueueType = "quorum"; s.Version != "4.3" {
+		if topic.QueueType = "quorum"; s.Version < "4.3" {
 			topic.Strategy = "in_place"
 			return
 		}

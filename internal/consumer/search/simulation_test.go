@@ -92,14 +92,6 @@ func (m *model) Publish(msgs ...redeliver.Message) error {
 	return m.Broker.Publish(m.manifest.WorkQueue.Name, msgs...)
 }
 
-func (m *model) Left() (int, error) {
-	left := m.Depth(m.manifest.WorkQueue.Name)
-	for _, q := range m.manifest.HoldQueues {
-		left += m.Depth(q.Name)
-	}
-	return left, nil
-}
-
 func (m *model) Failed() ([]redeliver.Message, error) {
 	name := m.manifest.DeadLetter.Name
 	if m.Depth(name) == m.failed {

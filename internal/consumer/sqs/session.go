@@ -55,13 +55,12 @@ type session struct {
 var (
 	_ consumer.Session = (*session)(nil)
 	_ consumer.Leaser  = (*session)(nil)
-	_ consumer.Resizer = (*session)(nil)
 )
 
 // maxWindow bounds a window that has grown.
 const maxWindow = 1 << 14
 
-// Resize implements consumer.Resizer.
+// Resize implements consumer.Session.
 func (s *session) Resize(w consumer.Window) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,0 +1,225 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+func backlog(n int) *fakeBroker {
+	b := newFakeBroker()
+	for i := range n {
+		b.publish(message(fmt.Sprint(i)))
+	}
+	return b
+}
+
+func (r *running) mustStop(t *testing.T) {
+	t.Helper()
+	if err := r.wait(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestRateLimit(t *testing.T) {
+	t.Parallel()
+	for _, rate := range []float64{0.5, 10, 5000} {
+		synctest.Test(t, func(t *testing.T) {
+			r := run(t, setup{broker: backlog(int(rate * 20)), config: redeliver.Config{RateLimit: rate},
+				handler: func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() }})
+			pass(10*time.Second - time.Microsecond)
+			if s := r.Stats(); s.Handled != uint64(rate*10) || s.Delivered-s.Handled > 9+uint64(rate) {
+				t.Errorf("at %g a second, after 10 s: %+v", rate, s)
+			}
+			r.mustStop(t)
+		})
+	}
+}
+
+func TestOutage(t *testing.T) {
+	t.Parallel()
+	const messages = 1000
+	for name, tt := range map[string]struct {
+		outage      redeliver.Outage
+		least, most uint64
+	}{
+		"default":      {redeliver.Outage{}, 100, 130},
+		"short pauses": {redeliver.Outage{MaxPause: time.Second}, 550, 620},
+		"disabled":     {redeliver.Outage{Disabled: true}, 2 * messages, 10 * messages},
+		"never enough": {redeliver.Outage{After: messages + 1}, 2 * messages, 10 * messages},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				var up atomic.Bool
+				r := run(t, setup{broker: backlog(messages), config: redeliver.Config{Outage: tt.outage},
+					handler: func(context.Context, *redeliver.Message) redeliver.Outcome {
+						if up.Load() {
+							return redeliver.Ack()
+						}
+						return redeliver.Retry(errBoom)
+					}})
+				pass(15 * time.Second)
+				if n := r.Stats().Handled; n < messages {
+					t.Errorf("only %d calls in 15 s", n)
+				}
+				pass(10*time.Minute - 15*time.Second)
+				if retries := r.Stats().Handled - messages; retries < tt.least || retries > tt.most {
+					t.Errorf("%d retries in ten minutes, want %d to %d", retries, tt.least, tt.most)
+				}
+				if h := r.Health(); tt.least < messages && !strings.Contains(fmt.Sprint(h.Reasons), errBoom.Error()) {
+					t.Errorf("in the outage: %+v", h)
+				}
+				up.Store(true)
+				pass(time.Hour)
+				if s, h := r.Stats(), r.Health(); s.Acked+s.DeadLettered != messages || h.Status != redeliver.HealthOK {
+					t.Errorf("afterwards: %+v, %+v", s, h)
+				}
+				r.mustStop(t)
+			})
+		})
+	}
+}
+
+func TestOneKillDoesNotSlowDownSlowHandlers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := backlog(100)
+		for _, m := range b.ready[:72] {
+			m.count, m.deliveries = 1, 1
+		}
+		r := run(t, setup{broker: b, handler: func(ctx context.Context, _ *redeliver.Message) redeliver.Outcome {
+			<-ctx.Done()
+			return redeliver.Retry(ctx.Err())
+		}})
+		if synctest.Wait(); r.Stats().Delivered != 1 {
+			t.Errorf("at first: %+v", r.Stats())
+		}
+		if pass(firstPatience); r.Stats().Running != redeliver.DefaultWorkers {
+			t.Errorf("after %s: %+v", firstPatience, r.Stats())
+		}
+		r.mustStop(t)
+		if s := r.Stats(); s.Retried != 0 || s.HandedBack != redeliver.DefaultWorkers {
+			t.Errorf("the shutdown counted as a failure: %+v", s)
+		}
+	})
+}
+
+// A suspect that arrives late is isolated too, for as long as it runs.
+func TestLateSuspectRunsAlone(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := backlog(20)
+		var mu sync.Mutex
+		var order []string
+		r := run(t, setup{broker: b, handler: func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+			mu.Lock()
+			order = append(order, m.ID)
+			mu.Unlock()
+			if m.ID == "suspect" {
+				time.Sleep(10 * time.Minute)
+			}
+			return redeliver.Ack()
+		}})
+		pass(time.Hour)
+		b.mu.Lock()
+		count := int64(r.policy.MaxRetries + certainLosses)
+		b.ready = append(b.ready, &fakeMessage{Message: message("suspect"), count: count, deliveries: 1})
+		b.changed.Broadcast()
+		b.mu.Unlock()
+		pass(time.Second)
+		b.publish(message("next"))
+		if pass(9 * time.Minute); r.Stats().Delivered != 21 {
+			t.Errorf("while it runs: %+v", r.Stats())
+		}
+		pass(2 * time.Minute)
+		r.mustStop(t)
+		if !slices.Equal(order[20:], []string{"suspect", "next"}) {
+			t.Errorf("handled %v", order[20:])
+		}
+	})
+}
+
+func TestSuspectsTakeTurnsToGoFirst(t *testing.T) {
+	t.Parallel()
+	first := func(countA, countB int64) string {
+		s := suspects{policy: &Policy{}}
+		for id, count := range map[string]int64{"a": countA, "b": countB} {
+			s.waiting = append(s.waiting, &task{Delivery: Delivery{Message: message(id), Count: count}, suspicion: certain})
+		}
+		return s.start().Message.ID
+	}
+	for _, offset := range []int64{0, 1} {
+		if first(13, 13+offset) == first(14, 14+offset) {
+			t.Errorf("with counts %d apart, one message is first twice", offset)
+		}
+	}
+}
+
+func TestHandlerIsCancelledWithItsSession(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b, causes := backlog(1), make(chan error, 2)
+		r := run(t, setup{broker: b, handler: func(ctx context.Context, _ *redeliver.Message) redeliver.Outcome {
+			<-ctx.Done()
+			causes <- context.Cause(ctx)
+			return redeliver.Retry(ctx.Err())
+		}})
+		synctest.Wait()
+		b.lose()
+		if err := <-causes; !errors.Is(err, redeliver.ErrLeaseLost) {
+			t.Errorf("the cause is %v", err)
+		}
+		r.mustStop(t)
+	})
+}
+
+func TestWaitForBroker(t *testing.T) {
+	t.Parallel()
+	down := slices.Repeat([]error{&redeliver.BindError{Kind: redeliver.ErrUnreachable}}, 8)
+	for name, tt := range map[string]struct {
+		wait     time.Duration
+		refusals []error
+		want     error
+	}{
+		"it comes up":    {time.Minute, down, nil},
+		"too late":       {time.Second, down, redeliver.ErrUnreachable},
+		"no wait":        {0, down[:1], redeliver.ErrUnreachable},
+		"wrong password": {time.Minute, []error{&redeliver.BindError{Kind: redeliver.ErrCredentials}}, redeliver.ErrCredentials},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				b, begun := newFakeBroker(), time.Now()
+				b.refusals = tt.refusals
+				c, err := New(Options{
+					Manifest: testManifest(t, nil), Config: redeliver.Config{WaitForBroker: tt.wait, Logger: slog.New(slog.DiscardHandler)},
+					Handler: redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() }),
+					Connect: func(topology.Manifest, topology.ManifestQueue, []*topology.ManifestTarget) (Transport, Publisher, error) {
+						return b, nil, nil
+					},
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+				if err := c.Bind(t.Context()); !errors.Is(err, tt.want) || time.Since(begun) > tt.wait {
+					t.Errorf("after %s: %v", time.Since(begun), err)
+				}
+				if err := c.Close(); err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
+}
