@@ -89,6 +89,10 @@ func open(t *testing.T, node *brokertest.Broker, e search.Estate) *broker {
 	b.proxy = httptest.NewServer(&httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(target)
+			path := r.Out.URL.Path // the broker may perform a request whose response a kill cuts off
+			if isEarly, _ := early.Load(path); r.Out.Method == http.MethodDelete && lastDelete.MatchString(path) && isEarly != true {
+				b.finished.Store(true)
+			}
 			if r.Out.Method == http.MethodPut && lastDelete.MatchString(r.Out.URL.Path) {
 				body, _ := io.ReadAll(r.Out.Body)
 				r.Out.Body = io.NopCloser(bytes.NewReader(body))
@@ -96,10 +100,6 @@ func open(t *testing.T, node *brokertest.Broker, e search.Estate) *broker {
 			}
 		},
 		ModifyResponse: func(r *http.Response) error {
-			path := r.Request.URL.Path
-			if isEarly, _ := early.Load(path); r.Request.Method == http.MethodDelete && lastDelete.MatchString(path) && isEarly != true {
-				b.finished.Store(true)
-			}
 			if r.Request.Method != http.MethodGet {
 				b.written()
 			}
