@@ -291,6 +291,7 @@ func (c *Consumer) Run(ctx context.Context) error {
 	stopWatching := c.whenClosing(cancel)
 	defer stopWatching()
 
+	c.scheduler.change(func(time.Time) { c.scheduler.started = true })
 	c.workers.Add(c.cfg.Workers)
 	c.activity.add(c.cfg.Workers)
 	for i := range c.cfg.Workers {

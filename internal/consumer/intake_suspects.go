@@ -29,10 +29,10 @@ const (
 	patienceDoublings = 4
 	// certainPatience only keeps a certain suspect that hangs from stopping the consumer permanently.
 	certainPatience = time.Hour
-	// A suspect waits for the deliveries that were already requested, so that they get their turn before it. A possible
-	// one does so only from gatherFrom deliveries on.
-	certainGather, possibleGather = 5 * time.Second, 250 * time.Millisecond
-	gatherFrom                    = 4
+	// A suspect waits for the deliveries in transit, so that they get their turn before it. A possible one does so only
+	// from gatherFrom deliveries on. A certain one also waits out the open requests of a transport that pulls.
+	gather, pullGather = 250 * time.Millisecond, 5 * time.Second
+	gatherFrom         = 4
 )
 
 type suspects struct {
@@ -75,10 +75,10 @@ func (s *suspects) add(t *task, now time.Time) bool {
 	}
 	if _, narrow := s.window(); !narrow || s.cleared > 1 && !s.hasCertain() {
 		switch {
-		case t.suspicion == certain:
-			s.startAt = now.Add(certainGather)
-		case !narrow && t.Count >= gatherFrom:
-			s.startAt = now.Add(possibleGather)
+		case t.suspicion == certain && s.policy.DelayStep > 0:
+			s.startAt = now.Add(pullGather)
+		case t.suspicion == certain, !narrow && t.Count >= gatherFrom:
+			s.startAt = now.Add(gather)
 		}
 	}
 	s.waiting, s.narrow = append(s.waiting, t), true

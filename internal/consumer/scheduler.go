@@ -22,6 +22,8 @@ type scheduler struct {
 	work   sync.Cond
 	idle   int
 	waking bool
+	// started is true once there are workers. Until then the window stays as it began.
+	started bool
 	// closed is true once no further task can come.
 	closed bool
 
@@ -63,7 +65,7 @@ func (q *scheduler) unlock(now time.Time) {
 	}
 	q.setTimer(now)
 	resize := false
-	if q.resizable && q.session != nil && !q.stopping {
+	if q.resizable && q.started && !q.stopping {
 		w := q.window()
 		resize, q.wanted = w != q.wanted, w
 	}

@@ -31,9 +31,10 @@ func TestTLS(t *testing.T) {
 	c := o.run(nats.Open(t.Context(), cfg))
 	untilStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 1 })
 	must(t, c.Close())
-	if r, err := nats.Replay(t.Context(), secure(topology.AccessOperator), redeliver.ReplayOptions{}); err != nil || r.Replayed != 1 || o.left() != 1 {
+	if r, err := nats.Replay(t.Context(), secure(topology.AccessOperator), redeliver.ReplayOptions{}); err != nil || r.Replayed != 1 {
 		t.Errorf("%v, error %v", r, err)
 	}
+	until(t, func() (bool, string) { return o.left() == 1, "the replayed message is not pending" })
 	cfg.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
 	o.refuses(cfg, redeliver.ErrUnreachable, "certificate")
 }

@@ -175,7 +175,7 @@ func TestDrainOfAHungConnection(t *testing.T) {
 	w := newWorld(t)
 	p := newProxy(t, w.url())
 	g := newGate()
-	cfg := redeliver.Config{DrainTimeout: 2 * time.Second, Workers: 2}
+	cfg := redeliver.Config{DrainTimeout: 2 * time.Second, Workers: 2, Prefetch: 20}
 	w.via = p.url
 	l := w.consume(cfg, g.handle)
 	w.publish(ids(20)...)

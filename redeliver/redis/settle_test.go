@@ -351,7 +351,7 @@ func TestLostSessionIsReleased(t *testing.T) {
 		o.publish("started", "buffered")
 		counts := make(chan string, 2)
 		var begun atomic.Bool
-		c := o.consume(redeliver.Config{Workers: 1}, func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
+		c := o.consume(redeliver.Config{Workers: 1, Prefetch: 2}, func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
 			if begun.Swap(true) {
 				counts <- fmt.Sprint(m.ID, " ", m.RetryCount)
 			} else {

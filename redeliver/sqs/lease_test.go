@@ -235,7 +235,7 @@ func TestDrain(t *testing.T) {
 	inFake(t, func(w *world) {
 		w.publish(ids(10)...)
 		release := make(chan struct{})
-		l := w.consume(redeliver.Config{Workers: 1}, func(context.Context, *redeliver.Message) redeliver.Outcome {
+		l := w.consume(redeliver.Config{Workers: 1, Prefetch: 10}, func(context.Context, *redeliver.Message) redeliver.Outcome {
 			<-release
 			return redeliver.Ack()
 		})

@@ -26,6 +26,8 @@ type pulling struct {
 	// counted is when asked was last known to be exact, which is at 0.
 	asked           int
 	pulled, counted time.Time
+	// size is that of the largest recent message.
+	size int
 	// paused: the server refused a pull request, so the next one waits for the session's clock.
 	paused bool
 }
@@ -39,6 +41,8 @@ func (s *session) pull() {
 	now := time.Now()
 	if s.asked == 0 {
 		s.counted = now
+	} else if (s.asked+free)*s.size > pullBytes {
+		return // large messages come one request at a time
 	} else if now.Sub(s.counted) > 2*pullExpires {
 		return // the open requests end first, so that a lost one does not shrink the window for good
 	}
@@ -71,7 +75,7 @@ func (s *session) onPulled(m *nats.Msg) {
 		s.b.refusal.Store(nil)
 	}
 	if r, ok := parseReceipt(m.Reply); ok {
-		s.asked = max(0, s.asked-1)
+		s.asked, s.size = max(0, s.asked-1), max(s.size/2, len(m.Data))
 		s.b.hasNew.Store(r.pending > 0)
 		s.admit(m, r)
 		if s.asked == 0 {
