@@ -148,7 +148,7 @@ func (in *intake) fewestRetries() *task {
 func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 	t := in.running[worker]
 	in.running[worker], in.busy, in.moved = nil, in.busy-1, now
-	in.suspects.finish(t, o != nil)
+	in.suspects.finish(t, o != nil, now)
 	if t.probe {
 		in.outage.probing = false
 	}

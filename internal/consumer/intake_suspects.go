@@ -33,6 +33,8 @@ const (
 	// from gatherFrom deliveries on. A certain one also waits out the open requests of a transport that pulls.
 	gather, pullGather = 250 * time.Millisecond, 5 * time.Second
 	gatherFrom         = 4
+	// ackTime is how long the next suspect then waits, so that a crash does not take the last ack with it.
+	ackTime = 50 * time.Millisecond
 )
 
 type suspects struct {
@@ -44,8 +46,10 @@ type suspects struct {
 	startAt time.Time
 	// starting is true until the first new message. narrow is true from a suspect until the next other message.
 	starting, narrow bool
-	// cleared counts the suspects that did not crash the process. As many possible ones may run at a time.
-	cleared int
+	// cleared counts the suspects that did not crash the process, from trustFrom on. As many possible ones may run at a
+	// time. Quick handlers thus get through many suspects one at a time, and slow ones through few.
+	cleared   int
+	trustFrom time.Time
 	// probationEnds is zero before the first delivery.
 	probationEnds time.Time
 }
@@ -62,6 +66,9 @@ func (s *suspects) judge(t *task, now time.Time) {
 		t.suspicion = certain
 	case onProbation && (t.Count > 1 || s.starting):
 		t.suspicion, s.probationEnds = possible, now.Add(probation)
+		if s.trustFrom.IsZero() {
+			s.trustFrom = now.Add(firstPatience)
+		}
 	}
 	if t.suspicion == innocent {
 		s.starting, s.narrow = false, false
@@ -116,13 +123,16 @@ func (s *suspects) start() *task {
 }
 
 // finish ends the isolation of a task. survived is false if its handler did not run to its end.
-func (s *suspects) finish(t *task, survived bool) {
+func (s *suspects) finish(t *task, survived bool, now time.Time) {
 	if t.suspicion == innocent {
 		return
 	}
 	s.isolated = slices.DeleteFunc(s.isolated, t.is)
-	if survived && t.suspicion == possible && !s.hasCertain() {
+	if survived && t.suspicion == possible && !s.hasCertain() && !now.Before(s.trustFrom) {
 		s.cleared++
+	}
+	if len(s.waiting) > 0 && s.cleared <= 1 && (t.suspicion == certain || t.Count >= gatherFrom) {
+		s.startAt = later(s.startAt, now.Add(ackTime))
 	}
 	t.suspicion = innocent
 }
@@ -151,7 +161,7 @@ func (s *suspects) release(now time.Time) (freed []*task) {
 		if releaseAt(t).After(now) && !t.session.dead.Load() {
 			continue
 		}
-		s.finish(t, true)
+		s.finish(t, true, now)
 		if s.narrow = false; t.Count > 1 {
 			continue
 		}
