@@ -139,6 +139,13 @@ explore: ## apply generated edits with new seeds: BROKER=nats, RABBITMQ=3.10, ED
 	REDELIVER_TEST_BROKER_VERSION=$(RABBITMQ) \
 		scripts/test.sh -count 1 -timeout 0 -v -run '^TestApply$$/^search$$' $(TESTFLAGS)
 
+.PHONY: explore-consumer
+explore-consumer: withbroker emulators ## run consumers through new scenarios: SCENARIOS=10000 simulated, or REAL=rabbitmq (sqs, nats, redis) SCENARIOS=30; SEED, RABBITMQ
+	@REDELIVER_SEARCH_SCENARIOS=$(or $(SCENARIOS),$(if $(REAL),30,10000)) REDELIVER_SEARCH_SEED=$(SEED) \
+		$(if $(filter rabbitmq,$(REAL)),bin/withbroker $(if $(RABBITMQ),-version $(RABBITMQ)) --) \
+		go test -count 1 -timeout 0 -parallel $(if $(REAL),10,2) -run '^Test(Simulation|Search)$$' \
+		$(if $(REAL),./redeliver/$(REAL),./internal/consumer/search) $(TESTFLAGS)
+
 # Figures mean something on a machine that does nothing else. A short run prints its table and writes no file; LONG=1 is
 # the run whose results are committed. Flags come last: make bench BENCHFLAGS='-only republish'
 BENCHFLAGS ?=

@@ -182,3 +182,41 @@ func publishThenAck(prefetch int) loop {
 		return unlessDone(ctx, errClosed)
 	}
 }
+
+// leaveSomeUnacked acks each message except every failingEvery-th. It adds a channel whenever those fill most of the
+// newest one, because RabbitMQ searches a channel's unacked messages for every ack.
+func leaveSomeUnacked(ctx context.Context, t *topic, m *meter) error {
+	const prefetch, crowded = 200, 128
+	conn, err := t.place.dial("bare consumer")
+	if err != nil {
+		return err
+	}
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	for another := make(chan struct{}, 1); ; {
+		ch, err := conn.Channel()
+		if err == nil {
+			err = ch.Qos(prefetch, 0, false)
+		}
+		var deliveries <-chan amqp091.Delivery
+		if err == nil {
+			deliveries, err = ch.Consume(t.doc.WorkQueue.Name, "", false, false, false, false, nil)
+		}
+		if err != nil {
+			return unlessDone(ctx, err)
+		}
+		go func() {
+			for d := range deliveries {
+				if m.hit(); d.DeliveryTag%failingEvery != 0 {
+					_ = d.Ack(false) // the deliveries end if it fails
+				} else if d.DeliveryTag == crowded*failingEvery {
+					another <- struct{}{}
+				}
+			}
+		}()
+		select {
+		case <-another:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}

@@ -96,6 +96,14 @@ func comparisons() []comparison {
 		ours:    settling(inPlace, failingWindow, consumerOf(redeliver.Config{}, someFail)),
 		bare:    settling(inPlace, failingWindow, consumer(redeliver.Config{}, redeliver.Ack())),
 		figures: []figure{rate("healthy_among_failing", 0.7)},
+	}, comparison{
+		ours:    settling(inPlace, failingWindow, leaveSomeUnacked),
+		bare:    settling(inPlace, failingWindow, ackMultiple(redeliver.DefaultWorkers+redeliver.DefaultMaxHeld)),
+		figures: []figure{rate("bare_among_failing", 0)},
+	}, comparison{
+		ours:    settling(inPlace, failingWindow, consumerOf(redeliver.Config{}, someFail)),
+		bare:    settling(inPlace, failingWindow, leaveSomeUnacked),
+		figures: []figure{rate("both_among_failing", 0)},
 	})
 	retry := settling(republished, retryPrefetch, consumer(
 		redeliver.Config{Workers: retryWorkers, Prefetch: retryPrefetch}, redeliver.Retry(nil)))

@@ -28,9 +28,8 @@
 // # Delivery is at least once
 //
 // A message is acknowledged after its handler returns, so a crash or a lost connection in between redelivers it.
-// Handlers must tolerate duplicates. If a connection is lost, running handlers continue, but the broker has requeued
-// their messages, so their outcomes are dropped and counted ([Stats].Dropped). On Amazon SQS this can happen to a
-// single message: its handler's context is cancelled with [ErrLeaseLost].
+// Handlers must tolerate duplicates. If the broker has taken a message back, such as after a lost connection, its
+// handler's context is cancelled with [ErrLeaseLost]. The outcome is dropped and counted ([Stats].Dropped).
 //
 // # Where a retry waits
 //
@@ -52,8 +51,8 @@
 // # When everything fails
 //
 // If 64 messages in a row return Retry with an error and none succeeds, the consumer assumes that a dependency, such as
-// a database, is down. It then tries one message at a time, up to five seconds apart, until one succeeds. This keeps an
-// outage from using up the retries of the whole backlog. [Health] and the log report it.
+// a database, is down. It still tries new messages, but runs retries one at a time until a message succeeds. This keeps
+// an outage from using up the retries of the whole backlog. [Health] and the log report it, and [Outage] tunes it.
 //
 // # Order
 //

@@ -31,9 +31,9 @@ var ErrSequenceFailed = errors.New("a message of the same key failed for good be
 var ErrDeferCounts = errors.New("the message was deferred, and on this broker every delivery counts")
 
 // ErrLeaseLost is the cause (see context.Cause) with which a handler's context is cancelled if another consumer may
-// have received the message. On Amazon SQS this happens if the visibility timeout was not extended in time, or 12 hours
-// after the receive. On NATS it happens if the server confirmed no heartbeat within ack_wait, and on Redis if another
-// consumer has claimed the entry or the connection is lost. The handler's outcome is dropped, and the message is redelivered.
+// have received the message. The handler's outcome is dropped, and the message is redelivered. On RabbitMQ this happens
+// after a lost connection or the consumer timeout. On Amazon SQS it happens if the visibility timeout was not extended
+// in time, or 12 hours after the receive. On NATS and Redis it happens if the lease was not renewed in time.
 var ErrLeaseLost = errors.New("the lease of the message was lost: another consumer may have it")
 
 // Permanent marks err as not retryable: [FromError] converts it to [Reject], and a [Retry] with it is treated as
@@ -88,7 +88,7 @@ func (e *SizeError) Error() string {
 type DelayError struct {
 	// Asked is the delay that [RetryAfter] or [DeferFor] asked for.
 	Asked time.Duration
-	// Possible is how much longer the message could have stayed unacknowledged, or 366 days with hold queues.
+	// Possible is the longest time for which a message can stay unacknowledged, or 366 days with hold queues.
 	Possible time.Duration
 	// Err is the outcome's error, or nil.
 	Err error

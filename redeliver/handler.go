@@ -5,9 +5,10 @@ import "context"
 // Handler handles the messages of a topic.
 //
 // Up to Config.Workers goroutines call Handle concurrently, never two for the same delivery. It should return soon
-// after ctx is done. That happens after Config.HandlerTimeout (the cause is a *[TimeoutError]) and when a shutdown is
-// running out of time (the cause is [ErrDraining]), but not when a shutdown begins. A handler that ignores ctx keeps
-// its worker.
+// after ctx is done. That happens after Config.HandlerTimeout (the cause is a *[TimeoutError]), when the broker has
+// taken the message back ([ErrLeaseLost]), and when a shutdown is running out of time ([ErrDraining]), but not when a
+// shutdown begins. A message whose handler fails because of a shutdown is requeued, and keeps its retries. A handler
+// that ignores ctx keeps its worker.
 //
 // A panic is recovered and counts as [Retry].
 //

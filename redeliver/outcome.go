@@ -68,8 +68,8 @@ func Retry(err error) Outcome { return Outcome{kind: OutcomeRetry, err: err} }
 //
 // The delay is never shortened. With hold queues it is rounded up to the next hold queue's delay, and a delay longer
 // than all of them takes several hops, up to 366 days. In place the limit is three quarters of the broker's consumer
-// timeout (22.5 of 30 minutes by default), counted from the delivery. A message that exceeds either limit is
-// dead-lettered with a [DelayError].
+// timeout (22.5 of 30 minutes by default). A longer delay dead-letters the message with a [DelayError]. If the
+// delivery is too old for a shorter one, the message is requeued and waits the rest, unless another process gets it.
 func RetryAfter(delay time.Duration, err error) Outcome {
 	return Outcome{kind: OutcomeRetry, err: err, delay: max(0, delay)}
 }
@@ -84,12 +84,10 @@ func Reject(err error) Outcome { return Outcome{kind: OutcomeReject, err: err} }
 //
 // In place, all deferrals of one delivery must fit within the broker's consumer timeout. After three quarters of it
 // (22.5 of 30 minutes by default), the message is requeued, logged and counted in [Stats].HandedBack. On a quorum queue
-// before RabbitMQ 4.3 that uses one retry; on a classic queue the count restarts from 0.
+// before RabbitMQ 4.3 that uses one retry.
 func Defer() Outcome { return Outcome{kind: OutcomeDefer} }
 
-// DeferFor is [Defer] with its own delay, under the same rules as [RetryAfter]. In place, all deferrals of a message
-// share one delivery, and the first that does not fit dead-letters it. For longer waits, use [Defer] or a strategy with
-// hold queues.
+// DeferFor is [Defer] with its own delay, under the same rules as [RetryAfter].
 func DeferFor(delay time.Duration) Outcome {
 	return Outcome{kind: OutcomeDefer, delay: max(0, delay)}
 }

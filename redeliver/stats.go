@@ -64,14 +64,14 @@ type Stats struct {
 	// outcomes are in Dropped.
 	LeasesLost uint64
 	// Throttled counts the requests that were throttled, and RequestsFailed those that failed for another reason. Both
-	// are retried (Amazon SQS).
+	// are retried. On NATS and Redis, a lost connection that the consumer outlasts counts as one failed request.
 	Throttled, RequestsFailed uint64
 
 	// InFlight is how many messages are in flight because of this consumer: those that it has, and those that it
 	// released to wait for a retry. An Amazon SQS standard queue stops delivering at 120,000, summed over all
 	// processes. It is 0 on RabbitMQ.
 	InFlight int
-	// Held is how many messages are currently waiting to be retried, deferred or published again.
+	// Held is how many messages are currently waiting to be retried, deferred or published again, or for an outage to end.
 	Held int
 	// Waiting is how many messages of a sequenced topic are currently waiting behind another with the same key.
 	Waiting int

@@ -30,7 +30,7 @@
 // max_retries + 10 deliveries, a message is dead-lettered without calling the handler, which ends a crash loop.
 //
 // The consumer sends heartbeats for all its messages, so a handler may run longer than ack_wait. If the server confirms
-// none within ack_wait, or the connection is lost, the handler's context is cancelled with redeliver.ErrLeaseLost as its
+// none within ack_wait, the handler's context is cancelled with redeliver.ErrLeaseLost as its
 // cause, and its outcome is dropped.
 //
 // # Dead letters

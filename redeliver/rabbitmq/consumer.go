@@ -93,7 +93,7 @@ var _ redeliver.Runner = (*Consumer)(nil)
 // It tries once and does not wait for missing objects. It returns a *redeliver.BindError that says what the
 // infrastructure must provide, or a configuration error.
 //
-// After Open, the broker delivers up to Prefetch messages, which wait in this process until [Consumer.Run] is called.
+// After Open, the broker delivers the first messages, which wait in this process until [Consumer.Run] is called.
 // Call Run or [Consumer.Close] soon.
 //
 // Config.Workers and the other limits apply to each shard. The context applies only to opening.

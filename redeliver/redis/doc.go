@@ -28,9 +28,8 @@
 // entry's delivery count. A deferral or a shutdown spends none. A crash spends one retry of each message that the consumer
 // had. After max_retries + 10 deliveries, a message is dead-lettered without calling the handler, which ends a crash loop.
 //
-// The consumer renews the leases of its messages, so a handler may run longer than the topic's lease. If the connection is
-// lost or another consumer has claimed the message, the handler's context is cancelled with redeliver.ErrLeaseLost as its
-// cause, and its outcome is dropped.
+// The consumer renews the leases of its messages, so a handler may run longer than the topic's lease. If it cannot renew
+// one in time, the handler's context is cancelled with redeliver.ErrLeaseLost as its cause, and its outcome is dropped.
 //
 // # Dead letters
 //
