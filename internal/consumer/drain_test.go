@@ -199,7 +199,7 @@ func TestCloseWithoutRun(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		if len(b.settled) != 2 || b.settled[0].verb != VerbHandBack || b.settled[1].verb != VerbHandBack {
+		if len(b.settled) != 1 || b.settled[0].verb != VerbHandBack { // only one is delivered before Run
 			t.Errorf("settled: %v", b.settled)
 		}
 		if err := c.Run(t.Context()); !errors.Is(err, errClosed) {

@@ -215,6 +215,9 @@ func (c *Consumer) Health() redeliver.Health {
 	return h
 }
 
+// isolatedTooLong is how long a suspect may keep other messages waiting before health is degraded.
+const isolatedTooLong = time.Minute
+
 // stuckAfter is the least time for which every worker must be in one call before health is degraded.
 const stuckAfter = 10 * time.Minute
 
@@ -235,6 +238,12 @@ func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args
 	if in.busy == in.workers && now.Sub(in.moved) > max(stuckAfter, 3*in.handlerTime) {
 		degraded("no handler has returned since %s, and all %d workers are busy; check whether they hang, and set HandlerTimeout",
 			in.moved.Format(time.RFC3339), in.workers)
+	}
+	for _, t := range in.suspects.isolated {
+		if now.Sub(t.started) > isolatedTooLong {
+			degraded("message %q may have crashed a consumer, so it has run alone since %s; check whether its handler hangs",
+				t.Message.ID, t.started.Format(time.RFC3339))
+		}
 	}
 	waiting, deferred := in.held.len()+len(in.overtaken), in.held.deferred
 	full := !in.adapts && c.cfg.MaxHeld > 0 && in.held.len() >= c.cfg.MaxHeld

@@ -99,11 +99,11 @@ func (in *intake) plan() (from source, at time.Time) {
 	if in.ready.len() > 0 {
 		consider(fromReady, u.firstAttemptAt())
 	}
-	if len(in.overtaken) > 0 && !u.probing {
+	if len(in.overtaken) > 0 && u.mayProbe() {
 		consider(fromOvertaken, u.retryAt)
 	}
 	// With a narrow window the other tasks run out, so they go first. A crash would cost each of them a delivery.
-	if start, ok := in.suspects.mayStart(); ok && !(u.active && u.probing) && (from != fromReady || !in.resizable) {
+	if start, ok := in.suspects.mayStart(); ok && u.mayProbe() && (from != fromReady || !in.resizable) {
 		from, at = fromSuspects, later(start, u.retryAt)
 	}
 	return from, later(at, in.limit.next)
@@ -129,17 +129,23 @@ func (in *intake) start(worker int, now time.Time) *task {
 		return nil
 	}
 	if t.probe = in.outage.active && from != fromReady; t.probe {
-		in.outage.probing = true
+		in.outage.startProbe(now, in.handlerTime)
 	}
 	in.limit.take(now)
 	in.running[worker], in.busy, t.started, in.moved = t, in.busy+1, now, now
 	return t
 }
 
-// fewestRetries takes the overtaken task that has the most retries left.
+// fewestRetries takes the overtaken task that has the most retries left. Of several it takes the newest, which is least
+// likely to belong to a burst of bad messages.
 func (in *intake) fewestRetries() *task {
-	t := slices.MinFunc(in.overtaken, func(a, b *task) int { return a.retries() - b.retries() })
-	i := slices.Index(in.overtaken, t)
+	i := 0
+	for next, t := range in.overtaken {
+		if t.retries() <= in.overtaken[i].retries() {
+			i = next
+		}
+	}
+	t := in.overtaken[i]
 	in.overtaken, in.overtakenBytes = slices.Delete(in.overtaken, i, i+1), in.overtakenBytes-len(t.Message.Body)
 	return t
 }
@@ -150,7 +156,7 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 	in.running[worker], in.busy, in.moved = nil, in.busy-1, now
 	in.suspects.finish(t, o != nil, now)
 	if t.probe {
-		in.outage.probing = false
+		in.outage.finishProbe()
 	}
 	if o == nil {
 		return

@@ -16,7 +16,8 @@ type record struct {
 	// retries is the count that its next delivery continues with, and due is when its wait ends.
 	retries int
 	due     time.Time
-	// limit is its handler's deadline, if a call has run into the broker's consumer timeout.
+	// hung is true if a call has run into the broker's consumer timeout. limit is then its handler's deadline, or 0.
+	hung  bool
 	limit time.Duration
 }
 
@@ -44,7 +45,7 @@ func (h *history) of(key uint64) *record {
 func (in *intake) recognize(t *task, now time.Time) (known record) {
 	if t.Message.Redelivered || t.retries() > 0 {
 		if r := in.history.find(t.key()); r != nil {
-			known, *r = *r, record{limit: r.limit}
+			known, *r = *r, record{hung: r.hung, limit: r.limit}
 			t.tried, t.limit = true, known.limit
 		}
 	}
@@ -56,11 +57,12 @@ func (in *intake) recognize(t *task, now time.Time) (known record) {
 type hang struct {
 	key     uint64
 	retries int
-	ran     time.Duration
+	// unacked is the age of its delivery.
+	unacked time.Duration
 }
 
-// hangs returns the calls that have run for most of the time for which the session's oldest delivery was unacked. If
-// the session has ended by a consumer timeout, they caused it.
+// hangs returns the calls that have had the session's oldest deliveries for most of their time. If the session has ended
+// by a consumer timeout, they caused it.
 func (in *intake) hangs(s *session, now time.Time) (hangs []hang) {
 	var oldest time.Duration
 	for _, t := range slices.Concat(in.queued(), in.held.tasks(), in.running) {
@@ -69,16 +71,21 @@ func (in *intake) hangs(s *session, now time.Time) (hangs []hang) {
 		}
 	}
 	for _, t := range in.running {
-		if t != nil && t.session == s && now.Sub(t.started) > oldest*3/4 {
-			hangs = append(hangs, hang{t.key(), t.retries(), now.Sub(t.started)})
+		if t != nil && t.session == s && now.Sub(t.Received) > oldest/20*19 && now.Sub(t.started) > oldest/4*3 {
+			hangs = append(hangs, hang{t.key(), t.retries(), oldest})
 		}
 	}
 	return hangs
 }
 
-// blame counts a hang as a failure. Later calls get a deadline, so that the other messages keep their deliveries.
+// blame counts a hang as a failure. Later calls get a deadline, so that the other messages keep their deliveries. A
+// timeout that is shorter than the manifest's may have been a cancel for another reason, so it has to happen twice.
 func (in *intake) blame(h hang) {
-	*in.history.of(h.key) = record{retries: h.retries + 1, limit: min(in.policy.MaxUnacked, h.ran*9/10)}
+	r := in.history.of(h.key)
+	if h.unacked >= in.policy.MaxUnacked || r.hung {
+		r.retries, r.limit = h.retries+1, h.unacked/10*9
+	}
+	r.hung = true
 }
 
 // stillHangs reports whether an earlier call for the task's message has not returned.

@@ -41,8 +41,8 @@ type outage struct {
 
 	active bool
 	ended  time.Time
-	// probing is true while a retry runs. The next one starts at retryAt, and pause follows it.
-	probing       bool
+	// probes counts the retries that run. The next one starts at retryAt, and pause follows it.
+	probes        int
 	retryAt       time.Time
 	pause         time.Duration
 	firstAttempts pacer
@@ -107,6 +107,16 @@ func (u *outage) suspect(t *task, now time.Time) {
 		u.firstAttempts = pacer{rate: firstRate}
 	}
 }
+
+// mayProbe reports whether another retry may run. Retries that hang leave half of the workers to new messages.
+func (u *outage) mayProbe() bool { return !u.active || u.probes < max(1, u.workers/2) }
+
+// startProbe notes the start of a retry. The next one waits for its end, unless it seems to hang.
+func (u *outage) startProbe(now time.Time, handlerTime time.Duration) {
+	u.probes, u.retryAt = u.probes+1, now.Add(max(u.MaxPause, redeliver.DefaultOutageMaxPause)+3*handlerTime)
+}
+
+func (u *outage) finishProbe() { u.probes, u.retryAt = u.probes-1, time.Time{} }
 
 // firstAttemptAt returns the earliest start of the next first attempt.
 func (u *outage) firstAttemptAt() time.Time {

@@ -162,16 +162,21 @@ func (s *suspects) release(now time.Time) (freed []*task) {
 			continue
 		}
 		s.finish(t, true, now)
-		if s.narrow = false; t.Count > 1 {
-			continue
+		s.narrow = false
+		if t.Count <= 1 {
+			s.starting = false
+			freed = append(freed, s.acquitSingleLosses()...)
 		}
-		s.starting = false
-		s.waiting = slices.DeleteFunc(s.waiting, func(t *task) bool {
-			if t.Count <= 1 {
-				t.suspicion, freed = innocent, append(freed, t)
-			}
-			return t.Count <= 1
-		})
 	}
+	return freed
+}
+
+func (s *suspects) acquitSingleLosses() (freed []*task) {
+	for _, t := range s.waiting {
+		if t.Count <= 1 {
+			t.suspicion, freed = innocent, append(freed, t)
+		}
+	}
+	s.waiting = slices.DeleteFunc(s.waiting, func(t *task) bool { return t.suspicion == innocent })
 	return freed
 }

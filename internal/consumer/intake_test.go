@@ -143,6 +143,9 @@ func TestLateSuspectRunsAlone(t *testing.T) {
 		if pass(9 * time.Minute); r.Stats().Delivered != 21 {
 			t.Errorf("while it runs: %+v", r.Stats())
 		}
+		if h := r.Health(); h.Status != redeliver.HealthDegraded {
+			t.Errorf("while it runs: %+v", h)
+		}
 		pass(2 * time.Minute)
 		r.mustStop(t)
 		if !slices.Equal(order[20:], []string{"suspect", "next"}) {
@@ -222,4 +225,50 @@ func TestWaitForBroker(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestHangingRetryDoesNotStopAnOutageFromEnding(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var up, hung atomic.Bool
+		r := run(t, setup{broker: backlog(200), handler: func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
+			if up.Load() {
+				return redeliver.Ack()
+			}
+			if m.RetryCount > 0 && !hung.Swap(true) {
+				<-ctx.Done()
+			}
+			return redeliver.Retry(errBoom)
+		}})
+		pass(time.Minute)
+		up.Store(true)
+		if pass(time.Minute); r.Stats().Acked != 199 {
+			t.Errorf("%+v", r.Stats())
+		}
+		r.mustStop(t)
+	})
+}
+
+// RabbitMQ 4.3 reports a consumer timeout and a recreated queue alike.
+func TestOneEarlyCancelBlamesNoMessage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := backlog(8)
+		r := run(t, setup{broker: b, handler: func(ctx context.Context, _ *redeliver.Message) redeliver.Outcome {
+			select {
+			case <-time.After(2 * time.Second):
+				return redeliver.Ack()
+			case <-ctx.Done():
+				return redeliver.Retry(ctx.Err())
+			}
+		}})
+		pass(time.Second)
+		b.mu.Lock()
+		b.session.end(&LostError{Reason: LostConsumerTimeout})
+		b.mu.Unlock()
+		if pass(time.Minute); r.Stats().Acked != 8 {
+			t.Errorf("%+v", r.Stats())
+		}
+		r.mustStop(t)
+	})
 }

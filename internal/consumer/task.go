@@ -49,7 +49,11 @@ func (t *task) key() uint64 {
 	}
 	const prefix, mix = 4096, 0x9E3779B97F4A7C15
 	m := &t.Message
-	body := crc32.ChecksumIEEE(m.Body[:min(len(m.Body), prefix)]) ^ uint32(len(m.Body)) //nolint:gosec // a hash
+	hashed := m.Body
+	if m.ID != "" {
+		hashed = hashed[:min(len(hashed), prefix)]
+	}
+	body := crc32.ChecksumIEEE(hashed) ^ uint32(len(m.Body)) //nolint:gosec // a hash
 	sum := (uint64(crc32.ChecksumIEEE([]byte(m.ID)))<<32|uint64(body))*mix | 1
 	t.sum.Store(sum)
 	return sum

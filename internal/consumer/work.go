@@ -96,7 +96,7 @@ func (c *Consumer) handle(t *task) redeliver.Outcome {
 	}
 	timeout := c.cfg.HandlerTimeout
 	if t.limit > 0 { // the consumer timeout runs from the delivery
-		left := max(t.limit-t.started.Sub(t.Received), t.limit/8)
+		left := max(t.limit-t.started.Sub(t.Received), t.limit/16)
 		timeout = min(cmp.Or(timeout, left), left)
 	}
 	if c.probe == nil {

@@ -32,7 +32,7 @@
 // connection that exceeds it, and unconfirmed copies may be duplicated. After reaching that limit, a consumer uses one
 // channel per queue.
 //
-// If more than 64 messages wait in the consumer, it opens further connections with 16 channels each, one for about
+// If more than 64 messages wait in the consumer, it opens up to eight further connections with 16 channels each, one for about
 // 2,000 messages. If the broker refuses those, all messages stay on one channel, which is slower.
 //
 // # When the connection is lost

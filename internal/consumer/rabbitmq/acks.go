@@ -29,9 +29,7 @@ const (
 // be held, which may last for minutes, and else when a flush has passed, since a
 // handler that runs may return any moment.
 //
-// The deliveries of a channel have the tags 1, 2, 3, ... Of those that were
-// delivered, only the unsettled ones are remembered, which are no more than the
-// prefetch.
+// It remembers only the unsettled deliveries.
 type acks struct {
 	ch acknowledger
 	// push has what was written to ch leave at once: until it does, the broker sends nothing more.

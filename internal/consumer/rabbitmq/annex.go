@@ -14,6 +14,8 @@ const (
 	// annexChannels is how many channels an annex keeps. It opens annexHeadroom more and closes them again, so that a
 	// limit leaves room for the user's other connections.
 	annexChannels, annexHeadroom = 16, 8
+	// maxAnnexes bounds them. One long wait keeps its channel open, however few messages wait.
+	maxAnnexes = 8
 	// annexAgainAfter is how long a session stays on its channel after the broker has refused an annex.
 	annexAgainAfter = 10 * time.Minute
 )
@@ -39,7 +41,7 @@ func (s *session) spareChannel(prefetch int) (c *channel) {
 		}
 		left += len(a.spare)
 	}
-	if left < annexChannels/4 && time.Now().After(s.annexAt) {
+	if left < annexChannels/4 && len(s.annexes) < maxAnnexes && time.Now().After(s.annexAt) {
 		s.annexAt = time.Now().Add(annexAgainAfter)
 		go s.openAnnex()
 	}

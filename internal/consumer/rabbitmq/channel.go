@@ -74,9 +74,12 @@ func (s *session) closeIfDone(c *channel) {
 		return
 	}
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	if i := slices.Index(s.channels, c); i >= 0 {
+	i := slices.Index(s.channels, c)
+	if i >= 0 {
 		s.channels = slices.Delete(s.channels, i, i+1)
+	}
+	s.mu.Unlock()
+	if i >= 0 { // the flush can block, so it holds no lock that abandon needs
 		s.unsent.Add(int64(c.acks.close(true)))
 		time.AfterFunc(closeRetiredAfter, func() { s.closeChannel(c) })
 	}

@@ -240,7 +240,7 @@ func (s *session) end() {
 	s.closeAcks(false)
 }
 
-// Diagnose implements consumer.Session.
+// Diagnose implements consumer.Diagnoser.
 func (s *session) Diagnose(err error) error {
 	var lost *consumer.LostError
 	if errors.As(err, &lost) && lost.Reason == consumer.LostCancelled {
@@ -302,7 +302,7 @@ func send(ch *amqp091.Channel, tag uint64, verb consumer.Verb) error {
 	}
 }
 
-// Unsent implements consumer.Session.
+// Unsent implements consumer.Batcher.
 func (s *session) Unsent() int { return int(s.unsent.Load()) }
 
 // Stop implements consumer.Session. After it, Receive returns what was on its

@@ -64,12 +64,18 @@ type run struct {
 	entries   []*entry
 	byID      map[string]*entry
 	calls     []call
+	early     []early
 	dead      map[string]bool
 	outageEnd time.Duration
-	// faults counts the ends of sessions. losses and shutdowns are the injected ones, and crashes those of messages.
-	faults, losses, shutdowns, crashes int
-	violations                         map[string]string
+	// faults are the times at which sessions ended.
+	faults []time.Duration
+	faultCounts
+	violations map[string]string
 }
+
+// faultCounts counts the ends of sessions. losses and shutdowns are the injected ones, crashes those of messages, and
+// timeouts all that a consumer has noticed.
+type faultCounts struct{ losses, shutdowns, crashes, timeouts int }
 
 // process is one life of an instance. The run's lock guards its counters.
 type process struct {
@@ -113,7 +119,7 @@ func (r *run) onEvent(e redeliver.Event) {
 	defer r.mu.Unlock()
 	switch {
 	case e.Kind == redeliver.EventDisconnected:
-		r.faults++
+		r.faults, r.timeouts = append(r.faults, r.now()), r.timeouts+1
 	case e.Kind == redeliver.EventHandedBack && !errors.Is(e.Err, redeliver.ErrDraining):
 		r.byID[fmt.Sprint(e.Message.Headers[idHeader])].timeouts++
 	}
@@ -132,7 +138,7 @@ func (p *process) exit() {
 	p.run.mu.Lock()
 	first := !p.killed
 	p.killed = true
-	p.run.faults++
+	p.run.faults = append(p.run.faults, p.run.now())
 	p.run.mu.Unlock()
 	if first {
 		p.instance.Kill()
@@ -173,7 +179,7 @@ func (r *run) inject(f Fault) {
 			return
 		}
 		r.mu.Lock()
-		if r.faults++; f.Kind == Deploy {
+		if r.faults = append(r.faults, r.now()); f.Kind == Deploy {
 			r.shutdowns++
 		} else {
 			r.losses++
@@ -246,7 +252,9 @@ func (r *run) ended() (bool, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range failed {
-		r.dead[fmt.Sprint(m.Headers[idHeader])] = true
+		if id := fmt.Sprint(m.Headers[idHeader]); !r.dead[id] {
+			r.dead[id], r.byID[id].after = true, r.faultCounts
+		}
 	}
 	return !slices.ContainsFunc(r.entries, func(e *entry) bool { return !e.acked && !r.dead[e.id] }), nil
 }

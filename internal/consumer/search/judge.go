@@ -25,21 +25,36 @@ func (r *run) violate(promise, kind, format string, args ...any) {
 	}
 }
 
-// judgeWait checks C3 at the start of a call. r.mu is held.
-func (r *run) judgeWait(e *entry, now time.Duration) {
-	// The end of a session ends a wait in the consumer, and may have kept the last outcome from the broker.
-	restarted := e.faults != r.faults || r.faults > 0 && (r.slack > 0 || r.overlapsFault(e))
+// early is a call that came before its message's wait was over.
+type early struct {
+	entry
+	at time.Duration
+}
+
+// noteWait notes an early call at its start. r.mu is held.
+func (r *run) noteWait(e *entry, now time.Duration) {
 	moved := e.timeouts > 0 && r.Instances > 1 // only the process that requeued it knows the rest of its wait
-	if waited := now - e.ended; waited < e.wait-r.slack/100 && !restarted && !moved {
-		r.violate("C3", "a retry was early", "%s waited %s of %s", e.id, waited, e.wait)
+	if now-e.ended < e.wait-r.slack/100 && !moved {
+		r.early = append(r.early, early{*e, now})
 	}
 }
 
-// overlapsFault reports whether a fault may have hit the message's last call. A deploy lasts a while.
-func (r *run) overlapsFault(e *entry) bool {
-	return r.has(Crashes, Hangs, Deaf) || slices.ContainsFunc(r.Faults, func(f Fault) bool {
-		return f.Kind != Outage && f.At <= e.ended && e.ended < f.At+e.Takes+2*time.Minute
-	})
+// judgeEarly checks C3. The end of a session may keep an outcome from the broker, and ends a wait inside the consumer.
+func (r *run) judgeEarly(e early) {
+	margin := time.Second + r.slack/2
+	from, to := e.ended-redeliver.DefaultDrainTimeout-margin, e.at+redeliver.DefaultDrainTimeout+margin
+	if r.Version == "" && e.Kind != Defers || r.Topic.Strategy == "republish" { // the broker keeps the wait
+		from, to = e.ended-margin, e.ended+margin
+	}
+	excuses := func(at time.Duration) bool {
+		// A fault between a copy and its ack leaves two messages, each with its own schedule.
+		doubles := r.Version != "" && r.Topic.Strategy != "in_place" &&
+			slices.ContainsFunc(e.ends, func(end time.Duration) bool { return (end - at).Abs() <= r.slack/10 })
+		return from <= at && at <= to || doubles
+	}
+	if !slices.ContainsFunc(r.faults, excuses) {
+		r.violate("C3", "a retry was early", "%s waited %s of %s", e.id, e.at-e.ended, e.wait)
+	}
 }
 
 // sample checks C5 and C6 for each instance.
@@ -72,9 +87,16 @@ func (r *run) judgeHealth(p *process, health redeliver.Health) {
 	case health.Status != redeliver.HealthOK:
 	case failing && now-p.failed < time.Minute && now > p.failed+r.slack/100:
 		r.violate("C6", "health is ok while nothing succeeds", "%d failures since %s", p.failures, p.failingSince)
-	case p.running == redeliver.DefaultWorkers && now-p.moved > 15*time.Minute:
-		r.violate("C6", "health is ok while every worker hangs", "since %s", p.moved)
+	case p.running > 0 && now-p.moved > 15*time.Minute && (p.running == redeliver.DefaultWorkers || r.hasBacklog()):
+		r.violate("C6", "health is ok while the backlog does not move", "since %s", p.moved)
 	}
+}
+
+// hasBacklog reports whether a message has waited long for its first call, with only one instance to take it.
+func (r *run) hasBacklog() bool {
+	return r.Instances == 1 && slices.ContainsFunc(r.entries, func(e *entry) bool {
+		return e.calls == 0 && !r.dead[e.id] && r.now()-e.published > 15*time.Minute
+	})
 }
 
 // judgeBounds checks the bodies that an instance has, and its messages that do not wait for a retry.
@@ -88,7 +110,7 @@ func (r *run) judgeBounds(active, bytes int) {
 	}
 }
 
-// judge checks C1, C2 and C4 at the end.
+// judge checks C1 to C4 at the end.
 func (r *run) judge() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -100,6 +122,9 @@ func (r *run) judge() {
 			r.violate("C1", "a message is lost or stuck", "%s after %d calls", e.id, e.calls)
 		}
 	}
+	for _, e := range r.early {
+		r.judgeEarly(e)
+	}
 	r.judgeFlow()
 }
 
@@ -110,13 +135,14 @@ func (r *run) judgeDeadLetter(e *entry) {
 	}
 	counts := r.broker.Counts()
 	// A shutdown that cannot finish a handler is a loss. The consumer timeout of a neighbour is one too.
-	spent := r.losses*counts.Losses + r.shutdowns*max(counts.Shutdowns, r.interruptible(counts))
+	losses, shutdowns := e.after.losses-e.before.losses, e.after.shutdowns-e.before.shutdowns
+	spent := losses*counts.Losses + shutdowns*max(counts.Shutdowns, r.interruptible(counts))
 	if slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.Takes >= 2*time.Second || b.Delay >= 15*time.Minute }) {
 		spent += e.timeouts * counts.Shutdowns // there was no time to try it before the consumer timeout
 	}
-	neighbours := r.crashes * counts.Losses
+	neighbours := (e.after.crashes - e.before.crashes) * counts.Losses
 	if r.has(Hangs, Deaf) {
-		neighbours += r.faults * counts.Losses
+		neighbours += (e.after.timeouts - e.before.timeouts) * counts.Losses
 	}
 	switch limit := r.maxRetries(); {
 	case e.failures+spent+neighbours <= limit:
@@ -141,13 +167,14 @@ func (r *run) interruptible(counts Counts) int {
 
 // judgeFlow checks how long healthy messages waited for their first call, if nothing else held them up.
 func (r *run) judgeFlow() {
-	if len(r.Faults) > 0 || r.has(Crashes, Hangs, Deaf) || r.maxRetries() == 0 {
+	endsSessions := slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Kind != Outage })
+	if endsSessions || r.has(Crashes, Hangs, Deaf) || r.maxRetries() == 0 {
 		return
 	}
 	var longest, work time.Duration
 	waitingBytes := 0
 	for _, b := range r.Bursts {
-		if longest = max(longest, b.Takes); b.Kind != Healthy && b.Kind != Invalid {
+		if longest = max(longest, b.Takes); b.Kind != Invalid && (b.Kind != Healthy || r.outageEnd > 0) {
 			waitingBytes += b.N * b.Size
 		}
 	}

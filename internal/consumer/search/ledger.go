@@ -23,12 +23,14 @@ type entry struct {
 	calls                     int
 	// failures counts the calls that returned a retry, and waits those that returned a retry or a deferral.
 	failures, waits int
+	// ends has the ends of all its calls.
+	ends []time.Duration
 	// timeouts counts its requeues because the consumer timeout was near.
 	timeouts int
 	// wait is the least time that must follow the last call.
 	wait time.Duration
-	// faults is how many faults there had been at the end of the last call.
-	faults                 int
+	// before and after count the faults until it was published, and until it was seen to be dead-lettered.
+	before, after          faultCounts
 	acked, rejected, fatal bool
 }
 
@@ -47,7 +49,7 @@ func (r *run) publish(b Burst) error {
 	messages := make([]redeliver.Message, b.N)
 	r.mu.Lock()
 	for i := range messages {
-		e := &entry{Burst: b, id: fmt.Sprint(b.Kind, "-", len(r.entries)), published: r.now()}
+		e := &entry{Burst: b, id: fmt.Sprint(b.Kind, "-", len(r.entries)), published: r.now(), before: r.faultCounts}
 		r.entries, r.byID[e.id] = append(r.entries, e), e
 		messages[i] = redeliver.Message{ID: e.id, Body: body, Headers: map[string]any{idHeader: e.id}}
 	}
@@ -86,7 +88,8 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p.running--
-	p.moved, e.ended, e.faults, e.wait = r.now(), r.now(), r.faults, 0
+	p.moved, e.ended, e.wait = r.now(), r.now(), 0
+	e.ends = append(e.ends, e.ended)
 	if interrupted != nil {
 		return redeliver.Retry(interrupted)
 	}
@@ -122,7 +125,7 @@ func (p *process) begin(m *redeliver.Message) (*entry, time.Duration) {
 		r.violate("C5", "more handlers ran than there are workers", "%d", p.running)
 	}
 	p.moved = now
-	r.judgeWait(e, now)
+	r.noteWait(e, now)
 	return e, now
 }
 

@@ -61,7 +61,7 @@ func (d Driver) play(t *testing.T, scenario Scenario, counts *tally, next nextSt
 		s.edited = q.current.With(step.Changes...)
 		err = s.run(ctx)
 	}
-	if errors.Is(err, errStateLost) {
+	if errors.Is(err, errStateLost) || errors.Is(err, errHalfDeclared) {
 		counts.count(abandoned, err.Error())
 	} else if err != nil {
 		s.violate("test", "the search could not continue", err.Error())

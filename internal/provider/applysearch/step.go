@@ -42,6 +42,9 @@ func (r result) failedOnlyBy(refusal *regexp.Regexp) bool {
 // errStateLost ends a scenario without a verdict: Terraform was killed before it had saved its state.
 var errStateLost = errors.New("the state was not saved")
 
+// errHalfDeclared ends a scenario in which a kill has cut off a declaration. The user has to delete that queue.
+var errHalfDeclared = errors.New("a queue has no leader")
+
 // stepRun is one step in progress.
 type stepRun struct {
 	*sequence
@@ -184,6 +187,9 @@ func (s *stepRun) recover(ctx context.Context) error {
 		problem := apply.firstError()
 		if s.unsaved && strings.Contains(problem.String(), "already exists") {
 			return cmp.Or(s.checkMessages(ctx, s.old, planned), errStateLost)
+		}
+		if s.killed && strings.Contains(problem.String(), "has no leader") {
+			return errHalfDeclared
 		}
 		s.violate("A4", "the "+which+" configuration does not apply afterwards: "+problem.Summary, problem.String())
 		return s.checkMessages(ctx, s.old, planned)

@@ -93,11 +93,14 @@ func (rt *Runtime) finishOrWarn(ctx context.Context, vhost string, names []strin
 	}
 }
 
-// deleteHalfDeclared deletes the queues whose declaration a kill has cut off, and removes them from c.have. It refuses
+// deleteHalfDeclared deletes the new queues whose declaration a kill has cut off, and removes them from c.have. It refuses
 // to resume a change with any other queue that has no leader.
 func (rt *Runtime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c change) error {
 	admin := rt.RabbitMQ.Client
-	for _, s := range j.Steps(func(s journal.Step) bool { return s.Declaring && c.have[s.To] != nil }) {
+	known := queueNames(c.before.Queues) // publishers use these names, so such a queue may have messages
+	for _, s := range j.Steps(func(s journal.Step) bool {
+		return s.Declaring && c.have[s.To] != nil && !slices.Contains(known, s.To)
+	}) {
 		deleted, err := admin.DeleteHalfDeclared(ctx, c.vhost, s.To)
 		if err != nil {
 			return err

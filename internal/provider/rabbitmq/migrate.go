@@ -61,13 +61,14 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, d
 // leavesQueueDetached reports whether a failed migration should be wound up at once. These errors would only recur.
 func leavesQueueDetached(err error) bool {
 	var (
-		undone  *migration.UndoneError
-		locked  *migration.LockedError
-		lost    *migration.LockLostError
-		changed *migration.BindingsChangedError
-		full    *migration.FullError
+		undone     *migration.UndoneError
+		locked     *migration.LockedError
+		lost       *migration.LockLostError
+		changed    *migration.BindingsChangedError
+		full       *migration.FullError
+		leaderless *rabbitmqadmin.NoLeaderError
 	)
-	return !errors.As(err, &undone) && !errors.As(err, &locked) && !errors.As(err, &lost) && !errors.As(err, &changed) &&
+	return !errors.As(err, &leaderless) && !errors.As(err, &undone) && !errors.As(err, &locked) && !errors.As(err, &lost) && !errors.As(err, &changed) &&
 		!errors.As(err, &full) && !errors.Is(err, migration.ErrNoAMQP)
 }
 

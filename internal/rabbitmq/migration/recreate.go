@@ -77,25 +77,15 @@ func (m *run) recreate(ctx context.Context) error {
 	}
 }
 
-// dropHalfDeclared deletes a queue whose declaration was cut off by a kill. Only a queue that nothing was routed to yet
-// can be one: the new queue before messages return, or the temporary queue before it is bound.
+// dropHalfDeclared deletes a temporary queue whose declaration was cut off by a kill. Nothing was routed to it yet. The
+// queue itself gets messages by name, so without a leader it may be recovering, and is never deleted.
 func (m *run) dropHalfDeclared(ctx context.Context, s *state) error {
-	switch {
-	case !s.temp || s.returning():
-		return nil
-	case !s.branchToTemp:
-		deleted, err := m.Client.DeleteHalfDeclared(ctx, m.VHost, m.names.Queue.Name)
-		s.temp = !deleted
-		return err
-	case s.queue != nil && differs(m.oldQueue(s.replacing), *s.queue):
-		deleted, err := m.Client.DeleteHalfDeclared(ctx, m.VHost, m.Queue.Name)
-		if deleted {
-			s.queue = nil
-		}
-		return err
-	default:
+	if !s.temp || s.returning() || s.branchToTemp || s.queue == nil || differs(m.oldQueue(s.replacing), *s.queue) {
 		return nil
 	}
+	deleted, err := m.Client.DeleteHalfDeclared(ctx, m.VHost, m.names.Queue.Name)
+	s.temp = !deleted
+	return err
 }
 
 // resume ends an interrupted run, unless that run was still moving messages out.

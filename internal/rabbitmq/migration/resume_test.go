@@ -170,7 +170,8 @@ func TestRevertingARedirectThatDeletedTheQueue(t *testing.T) {
 	}
 }
 
-// A declaration that is cut off after a few milliseconds leaves a quorum queue without a leader.
+// A declaration that is cut off leaves a quorum queue without a leader. So does a node that is starting, and that queue
+// has messages. The run therefore stops, and keeps its own messages.
 func TestResumingAKilledDeclaration(t *testing.T) {
 	t.Parallel()
 	y := newYard(t, brokertest.Shared(t), rmqtopology.Quorum)
@@ -178,19 +179,6 @@ func TestResumingAKilledDeclaration(t *testing.T) {
 	ids := l.diverted(20)
 	l.deleted()
 	brokertest.HalfDeclare(t, y.b, y.vhost, "orders", topology.CanonicalJSON(y.after().Arguments))
-	y.runTo(y.options())
-	y.settled(y.after())
-	y.exactly(y.deliveries(), ids, 0)
-}
-
-// The queue has its old arguments, so it could also be the old queue, with messages, after the loss of its leader.
-func TestResumingAKilledRollbackKeepsTheMessages(t *testing.T) {
-	t.Parallel()
-	y := newYard(t, brokertest.Shared(t), rmqtopology.Quorum)
-	l := y.left(y.before())
-	ids := l.diverted(20)
-	l.deleted()
-	brokertest.HalfDeclare(t, y.b, y.vhost, "orders", topology.CanonicalJSON(y.before().Arguments))
 	var leaderless *rabbitmqadmin.NoLeaderError
 	if _, err := Run(t.Context(), y.options()); !errors.As(err, &leaderless) {
 		t.Fatalf("Run = %v", err)
