@@ -79,7 +79,8 @@ type Config struct {
 	// On Amazon SQS, messages wait for their retries in the queue, and Prefetch only limits the messages in this
 	// process.
 	//
-	// While a message runs that may have crashed an earlier process, the consumer takes no others.
+	// A redelivered message may have crashed an earlier process. After a start, the consumer takes no others while it
+	// runs, for ten seconds after one lost delivery and for longer after each further one.
 	//
 	// Defaults to Workers + MaxHeld if MaxHeld is set. Otherwise it follows the handler's speed: the consumer prefetches
 	// about a second of work and 8 MiB, at most 64 messages beyond Workers (20 on Amazon SQS). On RabbitMQ, up to 128
@@ -157,7 +158,8 @@ type Config struct {
 	Telemetry Telemetry
 
 	// WaitForBroker is how long Open keeps trying while the broker cannot be reached. Other errors, such as a wrong
-	// password or a missing queue, are returned at once. The end of Open's context also ends the wait.
+	// password or a missing queue, are returned at once. An attempt that has begun runs to its own timeout, unless
+	// Open's context ends.
 	//
 	// Defaults to 0: Open tries once.
 	WaitForBroker time.Duration
@@ -229,7 +231,7 @@ func (c Config) Validate() error {
 	}
 	return errors.Join(
 		refuse(c.Workers < 0 || c.Workers > maxPrefetch, "Workers is %d; use 1 to %d, or 0 for the default of %d", c.Workers, maxPrefetch, DefaultWorkers),
-		refuse(c.MaxHeld < 0 || c.MaxHeld > maxPrefetch, "MaxHeld is %d; use 1 to %d, or 0 for the default of %d", c.MaxHeld, maxPrefetch, DefaultMaxHeld),
+		refuse(c.MaxHeld < 0 || c.MaxHeld > maxPrefetch, "MaxHeld is %d; use 1 to %d, or 0 for the default", c.MaxHeld, maxPrefetch),
 		refuse((c.Prefetch < 0 || c.Prefetch > maxPrefetch) && c.Workers <= maxPrefetch && c.MaxHeld <= maxPrefetch, "Prefetch is %d; use 1 to %d, or 0 for Workers + MaxHeld", c.Prefetch, maxPrefetch),
 		refuse(c.Prefetch > 0 && c.Prefetch < c.Workers, "Prefetch is %d, below Workers (%d; the default is %d): "+
 			"some workers would never get a message; raise it, or lower Workers",

@@ -21,7 +21,7 @@ func HalfDeclare(t testing.TB, b *Broker, vhost, queue, arguments string) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(2+try%40)*200*time.Microsecond)
 		_, _, _ = b.request(ctx, http.MethodPut, path, json.RawMessage(`{"durable": true, "arguments": `+arguments+`}`))
 		cancel()
-		if leaderless(t.Context(), b, path, get) && leaderless(t.Context(), b, path, get) {
+		if leaderless(t.Context(), b, path, get) {
 			return
 		}
 		Request(t, b, http.MethodDelete, path, nil)
@@ -31,7 +31,7 @@ func HalfDeclare(t testing.TB, b *Broker, vhost, queue, arguments string) {
 
 // leaderless reports whether a basic.get fails after the broker has had time to finish a declaration.
 func leaderless(ctx context.Context, b *Broker, path string, get json.RawMessage) bool {
-	time.Sleep(50 * time.Millisecond)
+	time.Sleep(200 * time.Millisecond)
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	_, answer, err := b.request(ctx, http.MethodPost, path+"/get", get)

@@ -250,12 +250,15 @@ func (c *Consumer) subscribeWhenUp(ctx context.Context) (Session, error) {
 	for pause := backoffFirst; ; pause = min(2*pause, openBackoffMax) {
 		s, err := c.subscribe(ctx)
 		left := time.Until(deadline)
-		if !errors.Is(err, redeliver.ErrUnreachable) || left <= 0 {
+		if !errors.Is(err, redeliver.ErrUnreachable) || c.cfg.WaitForBroker == 0 {
 			return s, err
+		}
+		if left <= 0 {
+			return nil, fmt.Errorf("after waiting %s for the broker: %w", c.cfg.WaitForBroker, err)
 		}
 		c.log.Warn("the broker cannot be reached; will try again", "next_pause", min(pause, left), "error", err)
 		if sleep.For(ctx, min(pause, left)) != nil {
-			return nil, errors.Join(err, ctx.Err())
+			return nil, fmt.Errorf("waiting for the broker: %w: %w", ctx.Err(), err)
 		}
 	}
 }

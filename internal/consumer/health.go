@@ -219,7 +219,8 @@ func (c *Consumer) Health() redeliver.Health {
 const isolatedTooLong = time.Minute
 
 // stuckAfter is the least time for which every worker must be in one call before health is degraded.
-const stuckAfter = 10 * time.Minute
+// firstStuckAfter applies until a handler has returned.
+const stuckAfter, firstStuckAfter = time.Minute, 3 * time.Minute
 
 // intakeHealth reports why messages do not flow. The scheduler's lock is held.
 func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args ...any)) {
@@ -235,7 +236,11 @@ func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args
 		degraded("every message has failed since %s (%d calls); check the handler and its dependencies (%v)",
 			u.since.Format(time.RFC3339), u.calls, u.lastError)
 	}
-	if in.busy == in.workers && now.Sub(in.moved) > max(stuckAfter, 3*in.handlerTime) {
+	patience := firstStuckAfter
+	if in.measured {
+		patience = max(stuckAfter, 3*in.handlerTime)
+	}
+	if in.busy == in.workers && now.Sub(in.moved) > patience {
 		degraded("no handler has returned since %s, and all %d workers are busy; check whether they hang, and set HandlerTimeout",
 			in.moved.Format(time.RFC3339), in.workers)
 	}

@@ -169,7 +169,9 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 	switch was := in.outage.active; {
 	case in.policy.NeverGivesUp, in.stopping:
 	case in.outage.observe(t, *o, now) == was:
-	case was:
+	case was: // the outage may be back after a few of them
+		slices.Reverse(in.overtaken)
+		slices.SortStableFunc(in.overtaken, func(a, b *task) int { return a.retries() - b.retries() })
 		for _, t := range in.overtaken {
 			in.ready.push(t)
 		}

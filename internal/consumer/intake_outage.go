@@ -20,7 +20,7 @@ const (
 	// wastedPerWorker is how long all workers may fail before it is an outage, however few messages that takes.
 	wastedPerWorker = 5 * time.Second
 
-	// Health is degraded after failingCalls failures in a row that span failingFor, until troubleLasts after the last.
+	// Health is degraded after failingCalls failures in a row and failingFor without a success, until troubleLasts after the last.
 	failingCalls = 5
 	failingFor   = 10 * time.Second
 )
@@ -99,7 +99,7 @@ func (u *outage) suspect(t *task, now time.Time) {
 	u.failed[key] = struct{}{}
 	u.wasted += now.Sub(t.started)
 	slow := len(u.failed) >= min(u.After, max(2, u.workers)) && u.wasted >= time.Duration(u.workers)*wastedPerWorker
-	if len(u.failed) < u.After && !(slow && u.After <= redeliver.DefaultOutageAfter) {
+	if len(u.failed) < u.After && (!slow || u.After > redeliver.DefaultOutageAfter) {
 		return
 	}
 	u.active, u.pause = true, min(firstPause, u.MaxPause)
@@ -135,6 +135,6 @@ func (u *outage) startFirstAttempt(now time.Time) {
 
 // isFailing reports whether messages fail and none succeeds.
 func (u *outage) isFailing(now time.Time) bool {
-	lasting := u.calls >= redeliver.DefaultOutageAfter || u.calls >= failingCalls && u.lastFailed.Sub(u.since) >= failingFor
+	lasting := u.calls >= redeliver.DefaultOutageAfter || u.calls >= failingCalls && now.Sub(u.since) >= failingFor
 	return lasting && now.Sub(u.lastFailed) < troubleLasts
 }

@@ -36,8 +36,10 @@ func TestRateLimit(t *testing.T) {
 	t.Parallel()
 	for _, rate := range []float64{0.5, 10, 5000} {
 		synctest.Test(t, func(t *testing.T) {
-			r := run(t, setup{broker: backlog(int(rate * 20)), config: redeliver.Config{RateLimit: rate},
-				handler: func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() }})
+			r := run(t, setup{
+				broker: backlog(int(rate * 20)), config: redeliver.Config{RateLimit: rate},
+				handler: func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() },
+			})
 			pass(10*time.Second - time.Microsecond)
 			if s := r.Stats(); s.Handled != uint64(rate*10) || s.Delivered-s.Handled > 9+uint64(rate) {
 				t.Errorf("at %g a second, after 10 s: %+v", rate, s)
@@ -63,13 +65,15 @@ func TestOutage(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				var up atomic.Bool
-				r := run(t, setup{broker: backlog(messages), config: redeliver.Config{Outage: tt.outage},
+				r := run(t, setup{
+					broker: backlog(messages), config: redeliver.Config{Outage: tt.outage},
 					handler: func(context.Context, *redeliver.Message) redeliver.Outcome {
 						if up.Load() {
 							return redeliver.Ack()
 						}
 						return redeliver.Retry(errBoom)
-					}})
+					},
+				})
 				pass(15 * time.Second)
 				if n := r.Stats().Handled; n < messages {
 					t.Errorf("only %d calls in 15 s", n)

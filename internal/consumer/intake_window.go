@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"math"
 	"math/bits"
 	"time"
 
@@ -48,6 +49,9 @@ func (in *intake) window() Window {
 	if in.adapts {
 		w.Slack = in.buffer()
 		w.Places = min(in.prefetch, in.workers+w.Slack)
+		if rate := in.limit.rate; rate > 0 && rate < float64(in.workers) { // idle workers could not start more
+			w.Places, w.Slack = min(w.Places, in.busy+int(math.Ceil(rate*bufferTime.Seconds()))), 0
+		}
 		w.Held, w.Overtaken = in.credit()
 	}
 	if places, narrow := in.suspects.window(); narrow {

@@ -222,7 +222,7 @@ func (q *scheduler) hold(t *task, a Action, limit int) (result holdResult) {
 		default:
 			blocking := q.held.len()-q.held.blocking >= limit
 			q.held.add(&held{task: t, next: a, due: now.Add(a.Hold), blocking: blocking})
-			if blocking || q.isFull() {
+			if result = holdTaken; blocking || q.isFull() {
 				result = holdFull
 			}
 		}

@@ -72,7 +72,7 @@ func (s *session) openAnnex() {
 	s.annexes, s.annexAt = append(s.annexes, a), time.Time{}
 	closed := conn.NotifyClose(make(chan *amqp091.Error, 1))
 	go func() {
-		<-closed
+		<-closed //nolint:errcheck // its channels report why
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.annexes = slices.DeleteFunc(s.annexes, func(other *annex) bool { return other == a })

@@ -41,19 +41,20 @@ func (r *run) noteWait(e *entry, now time.Duration) {
 
 // judgeEarly checks C3. The end of a session may keep an outcome from the broker, and ends a wait inside the consumer.
 func (r *run) judgeEarly(e early) {
-	margin := time.Second + r.slack/2
+	margin := time.Second + e.Takes + r.slack/2
 	from, to := e.ended-redeliver.DefaultDrainTimeout-margin, e.at+redeliver.DefaultDrainTimeout+margin
 	if r.Version == "" && e.Kind != Defers || r.Topic.Strategy == "republish" { // the broker keeps the wait
 		from, to = e.ended-margin, e.ended+margin
 	}
 	excuses := func(at time.Duration) bool {
-		// A fault between a copy and its ack leaves two messages, each with its own schedule.
+		// A fault during a call can let its copy through and not its ack. That leaves two messages, each with its own schedule.
 		doubles := r.Version != "" && r.Topic.Strategy != "in_place" &&
-			slices.ContainsFunc(e.ends, func(end time.Duration) bool { return (end - at).Abs() <= r.slack/10 })
+			slices.ContainsFunc(e.ends, func(end time.Duration) bool { return at >= end-e.Takes-r.slack/10 && at <= end+r.slack/10 })
 		return from <= at && at <= to || doubles
 	}
 	if !slices.ContainsFunc(r.faults, excuses) {
-		r.violate("C3", "a retry was early", "%s waited %s of %s", e.id, e.at-e.ended, e.wait)
+		r.violate("C3", "a retry was early", "%s waited %s of %s; its calls ended at %v, and sessions at %v",
+			e.id, e.at-e.ended, e.wait, e.ends, r.faults)
 	}
 }
 
@@ -135,6 +136,9 @@ func (r *run) judgeDeadLetter(e *entry) {
 	}
 	counts := r.broker.Counts()
 	// A shutdown that cannot finish a handler is a loss. The consumer timeout of a neighbour is one too.
+	if r.Topic.Broker == "sqs" {
+		e.before = faultCounts{} // the long poll of a dead process can still receive a later message
+	}
 	losses, shutdowns := e.after.losses-e.before.losses, e.after.shutdowns-e.before.shutdowns
 	spent := losses*counts.Losses + shutdowns*max(counts.Shutdowns, r.interruptible(counts))
 	if slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.Takes >= 2*time.Second || b.Delay >= 15*time.Minute }) {
