@@ -31,6 +31,8 @@ type Counts struct {
 	Deferrals bool
 	// NoHeadroom is true if the broker dead-letters a message, unhandled, after max_retries + 1 deliveries.
 	NoHeadroom bool
+	// LateLosses is true if the long poll of a dead process can still receive a later message.
+	LateLosses bool
 }
 
 // Instance is a consumer.
@@ -270,17 +272,19 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
+// fixedCounts has the brokers whose exceptions do not depend on the topic.
+var fixedCounts = map[string]Counts{
+	"sqs":   {Losses: 1, Shutdowns: 1, Deferrals: true, NoHeadroom: true, LateLosses: true},
+	"nats":  {Losses: 1, Shutdowns: 1},
+	"redis": {Losses: 1},
+}
+
 // CountsOf returns the exceptions of a scenario's topic.
 func CountsOf(s Scenario) Counts {
-	inPlace := s.Topic.Strategy != "republish" && s.Topic.Strategy != "dead_letter_loop"
-	switch s.Topic.Broker {
-	case "sqs":
-		return Counts{Losses: 1, Shutdowns: 1, Deferrals: true, NoHeadroom: true}
-	case "nats":
-		return Counts{Losses: 1, Shutdowns: 1}
-	case "redis":
-		return Counts{Losses: 1}
+	if counts, ok := fixedCounts[s.Topic.Broker]; ok {
+		return counts
 	}
+	inPlace := s.Topic.Strategy != "republish" && s.Topic.Strategy != "dead_letter_loop"
 	switch {
 	case s.Topic.QueueType == "classic" || !inPlace:
 		return Counts{}

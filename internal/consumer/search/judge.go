@@ -136,8 +136,8 @@ func (r *run) judgeDeadLetter(e *entry) {
 	}
 	counts := r.broker.Counts()
 	// A shutdown that cannot finish a handler is a loss. The consumer timeout of a neighbour is one too.
-	if r.Topic.Broker == "sqs" {
-		e.before = faultCounts{} // the long poll of a dead process can still receive a later message
+	if counts.LateLosses {
+		e.before = faultCounts{}
 	}
 	losses, shutdowns := e.after.losses-e.before.losses, e.after.shutdowns-e.before.shutdowns
 	spent := losses*counts.Losses + shutdowns*max(counts.Shutdowns, r.interruptible(counts))
