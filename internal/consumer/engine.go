@@ -157,6 +157,7 @@ func (c *Consumer) newScheduler(o Options) *scheduler {
 	}}
 	if p.Counts == topology.CountsDeliveries && p.DeliveryLimit == 0 && !o.Dead { // the broker dead-letters the next one
 		q.lastDelivery = c.manifest.Retry.MaxRetries
+		q.suspects.aloneFrom = int64(max(gatherFrom, q.lastDelivery/2))
 	}
 	q.work.L = &q.mu
 	return q

@@ -175,7 +175,7 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 		for _, t := range in.overtaken {
 			in.ready.push(t)
 		}
-		in.overtaken, in.overtakenBytes = nil, 0
+		in.overtaken, in.overtakenBytes, in.suspects.explained = nil, 0, false
 	default:
 		for _, t := range in.ready.take(func(t *task) bool { return !in.isCheap(t) }) {
 			in.overtake(t)

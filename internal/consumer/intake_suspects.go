@@ -52,6 +52,12 @@ type suspects struct {
 	trustFrom time.Time
 	// probationEnds is zero before the first delivery.
 	probationEnds time.Time
+	// aloneFrom is the count from which a possible suspect has few deliveries left, and runs alone like a certain one.
+	// It is 0 if the broker has spare deliveries.
+	aloneFrom int64
+	// explained is true in an outage that has outlasted the consumer timeout. The other instances then requeue their
+	// retries too, so a high count is no evidence.
+	explained bool
 }
 
 // judge sets the suspicion of a new delivery.
@@ -61,7 +67,7 @@ func (s *suspects) judge(t *task, now time.Time) {
 	}
 	onProbation := s.cleared < s.workers && now.Before(s.probationEnds)
 	switch {
-	case !t.Message.Redelivered || t.tried || s.policy.NeverGivesUp:
+	case !t.Message.Redelivered || t.tried || s.policy.NeverGivesUp || s.explained:
 	case s.policy.losses(&t.Delivery) >= certainLosses:
 		t.suspicion = certain
 	case onProbation && (t.Count > 1 || s.starting):
@@ -80,7 +86,7 @@ func (s *suspects) add(t *task, now time.Time) bool {
 	if t.suspicion == innocent {
 		return false
 	}
-	if _, narrow := s.window(); !narrow || s.cleared > 1 && !s.hasCertain() {
+	if _, narrow := s.window(); !narrow || s.cleared > 1 && !s.anyRunsAlone() {
 		switch {
 		case t.suspicion == certain && s.policy.DelayStep > 0:
 			s.startAt = now.Add(pullGather)
@@ -89,15 +95,18 @@ func (s *suspects) add(t *task, now time.Time) bool {
 		}
 	}
 	s.waiting, s.narrow = append(s.waiting, t), true
-	if t.suspicion == certain {
+	if s.runsAlone(t) {
 		s.cleared = min(s.cleared, 1)
 	}
 	return true
 }
 
-func (s *suspects) hasCertain() bool {
-	isCertain := func(t *task) bool { return t.suspicion == certain }
-	return slices.ContainsFunc(s.waiting, isCertain) || slices.ContainsFunc(s.isolated, isCertain)
+func (s *suspects) runsAlone(t *task) bool {
+	return t.suspicion == certain || s.aloneFrom > 0 && t.Count >= s.aloneFrom
+}
+
+func (s *suspects) anyRunsAlone() bool {
+	return slices.ContainsFunc(s.waiting, s.runsAlone) || slices.ContainsFunc(s.isolated, s.runsAlone)
 }
 
 // window returns how many deliveries the consumer wants, if suspects limit that.
@@ -128,7 +137,7 @@ func (s *suspects) finish(t *task, survived bool, now time.Time) {
 		return
 	}
 	s.isolated = slices.DeleteFunc(s.isolated, t.is)
-	if survived && t.suspicion == possible && !s.hasCertain() && !now.Before(s.trustFrom) {
+	if survived && t.suspicion == possible && !s.anyRunsAlone() && !now.Before(s.trustFrom) {
 		s.cleared++
 	}
 	if len(s.waiting) > 0 && s.cleared <= 1 && (t.suspicion == certain || t.Count >= gatherFrom) {

@@ -208,7 +208,9 @@ func (c *Consumer) requeueLate(s *session) {
 	}
 	var late []*task
 	c.scheduler.change(func(now time.Time) {
-		late = c.scheduler.take(isLate)
+		if late = c.scheduler.take(isLate); len(late) > 0 && c.scheduler.outage.active {
+			c.scheduler.suspects.explained = true
+		}
 		c.scheduler.hurry(now.Add(-c.policy.MaxUnacked * 3 / 4))
 	})
 	if len(late) == 0 {

@@ -15,6 +15,7 @@ func reported() map[string]Scenario {
 		maxRetries, instances int
 		bursts                []Burst
 		faults                []Fault
+		delays                []time.Duration
 		rabbitMQ              bool
 	}
 	deploys := func(n int, every time.Duration) (faults []Fault) {
@@ -53,6 +54,12 @@ func reported() map[string]Scenario {
 		"restarts during a long deferral": {
 			bursts: []Burst{{N: 20, Kind: Defers, Takes: ms, Times: 1, Delay: 15 * m}}, faults: deploys(6, m),
 		},
+		"a crash among slow failures": {delays: []time.Duration{5 * s, 30 * s, 2 * m}, bursts: []Burst{
+			{At: 7 * s, N: 1, Kind: Crashes, Takes: 20 * ms}, {At: s, N: 25, Kind: Bad, Takes: 15 * s},
+		}},
+		"last retries that wait for hours in two instances": {maxRetries: 1, instances: 2, rabbitMQ: true, bursts: []Burst{
+			{At: 40 * s, N: 600, Kind: Bad, Takes: 3 * m}, {At: 15 * m, N: 1, Kind: Healthy, Takes: ms},
+		}},
 		"slow jobs in four instances": {instances: 4, bursts: []Burst{{N: 32, Kind: Healthy, Takes: m}}},
 	}
 	all := map[string]Scenario{}
@@ -62,6 +69,9 @@ func reported() map[string]Scenario {
 				continue
 			}
 			topic := redelivertest.Topic{Broker: on[0], MaxRetries: scene.maxRetries, Delays: Simulated().Tiers}
+			if scene.delays != nil {
+				topic.Delays = scene.delays
+			}
 			if topic.MaxRetries == 0 {
 				topic.MaxRetries = 10
 			}
