@@ -224,12 +224,13 @@ func (in *intake) release(now time.Time) {
 }
 
 // hurry lets overtaken retries run that were received before a time. The consumer timeout would soon force them back to
-// a broker that counts that, so they would spend the retry without an attempt.
+// a broker that counts that, so they would spend the retry without an attempt. So would those near the delivery limit.
 func (in *intake) hurry(before time.Time) {
-	if !in.countsHandBack {
-		return
+	spare := in.policy.NativeLimit - int64(in.policy.MaxRetries)
+	late := func(t *task) bool {
+		return in.countsHandBack && t.Received.Before(before) && t.retries() < in.policy.MaxRetries ||
+			in.policy.NativeLimit > 0 && in.policy.losses(&t.Delivery) > max(0, spare/2)
 	}
-	late := func(t *task) bool { return t.Received.Before(before) && t.retries() < in.policy.MaxRetries }
 	for _, t := range in.take(func(t *task) bool { return t.suspicion == innocent && late(t) }) {
 		in.ready.push(t)
 	}

@@ -147,8 +147,8 @@ func (s *suspects) finish(t *task, survived bool, now time.Time) {
 }
 
 // releaseAt returns when a running task's isolation ends. A possible suspect may just be slow.
-func releaseAt(t *task) time.Time {
-	if t.suspicion == certain {
+func (s *suspects) releaseAt(t *task) time.Time {
+	if s.runsAlone(t) {
 		return t.started.Add(certainPatience)
 	}
 	return t.started.Add(firstPatience << min(max(0, t.Count-1), patienceDoublings))
@@ -156,7 +156,7 @@ func releaseAt(t *task) time.Time {
 
 func (s *suspects) nextRelease() (at time.Time) {
 	for _, t := range s.isolated {
-		if next := releaseAt(t); at.IsZero() || next.Before(at) {
+		if next := s.releaseAt(t); at.IsZero() || next.Before(at) {
 			at = next
 		}
 	}
@@ -167,7 +167,7 @@ func (s *suspects) nextRelease() (at time.Time) {
 // suspect any more, so one kill does not slow down slow handlers for long.
 func (s *suspects) release(now time.Time) (freed []*task) {
 	for _, t := range slices.Clone(s.isolated) {
-		if releaseAt(t).After(now) && !t.session.dead.Load() {
+		if s.releaseAt(t).After(now) && !t.session.dead.Load() {
 			continue
 		}
 		s.finish(t, true, now)

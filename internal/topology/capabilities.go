@@ -14,6 +14,8 @@ type Capabilities struct {
 	// DeliveryLimit is the number of deliveries after which the consumer dead-letters a message unhandled, because the broker
 	// would redeliver it forever. It is 0 if the broker ends a crash loop by itself.
 	DeliveryLimit int64
+	// NativeLimit is the number of deliveries after which the broker dead-letters a message that was only requeued; 0 if none.
+	NativeLimit int64
 	// NativeDeadLetter: the broker moves a rejected message to the dead-letter queue by itself.
 	NativeDeadLetter bool
 	// DropsDeadLetters: the broker drops a rejected message that the dead-letter queue does not take.

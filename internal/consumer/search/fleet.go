@@ -92,6 +92,8 @@ type process struct {
 	// failures counts the failures since the last success, from failingSince to failed. moved is the last start or end.
 	failures                    int
 	failingSince, failed, moved time.Duration
+	// disconnected is its last lost connection. The outcome of a call that spans it is discarded.
+	disconnected time.Duration
 }
 
 func (r *run) now() time.Duration { return time.Since(r.start) }
@@ -185,6 +187,7 @@ func (r *run) inject(f Fault) {
 			r.shutdowns++
 		} else {
 			r.losses++
+			p.failures, p.disconnected = 0, r.now()
 		}
 		r.mu.Unlock()
 		switch f.Kind {

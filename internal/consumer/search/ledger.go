@@ -100,6 +100,9 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 		p.failures = 0
 	case redeliver.OutcomeDefer:
 	default:
+		if from < p.disconnected {
+			break
+		}
 		if p.failures++; p.failures == 1 {
 			p.failingSince = r.now()
 		}

@@ -16,6 +16,7 @@ func reported() map[string]Scenario {
 		bursts                []Burst
 		faults                []Fault
 		delays                []time.Duration
+		strategy              string
 		rabbitMQ              bool
 	}
 	deploys := func(n int, every time.Duration) (faults []Fault) {
@@ -57,8 +58,14 @@ func reported() map[string]Scenario {
 		"a crash among slow failures": {delays: []time.Duration{5 * s, 30 * s, 2 * m}, bursts: []Burst{
 			{At: 7 * s, N: 1, Kind: Crashes, Takes: 20 * ms}, {At: s, N: 25, Kind: Bad, Takes: 15 * s},
 		}},
+		"two crashes among slow handlers": {delays: []time.Duration{5 * s, 30 * s, 2 * m}, bursts: []Burst{
+			{N: 30, Kind: Healthy, Takes: 3 * m}, {At: 7 * s, N: 1, Kind: Crashes, Takes: 2 * s}, {At: s, N: 1, Kind: Crashes, Takes: 3 * m},
+		}},
 		"last retries that wait for hours in two instances": {maxRetries: 1, instances: 2, rabbitMQ: true, bursts: []Burst{
 			{At: 40 * s, N: 600, Kind: Bad, Takes: 3 * m}, {At: 15 * m, N: 1, Kind: Healthy, Takes: ms},
+		}},
+		"retries that wait for a day": {maxRetries: 1, strategy: "republish", rabbitMQ: true, bursts: []Burst{
+			{At: 7 * s, N: 600, Kind: Bad, Takes: 3 * m},
 		}},
 		"slow jobs in four instances": {instances: 4, bursts: []Burst{{N: 32, Kind: Healthy, Takes: m}}},
 	}
@@ -68,7 +75,7 @@ func reported() map[string]Scenario {
 			if scene.rabbitMQ && on[1] == "" {
 				continue
 			}
-			topic := redelivertest.Topic{Broker: on[0], MaxRetries: scene.maxRetries, Delays: Simulated().Tiers}
+			topic := redelivertest.Topic{Broker: on[0], Strategy: scene.strategy, MaxRetries: scene.maxRetries, Delays: Simulated().Tiers}
 			if scene.delays != nil {
 				topic.Delays = scene.delays
 			}

@@ -35,6 +35,9 @@ func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities
 	c := topology.Capabilities{Routes: true, MaxUnacked: topology.InPlaceBound(time.Duration(m.Retry.ConsumerTimeout))}
 	if m.WorkQueue.Type == Quorum {
 		c.Counts = topology.CountsRequeues
+		if c.NativeLimit, _ = m.WorkQueue.Arguments[ArgDeliveryLimit].(int64); c.NativeLimit <= 0 {
+			c.NativeLimit = implicitDeliveryLimit
+		}
 	}
 	_, c.NativeDeadLetter = m.WorkQueue.Arguments[ArgDeadLetterExchange]
 	c.DropsDeadLetters = m.WorkQueue.Arguments[ArgDeadLetterStrategy] != "at-least-once"
@@ -43,11 +46,7 @@ func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities
 	}
 	if m.Retry.Strategy == topology.DeadLetterLoop { // x-death counts, and a rejected message comes back
 		c.Counts, c.DiscardByAck = topology.CountsNothing, true
-		if m.WorkQueue.Type == Quorum { // at its delivery limit, the broker would send a message into the loop
-			if c.DeliveryLimit, _ = m.WorkQueue.Arguments[ArgDeliveryLimit].(int64); c.DeliveryLimit <= 0 {
-				c.DeliveryLimit = implicitDeliveryLimit
-			}
-		}
+		c.DeliveryLimit = c.NativeLimit // at its limit, the broker would send a message into the loop
 	}
 	c.FixedWindow = m.WorkQueue.Arguments[ArgSingleActiveConsumer] == true
 	top, _ := m.WorkQueue.Arguments[ArgMaxPriority].(int64)
