@@ -64,7 +64,8 @@ func (c *Client) DeleteHalfDeclared(ctx context.Context, vhost, queue string) (d
 }
 
 // askLeader sends a basic.get to a quorum queue that seems empty. No other request fails without a leader. A message
-// that has just arrived is requeued. A refusal, such as for a single active consumer, counts as an answer.
+// that has just arrived is requeued. A refusal counts as an answer, but only the leader's own, such as for a single
+// active consumer, confirms that the queue is empty. RabbitMQ checks permissions without the leader.
 func (c *Client) askLeader(ctx context.Context, vhost, queue string) (answered, empty bool, err error) {
 	limited, cancel := context.WithTimeout(ctx, c.leaderWait)
 	defer cancel()
@@ -77,7 +78,7 @@ func (c *Client) askLeader(ctx context.Context, vhost, queue string) (answered, 
 		return true, strings.TrimSpace(string(x.answer.body)) == "[]", nil
 	case errors.As(err, &refusal) && refusal.Status >= http.StatusBadRequest && refusal.Status < http.StatusInternalServerError:
 		answered = !strings.HasPrefix(refusal.Reason, "541 ") // AMQP's code for an internal error
-		return answered, answered, nil
+		return answered, answered && refusal.Status == http.StatusBadRequest, nil
 	case ctx.Err() == nil && (limited.Err() != nil || refusal != nil && refusal.Status == http.StatusInternalServerError):
 		return false, false, nil
 	default:

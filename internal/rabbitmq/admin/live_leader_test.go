@@ -16,17 +16,32 @@ import (
 func TestLiveSafeDeleteKeepsAQueueWithoutALeader(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Dedicated(t, brokertest.Options{})
-	c, vhost := liveClient(t, b, nil), brokertest.VHost(t, b)
-	c.countWait = 2 * time.Second
-	makeQueue(t, c, vhost, "recovering", rmqtopology.Quorum, nil)
-	brokertest.Publish(t, b, vhost, "", "recovering", amqp091.Publishing{}, amqp091.Publishing{})
-	restart := brokertest.StopQueue(t, b, vhost, "recovering")
+	// RabbitMQ refuses a basic.get in all but the first case.
+	for name, tc := range map[string]struct {
+		read      string
+		arguments topology.Arguments
+	}{
+		"usual":                  {read: ".*"},
+		"no read permission":     {read: "^$"},
+		"single active consumer": {read: ".*", arguments: topology.Arguments{rmqtopology.ArgSingleActiveConsumer: true}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			vhost := brokertest.VHost(t, b)
+			user, password := brokertest.User(t, b, vhost, ".*", ".*", tc.read, "administrator")
+			c := liveClient(t, b, func(cfg *Config) { cfg.Username, cfg.Password = user, password })
+			c.countWait = 2 * time.Second
+			makeQueue(t, c, vhost, "recovering", rmqtopology.Quorum, tc.arguments)
+			brokertest.Publish(t, b, vhost, "", "recovering", amqp091.Publishing{}, amqp091.Publishing{})
+			restart := brokertest.StopQueue(t, b, vhost, "recovering")
 
-	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"recovering"}})
-	_ = wantRefused(t, result, err, "recovering")
-	restart()
-	if n := brokertest.Depth(t, b, vhost, "recovering"); n != 2 {
-		t.Errorf("%d messages are left, want 2", n)
+			result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"recovering"}})
+			_ = wantRefused(t, result, err, "recovering")
+			restart()
+			if n := brokertest.Depth(t, b, vhost, "recovering"); n != 2 {
+				t.Errorf("%d messages are left, want 2", n)
+			}
+		})
 	}
 }
 
