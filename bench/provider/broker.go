@@ -68,7 +68,11 @@ type request struct {
 	body   []byte
 }
 
-func (r request) writes() bool { return r.method != http.MethodGet }
+// writes reports whether a request changes the broker. The only POST to a queue is a basic.get, which reads.
+func (r request) writes() bool {
+	peeks := r.method == http.MethodPost && strings.HasPrefix(r.path, "/api/queues/")
+	return r.method != http.MethodGet && !peeks
+}
 
 // send sends a request and returns what was answered.
 func (b *broker) send(ctx context.Context, r request) ([]byte, error) {
