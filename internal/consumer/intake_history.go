@@ -49,7 +49,7 @@ func (in *intake) recognize(t *task, now time.Time) (known record) {
 			t.tried, t.limit = true, known.limit
 		}
 	}
-	in.suspects.judge(t, now)
+	in.suspects.judge(t, in.outage.active, now)
 	return known
 }
 

@@ -60,8 +60,8 @@ type suspects struct {
 	explained bool
 }
 
-// judge sets the suspicion of a new delivery.
-func (s *suspects) judge(t *task, now time.Time) {
+// judge sets the suspicion of a new delivery. In an outage, the retries of other instances explain a redelivery.
+func (s *suspects) judge(t *task, inOutage bool, now time.Time) {
 	if s.probationEnds.IsZero() {
 		s.probationEnds = now.Add(probation)
 	}
@@ -70,7 +70,7 @@ func (s *suspects) judge(t *task, now time.Time) {
 	case !t.Message.Redelivered || t.tried || s.policy.NeverGivesUp || s.explained:
 	case s.policy.losses(&t.Delivery) >= certainLosses:
 		t.suspicion = certain
-	case onProbation && (t.Count > 1 || s.starting):
+	case onProbation && (!inOutage || s.runsAlone(t)) && (t.Count > 1 || s.starting):
 		t.suspicion, s.probationEnds = possible, now.Add(probation)
 		if s.trustFrom.IsZero() {
 			s.trustFrom = now.Add(firstPatience)

@@ -158,7 +158,7 @@ func (q *scheduler) pushNew(t *task) {
 	if !q.isPlain() || q.suspects.narrow || len(q.suspects.isolated) > 0 {
 		now = q.clock.Now()
 	}
-	q.suspects.judge(t, now)
+	q.suspects.judge(t, q.outage.active, now)
 	q.add(t, now)
 	q.unlock(now)
 }

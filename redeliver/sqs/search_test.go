@@ -21,6 +21,7 @@ func TestSearch(t *testing.T) {
 		t.Helper()
 		w := onFaux(t, func(spec *sqstopology.Spec) {
 			spec.Retry, spec.VisibilityTimeout = s.Retry(), s.Topic.VisibilityTimeout
+			spec.DeadLetterVia = sqstopology.DeadLetterVia(s.Topic.DeadLetterVia)
 		})
 		direct := service.Config()
 		publisher, err := sqs.OpenPublisher(t.Context(), sqs.Config{AWS: &direct, Manifest: w.manifest})

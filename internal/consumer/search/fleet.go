@@ -72,6 +72,8 @@ type run struct {
 	// faults are the times at which sessions ended.
 	faults []time.Duration
 	faultCounts
+	// stopping counts the shutdowns in progress. They can still meet a new message.
+	stopping   int
 	violations map[string]string
 }
 
@@ -185,6 +187,7 @@ func (r *run) inject(f Fault) {
 		r.mu.Lock()
 		if r.faults = append(r.faults, r.now()); f.Kind == Deploy {
 			r.shutdowns++
+			r.stopping++
 		} else {
 			r.losses++
 			p.failures, p.disconnected = 0, r.now()
@@ -199,6 +202,9 @@ func (r *run) inject(f Fault) {
 		default:
 			p.stop()
 			<-p.dead
+			r.mu.Lock()
+			r.stopping--
+			r.mu.Unlock()
 			r.live(index)
 		}
 	}
@@ -285,6 +291,7 @@ var fixedCounts = map[string]Counts{
 // CountsOf returns the exceptions of a scenario's topic.
 func CountsOf(s Scenario) Counts {
 	if counts, ok := fixedCounts[s.Topic.Broker]; ok {
+		counts.NoHeadroom = counts.NoHeadroom && s.Topic.DeadLetterVia != "send"
 		return counts
 	}
 	inPlace := s.Topic.Strategy != "republish" && s.Topic.Strategy != "dead_letter_loop"

@@ -152,6 +152,7 @@ func (r *run) judgeDeadLetter(e *entry) {
 	case e.failures+spent+neighbours <= limit:
 		r.violate("C2", "a message was dead-lettered after too few failures", "%s after %d", e.id, e.failures)
 	case e.failures > 0:
+	case counts.NoHeadroom && (r.has(Bad) || r.outageEnd > 0) && spent+neighbours > limit: // waiting retries share a crash
 	case counts.NoHeadroom && spent+min(neighbours, isolatedAfter) > limit:
 	case spent < limit+topology.DeliveryHeadroom-isolatedAfter:
 		r.violate("C2", "a message that never failed was dead-lettered", "%s after %d calls", e.id, e.calls)
@@ -171,8 +172,7 @@ func (r *run) interruptible(counts Counts) int {
 
 // judgeFlow checks how long healthy messages waited for their first call, if nothing else held them up.
 func (r *run) judgeFlow() {
-	endsSessions := slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Kind != Outage })
-	if endsSessions || r.has(Crashes, Hangs, Deaf) || r.maxRetries() == 0 {
+	if r.has(Crashes, Hangs, Deaf) || r.maxRetries() == 0 {
 		return
 	}
 	var longest, work time.Duration
@@ -185,7 +185,11 @@ func (r *run) judgeFlow() {
 	for i, e := range r.entries {
 		work += e.Takes
 		lastOfBurst := i+1 == len(r.entries) || r.entries[i+1].Burst != e.Burst
-		if e.Kind != Healthy || !lastOfBurst || waitingBytes > mostBytes/2 {
+		// The end of a session holds up the messages that it had, and a shutdown waits for its handlers.
+		interrupted := slices.ContainsFunc(r.faults, func(at time.Duration) bool {
+			return at >= e.published-r.slack/10 && at <= e.started
+		})
+		if e.Kind != Healthy || !lastOfBurst || waitingBytes > mostBytes/2 || interrupted {
 			continue
 		}
 		// While some messages succeed, retries are work like any other.

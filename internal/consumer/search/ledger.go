@@ -50,6 +50,7 @@ func (r *run) publish(b Burst) error {
 	r.mu.Lock()
 	for i := range messages {
 		e := &entry{Burst: b, id: fmt.Sprint(b.Kind, "-", len(r.entries)), published: r.now(), before: r.faultCounts}
+		e.before.shutdowns -= r.stopping
 		r.entries, r.byID[e.id] = append(r.entries, e), e
 		messages[i] = redeliver.Message{ID: e.id, Body: body, Headers: map[string]any{idHeader: e.id}}
 	}

@@ -67,6 +67,17 @@ func reported() map[string]Scenario {
 		"retries that wait for a day": {maxRetries: 1, strategy: "republish", rabbitMQ: true, bursts: []Burst{
 			{At: 7 * s, N: 600, Kind: Bad, Takes: 3 * m},
 		}},
+		"a new message among the retries of four instances": {
+			instances: 4, faults: outage,
+			bursts: []Burst{{At: 7 * s, N: 300, Kind: Healthy, Takes: ms}, {At: 40 * s, N: 1, Kind: Healthy, Takes: ms}},
+		},
+		"healthy messages after a kill in a flood": {faults: []Fault{{At: 20 * s, Kind: Kill}}, bursts: []Burst{
+			{N: 1000, Kind: Bad, Takes: ms}, {At: 22 * s, N: 1, Kind: Healthy, Takes: ms},
+			{At: m, N: 1, Kind: Healthy, Takes: ms},
+		}},
+		"healthy messages after a kill in an early flood": {faults: []Fault{{At: 3 * s, Kind: Kill}}, bursts: []Burst{
+			{N: 1000, Kind: Bad, Takes: 20 * ms}, {At: 4 * s, N: 1, Kind: Healthy, Takes: ms},
+		}},
 		"slow jobs in four instances": {instances: 4, bursts: []Burst{{N: 32, Kind: Healthy, Takes: m}}},
 	}
 	all := map[string]Scenario{}

@@ -133,6 +133,9 @@ func Generator(scale Scale, broker string, versions ...string) *rapid.Generator[
 				Instance: pick(t, 0, 1, 2, 3) % s.Instances, Lasts: pick(t, scale.Outages...),
 			})
 		}
+		if broker == "sqs" {
+			s.Topic.DeadLetterVia = pick(t, "redrive", "send")
+		}
 		return s
 	})
 }

@@ -90,8 +90,8 @@ func Describe(s Scenario, violations map[string]string) string {
 		fmt.Fprintf(&text, "%s (%s)\n", kind, violations[kind])
 	}
 	topic := s.Topic
-	fmt.Fprintf(&text, "%s %s %s %s, max_retries %d, %d instances\n",
-		topic.Broker, s.Version, topic.QueueType, topic.Strategy, s.maxRetries(), s.Instances)
+	fmt.Fprintf(&text, "%s %s %s %s %s, max_retries %d, %d instances\n",
+		topic.Broker, s.Version, topic.QueueType, topic.Strategy, topic.DeadLetterVia, s.maxRetries(), s.Instances)
 	for _, b := range s.Bursts {
 		fmt.Fprintf(&text, "%+v\n", b)
 	}
