@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -20,6 +21,11 @@ const maxReason = 1024
 // copyOf is the copy of a task's message that carries out an action.
 func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 	made := Copy{Message: &t.Message, Receipt: t.Receipt, Set: make(map[string]any), Target: a.Target}
+	if c.policy.copiesReject(a) {
+		route := topology.Route{Exchange: t.Message.Exchange, RoutingKey: t.Message.RoutingKey}
+		rmqtopology.RecordReject(made.Set, t.Message.Headers, c.queue.Name, route, now)
+		return made
+	}
 	h := c.policy.Headers
 	if c.policy.republishes() || c.policy.Strategy == topology.DeadLetterLoop {
 		c.setHistory(&made, t, a, now)

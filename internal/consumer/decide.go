@@ -214,8 +214,8 @@ func (p *Policy) Hop(f Facts, remaining time.Duration) Action {
 	return p.asked(remaining, a)
 }
 
-// ErrNoLoopCopy says that a retry of a dead-letter loop cannot be published by the route that a reject takes.
-var ErrNoLoopCopy = errors.New("the retry cannot be published to the loop")
+// ErrNoRejectCopy says that a copy cannot be published by the route that a reject takes.
+var ErrNoRejectCopy = errors.New("the copy cannot be published by the dead-letter route")
 
 // mostTries is how many copies are sent in vain before a redrive policy carries a message.
 const mostTries = 50
@@ -226,6 +226,8 @@ const mostTries = 50
 //     dead_letter_loop, it is then retried as in place; else it is published again.
 //   - A retry of dead_letter_loop that cannot or may not be published is rejected into the loop if the queue
 //     dead-letters at least once. Otherwise it waits in place, because a reject without a route is dropped.
+//   - A dead letter that is copied in place of a reject waits if its route is missing or refuses it, until a copy is
+//     confirmed. Otherwise it is rejected.
 //   - A copy that can never be published: the message is rejected, where the queue has a dead-letter exchange.
 //   - A copy for the dead-letter or the parked queue: where the strategy republishes and the queue has a dead-letter
 //     exchange, the message is rejected, once, and the broker carries it, unless the broker would drop it for the same
@@ -239,12 +241,13 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
 	never := errors.Is(why, ErrUnpublishable)
 	wouldDrop := p.DropsDeadLetters && (errors.Is(why, ErrNoQueue) || errors.Is(why, redeliver.ErrRefused))
 	switch {
-	case p.Loop != nil && a.Fate == FateRetried && (never || errors.Is(why, ErrNoLoopCopy)):
+	case p.Rejects != nil && a.Target == p.Rejects && a.Fate == FateRetried && (never || errors.Is(why, ErrNoRejectCopy)):
 		if a.Verb, a.Target, a.Hold = VerbDeadLetter, nil, 0; p.DropsDeadLetters {
 			return p.inPlace(f, a, p.Delays[0])
 		}
 		return a
-	case p.NativeDeadLetter && !a.Fate.waits() && (never || p.republishes() && !wouldDrop):
+	case p.NativeDeadLetter && !a.Fate.waits() && (never || p.republishes() && !wouldDrop),
+		p.copiesReject(a) && !wouldDrop && a.Tries == 0:
 		return p.reject(a.Cause, a.Reason)
 	case p.NativeDeadLetter && a.Fate == FateParked && p.republishes():
 		return p.final(a.Cause, a.Reason)
@@ -283,7 +286,7 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 		return p.asked(asked, a)
 	case p.Strategy == topology.DeadLetterLoop && a.Fate == FateRetried && asked-p.Delays[0] <= remaining:
 		// The hold queue's delay follows the wait here.
-		a.Verb, a.Target, a.Hold, a.Delay = VerbPublish, p.Loop, max(0, asked-p.Delays[0]), max(asked, p.Delays[0])
+		a.Verb, a.Target, a.Hold, a.Delay = VerbPublish, p.Rejects, max(0, asked-p.Delays[0]), max(asked, p.Delays[0])
 		return a
 	case asked > p.MaxUnacked:
 		return p.final(CauseDelayTooLong, &redeliver.DelayError{Asked: asked, Possible: p.MaxUnacked, Err: o.Err()})
@@ -375,10 +378,15 @@ func (p *Policy) hold(f Facts, a Action, delay time.Duration) Action {
 
 // final gives the message up.
 func (p *Policy) final(cause Cause, err error) Action {
-	if p.DeadLetter != nil && p.PublishFinal {
-		return Action{Fate: FateDeadLettered, Verb: VerbPublish, Target: p.DeadLetter, Reason: err, Cause: cause}
+	a := p.reject(cause, err)
+	switch {
+	case p.DeadLetter == nil:
+	case p.PublishFinal:
+		a.Verb, a.Target = VerbPublish, p.DeadLetter
+	case p.Rejects != nil:
+		a.Verb, a.Target = VerbPublish, p.Rejects
 	}
-	return p.reject(cause, err)
+	return a
 }
 
 // reject gives the message up without publishing anything.

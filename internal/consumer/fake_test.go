@@ -306,7 +306,7 @@ func newConsumer(t *testing.T, s setup) (*Consumer, *recorder) {
 		Manifest: manifest, Handler: s.handler, Config: s.config,
 		Connect: func(topology.Manifest, topology.ManifestQueue, []*topology.ManifestTarget) (Transport, Publisher, error) {
 			if s.publisher == nil {
-				return s.broker, nil, nil
+				return s.broker, readOnly{}, nil
 			}
 			return s.broker, s.publisher, nil
 		},
@@ -378,3 +378,11 @@ func (b *logBuffer) String() string {
 	defer b.mu.Unlock()
 	return string(b.text)
 }
+
+// readOnly is the publisher of a user without write permission.
+type readOnly struct{}
+
+func (readOnly) Check(context.Context, []*topology.ManifestTarget) error { return nil }
+func (readOnly) Publish(_ Copy, done func(error))                        { go done(ErrNoRejectCopy) }
+func (readOnly) Blocked() (string, bool)                                 { return "", false }
+func (readOnly) Close(context.Context) error                             { return nil }

@@ -34,8 +34,9 @@ type Policy struct {
 	DelayMin, DelayMax time.Duration
 	// Holds are the hold queues of each tier; empty where nothing is republished.
 	Holds []holdTier
-	// Loop is where dead_letter_loop publishes a retry; nil under other strategies.
-	Loop *topology.ManifestTarget
+	// Rejects is where a confirmed copy goes in place of a reject: a retry under dead_letter_loop, and otherwise a dead
+	// letter that the broker could drop. It is nil if rejects need no copy.
+	Rejects *topology.ManifestTarget
 	// HoldFrom is the shortest delay that waits in a hold queue, where there are any: 0 is all of them.
 	HoldFrom time.Duration
 	// Jitter is the factor by which the tiers' delays vary both ways, where they are waited in the consumer.
@@ -81,7 +82,7 @@ func NewPolicy(m topology.Manifest, can topology.Capabilities, cfg redeliver.Con
 		DelayMax:     time.Duration(m.Retry.DelayMax),
 		Jitter:       m.Retry.Jitter,
 		GiveUpAfter:  time.Duration(m.Retry.GiveUpAfter),
-		Loop:         rmqtopology.LoopTarget(m),
+		Rejects:      rmqtopology.RejectTarget(m),
 		DeadLetter:   m.DeadLetter,
 		PublishFinal: m.Final == topology.FinalPublish,
 		Sequenced:    m.Sequence != nil,
@@ -143,6 +144,11 @@ func (p *Policy) republishes() bool {
 	return p.Strategy == topology.Republish || p.Strategy == topology.Hybrid
 }
 
+// copiesReject reports whether an action publishes a dead letter in place of a reject.
+func (p *Policy) copiesReject(a Action) bool {
+	return a.Fate == FateDeadLettered && a.Target == p.Rejects
+}
+
 // Targets are the queues that messages may be published to: none under most
 // manifests.
 func (p *Policy) Targets() []*topology.ManifestTarget {
@@ -152,8 +158,8 @@ func (p *Policy) Targets() []*topology.ManifestTarget {
 			targets = append(targets, shard.target)
 		}
 	}
-	if p.Loop != nil {
-		targets = append(targets, p.Loop)
+	if p.Rejects != nil {
+		targets = append(targets, p.Rejects)
 	}
 	if p.PublishFinal && p.DeadLetter != nil {
 		targets = append(targets, p.DeadLetter)

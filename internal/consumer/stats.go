@@ -175,7 +175,7 @@ func (c *Consumer) noteHandedBack(t *task, why error) {
 
 // noteUnpublished counts, logs and tells of a copy that was not taken.
 func (c *Consumer) noteUnpublished(t *task, a, next Action, err error) {
-	if errors.Is(err, ErrNoLoopCopy) { // the message is retried all the same
+	if errors.Is(err, ErrNoRejectCopy) { // the message goes on without one
 		return
 	}
 	attrs := messageAttrs(t, "target", a.Target.Name, "delay", next.Hold, "error", err, "reason", a.Reason)

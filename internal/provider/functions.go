@@ -332,7 +332,7 @@ func (buildPermissionsFunction) Definition(_ context.Context, _ function.Definit
 			"use `build_iam_policy`; on NATS and Redis, use the topic's `permissions`.",
 		Parameters: []function.Parameter{
 			function.StringParameter{Name: "manifest", MarkdownDescription: "A topic's `manifest`."},
-			function.StringParameter{Name: "role", MarkdownDescription: "`consumer`, `loop_consumer` (a consumer of a `dead_letter_loop`), `publisher`, `delayed_publisher` (a publisher that also delays messages) or `operator`."},
+			function.StringParameter{Name: "role", MarkdownDescription: "`consumer`, `confirming_consumer` (a consumer that copies a message if RabbitMQ could drop its reject), `publisher`, `delayed_publisher` (a publisher that also delays messages) or `operator`."},
 		},
 		Return: function.ObjectReturn{AttributeTypes: permissionsAttrTypes},
 	}

@@ -9,8 +9,8 @@ const (
 	AccessConsumer AccessRole = "consumer"
 	// AccessPublisher sends messages to the topic.
 	AccessPublisher AccessRole = "publisher"
-	// AccessLoopConsumer also publishes the retries of a dead-letter loop. On other topics it is a consumer.
-	AccessLoopConsumer AccessRole = "loop_consumer"
+	// AccessConfirmingConsumer also publishes a confirmed copy in place of a reject that RabbitMQ could drop.
+	AccessConfirmingConsumer AccessRole = "confirming_consumer"
 	// AccessDelayedPublisher also sends messages with a delay. On RabbitMQ that needs write permission for the hold queues.
 	AccessDelayedPublisher AccessRole = "delayed_publisher"
 	// AccessOperator looks into the topic's queues and replays what was set aside.
@@ -19,7 +19,7 @@ const (
 
 // AccessRoles lists every access role.
 func AccessRoles() []AccessRole {
-	return []AccessRole{AccessConsumer, AccessPublisher, AccessOperator, AccessDelayedPublisher, AccessLoopConsumer}
+	return []AccessRole{AccessConsumer, AccessPublisher, AccessOperator, AccessDelayedPublisher, AccessConfirmingConsumer}
 }
 
 // PermissionSet is what RabbitMQ's permissions of one user in one vhost are

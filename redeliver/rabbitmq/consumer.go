@@ -177,10 +177,14 @@ func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*tr
 	if m.Retry.Strategy == topology.DeadLetterLoop && queue.Name == m.WorkQueue.Name {
 		loopQueue = rmqtopology.RejectsTo(m)
 	}
+	rejectQueue := ""
+	if to := rmqtopology.RejectTarget(m); to != nil {
+		rejectQueue = to.Name
+	}
 	return transport.NewBroker(transport.Config{
-		Check: cfg.checkDead(m, queue), LoopQueue: loopQueue, Log: log,
-		LoopKeepsKey: rmqtopology.RejectsByKey(m) && m.WorkQueue.Arguments[rmqtopology.ArgDeadLetterExchange] != nil,
-		URL:          cfg.URL, Credentials: credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: name,
+		Check: cfg.checkDead(m, queue), LoopQueue: loopQueue, RejectQueue: rejectQueue, Log: log,
+		RejectKeepsKey: rmqtopology.RejectsByKey(m) && m.WorkQueue.Arguments[rmqtopology.ArgDeadLetterExchange] != nil,
+		URL:            cfg.URL, Credentials: credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: name,
 		Topic: m.Topic, VHost: m.VHost, Queue: queue.Name, Headers: m.Headers,
 		Quorum: queue.Type == rmqtopology.Quorum, SingleActive: m.Sequence != nil, AckEach: cfg.Consumer.AckEach,
 		OnBlocked: func(reason string, blocked bool) {

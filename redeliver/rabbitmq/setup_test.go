@@ -90,7 +90,7 @@ func newWorldOn(t *testing.T, b *brokertest.Broker, change ...func(*rmqtopology.
 // withNewUser returns the same topic with another least privileged user, whose connections can be closed separately.
 func (w *world) withNewUser() *world {
 	w.t.Helper()
-	may, err := rmqtopology.Permissions(w.doc, topology.AccessLoopConsumer)
+	may, err := rmqtopology.Permissions(w.doc, topology.AccessConfirmingConsumer)
 	if err != nil {
 		w.t.Fatal(err)
 	}

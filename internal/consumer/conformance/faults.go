@@ -75,9 +75,8 @@ func (w *world) checkAtLeast(what string, got *uint64, least uint64) {
 	*got = least
 }
 
-// deadLetterQueueMissing: a message that is given up has nowhere to go. Where it
-// is published, and the work queue dead-letters at least once, it is
-// rejected once; otherwise, it waits until the queue is there.
+// deadLetterQueueMissing: a message that is given up has nowhere to go. If the work queue dead-letters at least once, it
+// is rejected, and the broker keeps it. Otherwise it waits until the queue is there.
 func deadLetterQueueMissing(w *world) {
 	s := story{id: "a", outcomes: says(redeliver.Reject(errBoom))}
 	w.Remove(w.doc.DeadLetter.Name)
@@ -86,7 +85,8 @@ func deadLetterQueueMissing(w *world) {
 	want := expect(w.v, w.doc, redeliver.Config{}, s)
 	_, rejects := w.doc.WorkQueue.Arguments[rmqtopology.ArgDeadLetterExchange]
 	keeps := w.doc.WorkQueue.Arguments[rmqtopology.ArgDeadLetterStrategy] == "at-least-once"
-	waits := w.doc.Final == topology.FinalPublish && (!rejects || !keeps)
+	copies := w.doc.Final == topology.FinalPublish || rmqtopology.RejectTarget(w.doc) != nil
+	waits := copies && (!rejects || !keeps)
 	if waits {
 		w.until(redeliver.EventSetAsideFailed)
 		w.Restore(w.doc.DeadLetter.Name)
@@ -97,7 +97,7 @@ func deadLetterQueueMissing(w *world) {
 		w.t.Error(err)
 	}
 	got := c.Stats()
-	if w.doc.Final == topology.FinalPublish {
+	if copies {
 		want.stats.SetAsideFailed = 1
 		want.stats.SetAsideFailures = map[string]uint64{w.doc.DeadLetter.Name: 1}
 		w.checkSetAside(&got, w.doc.DeadLetter.Name)

@@ -91,7 +91,7 @@ func (b *Broker) Provision(m topology.Manifest) error {
 	if m.Retry.Strategy == topology.BrokerDelayed && b.version < v43 && b.declared[m.WorkQueue.Name] == nil {
 		return fmt.Errorf("topic %q has the strategy %s, which needs RabbitMQ %s: emulate that version", m.Topic, topology.BrokerDelayed, rmqtopology.BrokerDelayedSince)
 	}
-	if to := rmqtopology.LoopTarget(m); to != nil {
+	if to := rmqtopology.RejectTarget(m); to != nil {
 		b.bind(to.Exchange, to.RoutingKey, to.Name)
 	}
 	if m.Convention == topology.Custom && m.VHost != "" {

@@ -30,8 +30,9 @@ type Config struct {
 	Topic, VHost, Queue string
 	// LoopQueue is the hold queue of a dead-letter loop; "" under other strategies.
 	LoopQueue string
-	// LoopKeepsKey says that a retry goes there with the message's own routing key.
-	LoopKeepsKey bool
+	// RejectQueue gets copies in place of rejects, if it is set. With RejectKeepsKey they keep their routing keys.
+	RejectQueue    string
+	RejectKeepsKey bool
 	// Headers are the manifest's. An error that a copy carries in one of them is cut where the copy would not fit a frame.
 	Headers topology.Headers
 	// Quorum says that the queue is a quorum queue.

@@ -33,8 +33,8 @@ const (
 type Publisher struct {
 	broker *Broker
 	out    *amqp.Publisher
-	// loopForbidden says that the broker has refused a retry of a dead-letter loop since the last Check.
-	loopForbidden atomic.Bool
+	// rejectForbidden says that the broker has refused a copy in place of a reject since the last Check.
+	rejectForbidden atomic.Bool
 }
 
 // NewPublisher makes a publisher. It connects when it is first used.
@@ -46,11 +46,11 @@ func NewPublisher(b *Broker) *Publisher {
 // Check implements consumer.Publisher. It fails only for a missing exchange or permission. A broker that blocks
 // publishers, refuses a further connection or does not answer can still be consumed from, and copies are tried later.
 func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarget) error {
-	p.loopForbidden.Store(false)
+	p.rejectForbidden.Store(false)
 	checked := make(map[string]bool)
 	for _, target := range targets {
-		// A loop needs no permission, and its exchange may route a probe back to the work queue.
-		if checked[target.Exchange] || target.Name == p.broker.cfg.LoopQueue {
+		// The dead-letter route needs no permission, and its exchange may route a probe back to the work queue.
+		if checked[target.Exchange] || target.Name == p.broker.cfg.RejectQueue {
 			continue
 		}
 		checked[target.Exchange] = true
@@ -72,31 +72,35 @@ func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarge
 
 // Publish implements consumer.Publisher.
 func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
-	if c.Target.Name == p.broker.cfg.LoopQueue {
-		p.publishToLoop(c, done)
+	if c.Target.Name == p.broker.cfg.RejectQueue {
+		p.publishAsReject(c, done)
 		return
 	}
 	p.publish(p.out.Publish, c.Target, copyOf(c), done)
 }
 
-// publishToLoop publishes a retry by the route that a reject would take.
-func (p *Publisher) publishToLoop(c consumer.Copy, done func(error)) {
+// publishAsReject publishes a copy by the route that a reject would take.
+func (p *Publisher) publishAsReject(c consumer.Copy, done func(error)) {
 	cfg, target := &p.broker.cfg, *c.Target
-	if cfg.LoopKeepsKey {
+	if cfg.RejectKeepsKey {
 		target.RoutingKey = c.Message.RoutingKey
 	}
 	// The broker also routes a reject by the keys in CC, which a copy does not have.
-	if p.loopForbidden.Load() || cfg.LoopKeepsKey && c.Message.Headers[topology.HeaderCC] != nil {
-		go done(consumer.ErrNoLoopCopy)
+	hasCC := cfg.RejectKeepsKey && c.Message.Headers[topology.HeaderCC] != nil
+	// An alarm ends only if consumers keep draining, so a dead letter does not wait for that.
+	_, blocked := p.out.Blocked()
+	if p.rejectForbidden.Load() || hasCC || blocked && cfg.LoopQueue == "" {
+		go done(consumer.ErrNoRejectCopy)
 		return
 	}
 	p.publish(p.out.PublishAnyKey, &target, copyOf(c), func(err error) {
 		if errors.Is(err, amqp.ErrForbidden) {
-			if !p.loopForbidden.Swap(true) {
-				cfg.Log.Warn("retries cannot be published to the hold queue, so they wait in the consumer, unless the work "+
-					"queue dead-letters at least once; grant write permission with the role loop_consumer, and restart the consumer", "error", err)
+			if !p.rejectForbidden.Swap(true) {
+				cfg.Log.Warn("the consumer may not publish by the dead-letter route, so it cannot confirm that a message arrives; "+
+					"grant write permission with the role confirming_consumer, and restart the consumer",
+					"queue", target.Name, "error", err)
 			}
-			err = consumer.ErrNoLoopCopy
+			err = consumer.ErrNoRejectCopy
 		}
 		done(err)
 	})

@@ -46,7 +46,7 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 			subject)
 	})
 	switch role {
-	case topology.AccessConsumer, topology.AccessLoopConsumer:
+	case topology.AccessConsumer, topology.AccessConfirmingConsumer:
 		publish = consuming(work)
 		for _, q := range failure {
 			publish = append(publish, q.Stream, streamAPI("INFO", q))
@@ -67,7 +67,7 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 	default:
 		return g, fmt.Errorf("role %q does not exist on NATS, where topic %q cannot delay a new message; use %q", role, m.Topic, topology.AccessPublisher)
 	}
-	if len(subjects) < max(1, len(work.Subjects)) && role != topology.AccessConsumer && role != topology.AccessLoopConsumer {
+	if len(subjects) < max(1, len(work.Subjects)) && role != topology.AccessConsumer && role != topology.AccessConfirmingConsumer {
 		g.Notes = append(g.Notes, fmt.Sprintf("Also allow publishing to the subjects of stream %q, which the topic does not name.", work.Stream))
 	}
 	for _, subject := range publish { // a server of the domain itself checks the subject without the domain

@@ -14,8 +14,8 @@ var Broker = topology.Broker{
 	Limits: func(m topology.Manifest) topology.Limits {
 		limit, limited := DeliveriesOf(m.WorkQueue).Limit("4")
 		limits := topology.Limits{Redeliveries: limit, Limited: limited}
-		if loop := LoopTarget(m); loop != nil {
-			limits.Other = strconv.Quote(loop.Exchange) + loop.RoutingKey
+		if to := RejectTarget(m); to != nil {
+			limits.Other = strconv.Quote(to.Exchange) + to.RoutingKey
 		}
 		return limits
 	},

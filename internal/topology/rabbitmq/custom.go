@@ -107,24 +107,29 @@ func RejectsTo(m topology.Manifest) string {
 	}
 }
 
-// LoopTarget is the hold queue of a dead-letter loop with the work queue's dead-letter route, by which consumers
-// publish retries. If [RejectsByKey], each message's own routing key replaces the target's. If a policy sets the route,
-// the manifest does not name it, and the default exchange serves. It is nil under other strategies.
-func LoopTarget(m topology.Manifest) *topology.ManifestTarget {
-	if m.Retry.Strategy != topology.DeadLetterLoop {
+// RejectTarget is the queue of [RejectsTo] with the work queue's dead-letter route, if consumers publish a confirmed copy
+// in place of a reject. They do so for the retries of a loop, and for dead letters that the broker would drop without a
+// route. If [RejectsByKey], each message's own routing key replaces the target's.
+//
+// If a policy sets the route, the manifest does not name it. A loop then takes the default exchange. A dead letter is
+// rejected, because a copy could miss other queues on that route.
+func RejectTarget(m topology.Manifest) *topology.ManifestTarget {
+	exchange, known := m.WorkQueue.Arguments[ArgDeadLetterExchange].(string)
+	var target topology.ManifestTarget
+	switch {
+	case m.Retry.Strategy == topology.DeadLetterLoop:
+		target = *m.HoldTarget(m.HoldQueues[0])
+	case RejectsTo(m) != "" && known && m.WorkQueue.Arguments[ArgDeadLetterStrategy] != "at-least-once":
+		target = *m.DeadLetter
+	default:
 		return nil
 	}
-	target := m.HoldTarget(m.HoldQueues[0])
-	exchange, known := m.WorkQueue.Arguments[ArgDeadLetterExchange].(string)
-	if !known {
-		target.Exchange, target.RoutingKey = "", target.Name
-		return target
-	}
-	target.Exchange = exchange
-	if key, fixed := m.WorkQueue.Arguments[ArgDeadLetterKey].(string); fixed {
+	if target.Exchange = exchange; !known {
+		target.RoutingKey = target.Name
+	} else if key, fixed := m.WorkQueue.Arguments[ArgDeadLetterKey].(string); fixed {
 		target.RoutingKey = key
 	}
-	return target
+	return &target
 }
 
 // RejectsByKey reports whether a rejected message may be routed by the key that it was published with.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/url"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -85,6 +86,27 @@ func death(table map[string]any) Death {
 		d.RoutingKeys = append(d.RoutingKeys, topology.HeaderText(key))
 	}
 	return d
+}
+
+// RecordReject sets the headers that the broker would give a message that is rejected from a queue.
+func RecordReject(set, headers map[string]any, queue string, route topology.Route, now time.Time) {
+	const reason = "rejected"
+	entry := map[string]any{
+		deathQueue: queue, deathReason: reason, deathExchange: route.Exchange, deathRoutingKeys: []any{route.RoutingKey},
+		deathCount: Rejections(headers, queue) + 1, deathTime: now,
+	}
+	earlier, _ := headers[topology.HeaderDeath].([]any)
+	set[topology.HeaderDeath] = append([]any{entry}, slices.DeleteFunc(slices.Clone(earlier), func(old any) bool {
+		table, _ := old.(map[string]any)
+		d := death(table)
+		return d.Queue == queue && d.Reason == reason
+	})...)
+	for _, key := range []string{deathQueue, deathReason, deathExchange} {
+		first := topology.PrefixFirstDeath + key
+		if set[topology.PrefixLastDeath+key], set[first] = entry[key], headers[first]; set[first] == nil {
+			set[first] = entry[key]
+		}
+	}
 }
 
 // Rejections is how often a message was rejected from a queue, according to its x-death.

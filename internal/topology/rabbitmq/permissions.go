@@ -21,10 +21,10 @@ func Permissions(m topology.Manifest, role topology.AccessRole) (topology.Permis
 	var read, write []string
 	var notes []string
 	switch role {
-	case topology.AccessConsumer, topology.AccessLoopConsumer:
+	case topology.AccessConsumer, topology.AccessConfirmingConsumer:
 		read, write = workQueueNames(m), consumerWrites(m)
-		if loop := LoopTarget(m); loop != nil && role == topology.AccessLoopConsumer {
-			write = append(write, loop.Exchange)
+		if to := RejectTarget(m); to != nil && role == topology.AccessConfirmingConsumer {
+			write = append(write, to.Exchange)
 		}
 	case topology.AccessPublisher, topology.AccessDelayedPublisher:
 		for _, b := range m.Bindings {

@@ -36,7 +36,7 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 	all := strings.Join(append(work, failure...), " ")
 	var rules []string
 	switch role {
-	case topology.AccessConsumer, topology.AccessLoopConsumer:
+	case topology.AccessConsumer, topology.AccessConfirmingConsumer:
 		commands := consuming
 		if !m.WorkQueue.Redis.Existing {
 			commands += " +xtrim +xdel"

@@ -61,7 +61,7 @@ func IAMPolicy(m topology.Manifest, role topology.AccessRole) (document string, 
 	}
 	p := &iamPolicy{}
 	switch role {
-	case topology.AccessConsumer, topology.AccessLoopConsumer:
+	case topology.AccessConsumer, topology.AccessConfirmingConsumer:
 		p.receive("Consume", m.WorkQueue)
 		p.consumerSends(m)
 	case topology.AccessPublisher, topology.AccessDelayedPublisher:
