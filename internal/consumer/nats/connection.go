@@ -55,12 +55,12 @@ func (s *session) attach(conn *api.Conn) error {
 	return nil
 }
 
-// send publishes a request, and reports whether the connection took it. s.leases is locked.
+// send publishes a message, and reports whether the connection took it. reply may be empty. s.leases is locked.
 func (s *session) send(subject, reply string, body []byte) bool {
 	if !s.connected() {
 		return false
 	}
-	err := s.conn.PublishRequest(subject, reply, body)
+	err := s.conn.PublishMsg(&nats.Msg{Subject: subject, Reply: reply, Data: body})
 	if err != nil {
 		s.conn.Close()
 	}

@@ -39,6 +39,7 @@ type session struct {
 	spare       []string
 	subjects    int
 	unsent      atomic.Int64
+	group       confirmGroup
 	// stopped: no more is pulled. drained: no more arrives.
 	stopped, drained bool
 }

@@ -71,7 +71,14 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 func (s *session) settle(l *lease, verb consumer.Verb, after time.Duration) {
 	s.forget(l)
 	now := time.Now()
-	s.submit(s.replySubject(), settlement{subject: l.Own.msg.Reply, ack: verb == consumer.VerbAck, due: now.Add(after), expires: l.Renewed.Add(s.ackWait())}, now)
+	x := settlement{
+		subject: l.Own.msg.Reply, ack: verb == consumer.VerbAck, due: now.Add(after), expires: l.Renewed.Add(s.ackWait()),
+	}
+	if x.ack {
+		s.submitAck(x, now)
+	} else {
+		s.submit(s.replySubject(), x, now)
+	}
 }
 
 // replySubject returns a subject that awaits no answer. It reuses subjects, because the server caches their routes.
@@ -108,7 +115,7 @@ func (s *session) resend(now time.Time) {
 
 // resubmit moves the unconfirmed settlements to a new connection. s.leases is locked.
 func (s *session) resubmit(now time.Time) {
-	s.spare = nil
+	s.spare, s.group = nil, confirmGroup{}
 	for reply, x := range maps.Clone(s.unconfirmed) {
 		if now.After(x.expires) || !x.repeatable(now) {
 			s.giveUp(reply)
@@ -133,10 +140,8 @@ func (s *session) onConfirmation(m *nats.Msg) {
 	}
 	s.leases.Lock()
 	defer s.leases.Unlock()
-	if x, awaited := s.unconfirmed[m.Subject]; awaited {
-		if delete(s.unconfirmed, m.Subject); !x.resent {
-			s.spare = append(s.spare, m.Subject)
-		}
+	if _, awaited := s.unconfirmed[m.Subject]; awaited {
+		s.confirm(m.Subject)
 		s.pull()
 		if s.stopped && len(s.unconfirmed) == 0 {
 			s.leases.Changed.Broadcast()

@@ -35,3 +35,16 @@ func TestPullingPausesToRecount(t *testing.T) {
 		t.Errorf("%d messages are asked for", s.asked)
 	}
 }
+
+// An ack that had to be resent may have met an election, which drops the acks around it too.
+func TestOnlyAPromptAnswerConfirmsOtherAcks(t *testing.T) {
+	t.Parallel()
+	for resent, left := range map[bool]int{false: 0, true: 2} {
+		s := &session{b: &Broker{}, leases: leases.New[int64, delivered](1), stopped: true}
+		s.unconfirmed = map[string]settlement{"a": {ack: true}, "b": {ack: true}, "c": {ack: true, resent: resent}}
+		s.group = confirmGroup{awaited: "c", before: []string{"a", "b"}}
+		if s.onConfirmation(&nats.Msg{Subject: "c"}); len(s.unconfirmed) != left {
+			t.Errorf("resent = %t: %d acks are unconfirmed, want %d", resent, len(s.unconfirmed), left)
+		}
+	}
+}
