@@ -38,7 +38,7 @@ func (l *Lease[K, M]) Interrupt() {
 	}
 }
 
-// Table has the leases of one session. The caller holds its lock, except for [Table.Next], [Table.Lease] and [Table.Len].
+// Table has the leases of one session. The caller holds its lock, except for [Table.Next] and [Table.Lease].
 type Table[K comparable, M any] struct {
 	sync.Mutex
 	// Changed wakes [Table.Next]. The session broadcasts after a delivery and at its end.
@@ -84,11 +84,7 @@ func (t *Table[K, M]) ByKey(key K) *Lease[K, M] { return t.byKey[key] }
 func (t *Table[K, M]) All() iter.Seq[*Lease[K, M]] { return maps.Values(t.byTag) }
 
 // Len counts the leases.
-func (t *Table[K, M]) Len() int {
-	t.Lock()
-	defer t.Unlock()
-	return len(t.byTag)
-}
+func (t *Table[K, M]) Len() int { return len(t.byTag) }
 
 // Resize sets the window.
 func (t *Table[K, M]) Resize(w consumer.Window) { t.window = w }

@@ -104,7 +104,9 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 func (b *Broker) Monitor() consumer.Monitored {
 	m := consumer.Monitored{LeasesLost: b.leasesLost.Load(), RequestsFailed: b.requestsFailed.Load()}
 	if s := b.session.Load(); s != nil {
+		s.leases.Lock()
 		m.InFlight = s.leases.Len()
+		s.leases.Unlock()
 		if why := s.outage.Load(); why != nil && s.alive.Err() == nil {
 			m.Down = []string{fmt.Sprintf("the consumer of queue %q is reconnecting to Redis: %v", b.queue.Name, *why)}
 		}

@@ -18,9 +18,8 @@ const retryEvery = 250 * time.Millisecond
 // fail takes the error of a turn, and has the next turn test the server. It ends the session if the failure is
 // permanent, or if no lease and no settlement is left to save.
 func (s *session) fail(err error) {
-	idle := s.leases.Len() == 0
 	s.leases.Lock()
-	idle = idle && len(s.queue) == 0
+	idle := s.leases.Len() == 0 && len(s.queue) == 0
 	s.sweepAt, s.loaded, s.unread = time.Time{}, false, true
 	s.leases.Unlock()
 	if idle || isPermanent(err) || s.alive.Err() != nil {

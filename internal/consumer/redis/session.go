@@ -38,8 +38,9 @@ type session struct {
 	measured       bool
 	// queue are the settlements that were not sent yet.
 	queue []settlement
-	// stopped: no more is fetched. fetching: entries may be in transit.
-	stopped, fetching bool
+	// stopped: no more is fetched. fetching is how many entries may be in transit.
+	stopped  bool
+	fetching int
 }
 
 var (
@@ -84,7 +85,7 @@ func signal(c chan<- struct{}) {
 
 // Receive implements consumer.Session.
 func (s *session) Receive(d *consumer.Delivery) error {
-	l, err := s.leases.Next(s.alive, func() bool { return s.stopped && !s.fetching })
+	l, err := s.leases.Next(s.alive, func() bool { return s.stopped && s.fetching == 0 })
 	if err != nil {
 		return err
 	}

@@ -100,10 +100,10 @@ func compareIDs(a, b string) int {
 	return cmp.Or(len(msA)-len(msB), strings.Compare(msA, msB), len(seqA)-len(seqB), strings.Compare(seqA, seqB))
 }
 
-// settleArgs also sorts the batch into the order of the script's indexes.
-func (b *Broker) settleArgs(owner string, batch []settlement) []any {
+// settleArgs also sorts the batch into the order of the script's indexes. owns is [turn].owns.
+func (b *Broker) settleArgs(owner string, owns int, batch []settlement) []any {
 	byID := func(x, y settlement) int { return compareIDs(x.Key, y.Key) }
-	args := append(make([]any, 0, 6+3*len(batch)), b.queue.Redis.Group, owner, b.deletes(), slices.MinFunc(batch, byID).Key, slices.MaxFunc(batch, byID).Key)
+	args := append(make([]any, 0, 7+3*len(batch)), b.queue.Redis.Group, owner, b.deletes(), slices.MinFunc(batch, byID).Key, slices.MaxFunc(batch, byID).Key)
 	usual := 0
 	for i, x := range batch {
 		if x.verb == verbAck && x.Own.count == 1 {
@@ -111,7 +111,7 @@ func (b *Broker) settleArgs(owner string, batch []settlement) []any {
 			usual++
 		}
 	}
-	args = append(args, usual)
+	args = append(args, owns, usual)
 	for i, x := range batch {
 		if args = append(args, x.Key); i >= usual {
 			args = append(args, x.Own.count, x.action())
@@ -123,7 +123,7 @@ func (b *Broker) settleArgs(owner string, batch []settlement) []any {
 // finishSettle takes the reply to a batch. After an error, the batch is queued again.
 func (s *session) finishSettle(ctx context.Context, batch []settlement, reply *redis.Cmd) error {
 	if redis.HasErrorPrefix(reply.Err(), "NOSCRIPT") {
-		reply = settleScript.Eval(ctx, s.b.conn, s.b.keys(), s.b.settleArgs(s.owner, batch)...)
+		reply = settleScript.Eval(ctx, s.b.conn, s.b.keys(), s.b.settleArgs(s.owner, 0, batch)...)
 	}
 	failed, err := reply.Int64Slice()
 	s.b.reportDeleted(deletedWhileWaiting(batch, failed)...)
@@ -204,7 +204,7 @@ func (s *session) remains() *remains {
 func (b *Broker) release(ctx context.Context, r *remains) error {
 	for len(r.queue) > 0 {
 		batch := r.queue[:min(len(r.queue), maxBatch)]
-		failed, err := settleScript.Run(ctx, b.conn, b.keys(), b.settleArgs(r.owner, batch)...).Int64Slice()
+		failed, err := settleScript.Run(ctx, b.conn, b.keys(), b.settleArgs(r.owner, 0, batch)...).Int64Slice()
 		if err != nil {
 			return err
 		}

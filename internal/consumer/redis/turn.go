@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -27,20 +28,35 @@ type schedule struct {
 	// claimed: the last fetch was a claim. Reads and claims take turns, so that neither starves the other.
 	claimed bool
 	// loaded: the server has the script that settles. Without it, a turn would read before it has settled.
-	loaded bool
+	loaded  bool
+	overlap overlap
 }
 
 // turn is what the loop does next.
 type turn struct {
 	settle []settlement
+	// owns is how many pending entries the consumer has at most before the turn, or 0 if a lost reply may have had more.
+	owns int
 	// want is how many entries to fetch, by a claim or a read.
 	want               int
 	claim, read, sweep bool
+	overlaps           bool
+	// failure is that of an overlapping turn. The loop takes it in place of a turn.
+	failure error
+}
+
+func (t turn) fetches() int {
+	if t.claim || t.read {
+		return t.want
+	}
+	return 0
 }
 
 // run takes turns until the session ends.
 func (s *session) run() {
 	defer close(s.ended)
+	var overlapping sync.WaitGroup
+	defer overlapping.Wait()
 	hung := time.AfterFunc(s.b.lease(), func() {
 		err := fmt.Errorf("the server did not answer within the lease of %s", s.b.lease())
 		if why := s.outage.Load(); why != nil {
@@ -59,6 +75,10 @@ func (s *session) run() {
 			case <-s.wake:
 			case <-s.alive.Done():
 			}
+		} else if t.failure != nil {
+			s.fail(t.failure)
+		} else if t.overlaps {
+			overlapping.Go(func() { s.takeOverlapping(t) })
 		} else if err := s.take(s.alive, t); err != nil {
 			s.fail(err)
 		} else if t.sweep {
@@ -71,13 +91,23 @@ func (s *session) run() {
 func (s *session) plan(now time.Time) (t turn, pause time.Duration) {
 	s.leases.Lock()
 	defer s.leases.Unlock()
+	if t.overlaps = s.mayOverlap(now); s.overlap.turns > 1 || s.overlap.turns > 0 && !t.overlaps {
+		return t, sweepEvery // the end of a turn wakes the loop
+	}
+	if t.failure, s.overlap.failure = s.overlap.failure, nil; t.failure != nil {
+		return t, 0
+	}
 	if t.sweep = !now.Before(s.sweepAt); t.sweep {
 		s.startSweep(now)
 	} else if len(s.queue) > 0 && now.Before(s.flushAt) && !s.ripe() {
 		return t, s.flushAt.Sub(now)
 	}
 	if s.outage.Load() == nil {
-		t.want = s.capacity()
+		t.want, t.owns = s.capacity(), s.leases.Len()+len(s.queue)
+	}
+	n := min(len(s.queue), maxBatch)
+	if t.overlaps {
+		n = s.halve(&t)
 	}
 	t.claim = t.sweep || t.want > 0 && !now.Before(s.claimAt) && (!s.claimed || !s.unread)
 	t.read = !t.claim && t.want > 0 && s.unread
@@ -87,10 +117,12 @@ func (s *session) plan(now time.Time) (t turn, pause time.Duration) {
 		}
 		return t, pause
 	}
-	n := min(len(s.queue), maxBatch)
 	t.settle, s.queue = s.queue[:n:n], s.queue[n:]
-	if s.fetching = t.want > 0 && (t.claim || t.read); s.fetching {
+	if s.fetching += t.fetches(); t.fetches() > 0 {
 		s.claimed = t.claim
+	}
+	if t.overlaps {
+		s.overlap.turns, s.overlap.places = s.overlap.turns+1, s.overlap.places+t.places()
 	}
 	return t, 0
 }
@@ -111,7 +143,7 @@ func (s *session) take(ctx context.Context, t turn) error {
 	var (
 		asked   = time.Now()
 		pipe    = s.b.conn.Pipeline()
-		plain   = slices.DeleteFunc(slices.Clone(t.settle), settlement.isCopy)
+		plain   = t.settle
 		settled *redis.Cmd
 		read    *redis.Cmd
 		entries []entry
@@ -120,15 +152,20 @@ func (s *session) take(ctx context.Context, t turn) error {
 		s.leases.Lock()
 		defer s.leases.Unlock()
 		s.admit(entries, asked)
-		s.fetching = false
+		if s.fetching -= t.fetches(); t.overlaps {
+			s.overlap.places -= t.places()
+		}
 		s.leases.Changed.Broadcast()
 	}()
+	if slices.ContainsFunc(plain, settlement.isCopy) {
+		plain = slices.DeleteFunc(slices.Clone(plain), settlement.isCopy)
+	}
 	if len(plain) > 0 {
 		eval := settleScript.EvalSha
 		if !s.loaded {
 			eval, s.loaded = settleScript.Eval, true
 		}
-		settled = eval(ctx, pipe, s.b.keys(), s.b.settleArgs(s.owner, plain)...)
+		settled = eval(ctx, pipe, s.b.keys(), s.b.settleArgs(s.owner, t.owns, plain)...)
 	}
 	finishCopies := s.sendCopies(ctx, pipe, t.settle)
 	if t.read {
