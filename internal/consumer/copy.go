@@ -23,7 +23,7 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 	made := Copy{Message: &t.Message, Receipt: t.Receipt, Set: make(map[string]any), Target: a.Target}
 	if c.policy.copiesReject(a) {
 		route := topology.Route{Exchange: t.Message.Exchange, RoutingKey: t.Message.RoutingKey}
-		rmqtopology.RecordReject(made.Set, t.Message.Headers, c.queue.Name, route, now)
+		rmqtopology.RecordReject(made.Set, t.Message.Headers, c.queue.Name, t.Message.Expiration, route, now)
 		return made
 	}
 	h := c.policy.Headers

@@ -239,15 +239,15 @@ const mostTries = 50
 // consumer timeout is near.
 func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
 	never := errors.Is(why, ErrUnpublishable)
-	wouldDrop := p.DropsDeadLetters && (errors.Is(why, ErrNoQueue) || errors.Is(why, redeliver.ErrRefused))
+	// After one such answer, only a confirmed copy shows that the route works again.
+	wouldDrop := p.DropsDeadLetters && (a.Tries > 0 || errors.Is(why, ErrNoQueue) || errors.Is(why, redeliver.ErrRefused))
 	switch {
 	case p.Rejects != nil && a.Target == p.Rejects && a.Fate == FateRetried && (never || errors.Is(why, ErrNoRejectCopy)):
 		if a.Verb, a.Target, a.Hold = VerbDeadLetter, nil, 0; p.DropsDeadLetters {
 			return p.inPlace(f, a, p.Delays[0])
 		}
 		return a
-	case p.NativeDeadLetter && !a.Fate.waits() && (never || p.republishes() && !wouldDrop),
-		p.copiesReject(a) && !wouldDrop && a.Tries == 0:
+	case p.NativeDeadLetter && !a.Fate.waits() && (never || !wouldDrop && (p.republishes() || p.copiesReject(a))):
 		return p.reject(a.Cause, a.Reason)
 	case p.NativeDeadLetter && a.Fate == FateParked && p.republishes():
 		return p.final(a.Cause, a.Reason)

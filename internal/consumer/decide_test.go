@@ -247,6 +247,19 @@ func TestDecideUnpublished(t *testing.T) {
 	}
 }
 
+// A route that has failed is not trusted with a reject, whatever fails next.
+func TestDeadLetterWaitsUntilItsRouteIsConfirmed(t *testing.T) {
+	t.Parallel()
+	p := ladder(t, topology.Republish)
+	p.DropsDeadLetters = true
+	a := p.Decide(Facts{}, redeliver.Reject(errBoom))
+	for _, why := range []error{ErrNoQueue, redeliver.ErrUnreachable} {
+		if a = p.DecideUnpublished(Facts{}, a, why); a.Verb != VerbPublish {
+			t.Fatalf("after %q: %+v", why, a)
+		}
+	}
+}
+
 func TestRetryCountIsClamped(t *testing.T) {
 	t.Parallel()
 	p := testPolicy()

@@ -71,7 +71,9 @@ func (s *suspects) judge(t *task, inOutage bool, now time.Time) {
 	case s.policy.losses(&t.Delivery) >= certainLosses:
 		t.suspicion = certain
 	case onProbation && (!inOutage || s.runsAlone(t)) && (t.Count > 1 || s.starting):
-		t.suspicion, s.probationEnds = possible, now.Add(probation)
+		if t.suspicion = possible; s.narrow || s.starting || !s.runsAlone(t) { // steady retries must not prolong it
+			s.probationEnds = now.Add(probation)
+		}
 		if s.trustFrom.IsZero() {
 			s.trustFrom = now.Add(firstPatience)
 		}
@@ -148,8 +150,11 @@ func (s *suspects) finish(t *task, survived bool, now time.Time) {
 
 // releaseAt returns when a running task's isolation ends. A possible suspect may just be slow.
 func (s *suspects) releaseAt(t *task) time.Time {
-	if s.runsAlone(t) {
+	switch {
+	case t.suspicion == certain:
 		return t.started.Add(certainPatience)
+	case s.runsAlone(t):
+		return t.started.Add(probation)
 	}
 	return t.started.Add(firstPatience << min(max(0, t.Count-1), patienceDoublings))
 }

@@ -67,7 +67,7 @@ func TestCopyLooksLikeAReject(t *testing.T) {
 	var got []map[string]any
 	for _, turn := range []*world{readOnly, w} {
 		l := turn.consume(redeliver.Config{}, rejects)
-		w.send(amqp091.Publishing{MessageId: "a", Headers: amqp091.Table{"own": "header"}})
+		w.send(amqp091.Publishing{MessageId: "a", Expiration: "600000", Headers: amqp091.Table{"own": "header"}})
 		l.await(redeliver.EventDeadLettered, 1)
 		if h, s := l.Health(), l.Stats(); h.Status != redeliver.HealthOK || s.SetAsideFailed != 0 {
 			t.Errorf("%+v, %+v", h, s)

@@ -89,11 +89,14 @@ func death(table map[string]any) Death {
 }
 
 // RecordReject sets the headers that the broker would give a message that is rejected from a queue.
-func RecordReject(set, headers map[string]any, queue string, route topology.Route, now time.Time) {
+func RecordReject(set, headers map[string]any, queue, expiration string, route topology.Route, now time.Time) {
 	const reason = "rejected"
 	entry := map[string]any{
 		deathQueue: queue, deathReason: reason, deathExchange: route.Exchange, deathRoutingKeys: []any{route.RoutingKey},
 		deathCount: Rejections(headers, queue) + 1, deathTime: now,
+	}
+	if expiration != "" {
+		entry["original-expiration"] = expiration
 	}
 	earlier, _ := headers[topology.HeaderDeath].([]any)
 	set[topology.HeaderDeath] = append([]any{entry}, slices.DeleteFunc(slices.Clone(earlier), func(old any) bool {
