@@ -72,7 +72,8 @@ func reported() map[string]Scenario {
 			bursts: []Burst{{At: 7 * s, N: 300, Kind: Healthy, Takes: ms}, {At: 40 * s, N: 1, Kind: Healthy, Takes: ms}},
 		},
 		"healthy messages after a kill in a flood": {faults: []Fault{{At: 20 * s, Kind: Kill}}, bursts: []Burst{
-			{N: 1000, Kind: Bad, Takes: ms}, {At: 22 * s, N: 1, Kind: Healthy, Takes: ms},
+			{N: 1000, Kind: Bad, Takes: ms},
+			{At: 22 * s, N: 1, Kind: Healthy, Takes: ms},
 			{At: m, N: 1, Kind: Healthy, Takes: ms},
 		}},
 		"healthy messages after a kill in an early flood": {faults: []Fault{{At: 3 * s, Kind: Kill}}, bursts: []Burst{
