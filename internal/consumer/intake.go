@@ -180,6 +180,9 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 		for _, t := range in.ready.take(func(t *task) bool { return !in.isCheap(t) }) {
 			in.overtake(t)
 		}
+		for _, t := range in.suspects.acquitInOutage() {
+			in.add(t, now)
+		}
 	}
 }
 

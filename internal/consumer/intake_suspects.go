@@ -179,15 +179,22 @@ func (s *suspects) release(now time.Time) (freed []*task) {
 		s.narrow = false
 		if t.Count <= 1 {
 			s.starting = false
-			freed = append(freed, s.acquitSingleLosses()...)
+			freed = append(freed, s.acquit(func(t *task) bool { return t.Count <= 1 })...)
 		}
 	}
 	return freed
 }
 
-func (s *suspects) acquitSingleLosses() (freed []*task) {
+// acquitInOutage frees the waiting suspects that a new outage explains. At its pace they would block the window.
+func (s *suspects) acquitInOutage() []*task {
+	freed := s.acquit(func(t *task) bool { return !s.runsAlone(t) })
+	s.narrow = s.narrow && len(freed) == 0
+	return freed
+}
+
+func (s *suspects) acquit(match func(*task) bool) (freed []*task) {
 	for _, t := range s.waiting {
-		if t.Count <= 1 {
+		if match(t) {
 			t.suspicion, freed = innocent, append(freed, t)
 		}
 	}

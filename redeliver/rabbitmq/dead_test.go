@@ -148,7 +148,8 @@ func TestHandleDeadKnowsWhy(t *testing.T) {
 				if died := got.Deaths[0]; died.Queue != "orders" || died.Count != 1 || time.Since(died.Time).Abs() > waitTimeout || len(died.RoutingKeys) != 1 {
 					t.Errorf("newest death: %+v", died)
 				}
-				if _, last := got.Headers["x-last-death-reason"]; last != brokertest.HasVersion(w.broker, "4.0") {
+				copied := rmqtopology.RejectTarget(w.doc) != nil // a copy has that header on every version
+				if _, last := got.Headers["x-last-death-reason"]; last != (copied || brokertest.HasVersion(w.broker, "4.0")) {
 					t.Errorf("headers of RabbitMQ %s: %v", w.broker.Version(), got.Headers)
 				}
 			}
