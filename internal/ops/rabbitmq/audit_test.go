@@ -171,7 +171,9 @@ var losses = map[string]struct {
 	},
 	"shadowed policy": {
 		finding: "policy-shadowed:dlx", act: failOnce,
-		vhost: "queue work; queue end; policy dlx ^work 1" + toEnd + "; policy cap ^work 2 max-length=9 ?", fix: toEnd,
+		vhost: "queue work; queue end; policy dlx ^work 1" + toEnd +
+			"; policy cap ^work 2 max-length=9 overflow=reject-publish ?",
+		fix: toEnd,
 	},
 	"policy for another queue type": {
 		finding: "policy-not-applied:dlx", act: failOnce,
