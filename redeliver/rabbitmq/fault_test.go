@@ -33,9 +33,8 @@ func shortTimeout(s *rmqtopology.Spec) {
 	s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmqtopology.ArgConsumerTimeout: consumerTimeout.Milliseconds()}}
 }
 
-// TestConsumerTimeout: held messages go back before the broker takes them
-// away; a handler that is too slow loses its message, and the log says why.
-// Before 4.3 either spends a retry.
+// TestConsumerTimeout: held messages are requeued before the broker takes them, which spends a retry before 4.3. A
+// message whose handler hangs is dead-lettered, and the error says why.
 func TestConsumerTimeout(t *testing.T) {
 	testtier.Full(t)
 	t.Parallel()
@@ -84,23 +83,30 @@ func TestConsumerTimeout(t *testing.T) {
 		t.Parallel()
 		w := newWorldOn(t, b, shortTimeout)
 		g := newGate()
-		l := w.consume(redeliver.Config{Workers: 2}, g.handle)
+		l := w.consume(redeliver.Config{Workers: 2}, func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
+			if m.ID != "slow" {
+				return redeliver.Ack()
+			}
+			return g.handle(ctx, m)
+		})
 		w.publish("first") // it goes to the consumer with a window of one, which is then replaced
-		g.next(t).answer <- redeliver.Ack()
+		l.await(redeliver.EventAcked, 1)
 		w.publish("slow")
 		slow := g.next(t)
+		// RabbitMQ 4.3 can miss the timeout on an idle queue, until the next message arrives.
+		time.Sleep(consumerTimeout + time.Second)
+		w.publish("next")
 		lost := l.await(redeliver.EventDisconnected, 1)
 		if !strings.Contains(lost[0].Err.Error(), "consumer timeout") {
 			t.Errorf("disconnected because %v", lost[0].Err)
 		}
-		again := g.next(t)
-		if again.msg.RetryCount != spent {
-			t.Errorf("handed out again with the retry count %d, want %d", again.msg.RetryCount, spent)
+		// The first call still runs, so each retry fails without another one.
+		if dead := l.await(redeliver.EventDeadLettered, 1); !strings.Contains(dead[0].Err.Error(), "has not returned") {
+			t.Errorf("dead-lettered because %v", dead[0].Err)
 		}
+		dropped := l.Stats().Dropped
 		slow.answer <- redeliver.Ack()
-		l.await(redeliver.EventDropped, 1)
-		again.answer <- redeliver.Reject(errBoom)
-		l.await(redeliver.EventDeadLettered, 1)
+		l.await(redeliver.EventDropped, int(dropped)+1) //nolint:gosec // at most the three messages
 		l.mustStop()
 		w.drained("orders-dlq", "slow")
 	})
