@@ -48,7 +48,7 @@ func TestConsumerTimeout(t *testing.T) {
 	t.Run("held messages are handed back", func(t *testing.T) {
 		t.Parallel()
 		w := newWorldOn(t, b, shortTimeout, func(s *rmqtopology.Spec) {
-			s.Retry.Delays, s.Retry.Jitter = []time.Duration{2 * time.Second}, 0
+			s.Retry.Delays, s.Retry.Jitter = []time.Duration{1800 * time.Millisecond}, 0
 		})
 		var c calls
 		l := w.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
@@ -67,7 +67,7 @@ func TestConsumerTimeout(t *testing.T) {
 		l.await(redeliver.EventDeadLettered, 1)
 		l.mustStop()
 		w.drained("orders-dlq", "too long")
-		// Deferred for 2 s and for another, of which 1 s is left, twice over.
+		// The calls are 1.8 s apart, and the message is requeued every 3 s. No call falls near a requeue.
 		if want := []int{0, 0, spent, spent, 2 * spent, 0}; !slices.Equal(c.counts, want) {
 			t.Errorf("handled with the retry counts %v, want %v", c.counts, want)
 		}
