@@ -218,8 +218,6 @@ func TestPacketsDropped(t *testing.T) {
 		for n := range 2 {
 			tr.goOn(100)
 			p.hang()
-			// Handlers finish every delivered message, and no ack arrives. The default window grows by up to 128.
-			tr.spare += 128
 			tr.live.await(redeliver.EventDisconnected, n+1)
 			tr.awaitHealth(redeliver.HealthDown, "is reconnecting")
 			p.recover()
