@@ -178,11 +178,14 @@ func TestCreateThatFailsKeepsWhatHoldsMessages(t *testing.T) {
 		"x-message-ttl": 300000, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders",
 	}})
 	b.publish("orders-hold-300s", 1)
-	// A message arrives between the second queue and the third, which cannot be made.
+	// A message arrives in the second queue before the third is refused. The provider declares both at once.
 	p.answer(func(w http.ResponseWriter, r *http.Request) bool {
 		if r.Method != http.MethodPut || !strings.HasSuffix(r.URL.Path, "/orders-hold-900s") {
 			return false
 		}
+		brokertest.WaitFor(t, func() (bool, string) {
+			return b.exists("queues/%s/orders-hold-600s"), "the second queue does not exist"
+		})
 		b.publish("orders-hold-600s", 1)
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(http.StatusUnauthorized)
