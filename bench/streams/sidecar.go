@@ -34,24 +34,32 @@ func runSidecar(ctx context.Context, o options) error {
 		return err
 	}
 	var figures []results.Figure
-	for _, work := range []time.Duration{0, time.Millisecond} {
-		app := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	applications := []struct {
+		work time.Duration
+		echo bool
+	}{{0, true}, {time.Millisecond, true}, {0, false}, {time.Millisecond, false}, {10 * time.Millisecond, false}}
+	share := o.limit / time.Duration(len(applications))
+	for _, a := range applications {
+		app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
-			time.Sleep(work)
+			if id := r.Header["X-Request-Id"]; a.echo && id != nil {
+				w.Header()["X-Request-Id"] = id
+			}
+			time.Sleep(a.work)
 		}))
 		defer app.Close()
 		loops := [2]loop{t.sidecar(app.URL), s.bare(t.manifest.WorkQueue.JetStream, post(app.URL))}
 		var all [2][]float64
-		for round, begun := 0, time.Now(); round < o.runs && time.Since(begun) < o.limit/2; round++ {
+		for round, begun := 0, time.Now(); round < o.runs && time.Since(begun) < share; round++ {
 			for _, i := range []int{round % 2, 1 - round%2} {
-				rate, err := t.rate(ctx, loops[i], o.messages)
+				rate, err := t.rate(ctx, loops[i], o.messages/max(1, int(a.work.Milliseconds())))
 				if err != nil {
 					return err
 				}
 				all[i] = append(all[i], rate)
 			}
 		}
-		name := fmt.Sprintf("sidecar / bare, %s of work, %d runs", work, len(all[0]))
+		name := fmt.Sprintf("sidecar / bare, %s of work, echo %t, %d runs", a.work, a.echo, len(all[0]))
 		figures = append(figures, results.Compare(name, all[0], all[1]))
 	}
 	fmt.Printf("sidecar: medians of runs of %d messages; load average %s\n", o.messages, results.LoadAverage())

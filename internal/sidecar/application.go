@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/url"
@@ -33,7 +34,7 @@ type application struct {
 	probes *http.Transport
 }
 
-func newApplication(cfg Config) (*application, error) {
+func newApplication(cfg Config, log *slog.Logger) (*application, error) {
 	a := &application{socket: cfg.Socket}
 	anyHost := cfg.AllowRemote || cfg.Socket != ""
 	var err error
@@ -57,7 +58,7 @@ func newApplication(cfg Config) (*application, error) {
 		return nil, errors.New("--url has an invalid host: write http://127.0.0.1:PORT/PATH")
 	}
 	a.requestStart, _, _ = strings.Cut(empty.String(), "Content-Length: ")
-	a.client.dial = a.connect
+	a.client.dial, a.client.log = a.connect, log
 	return a, nil
 }
 

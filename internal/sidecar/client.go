@@ -1,66 +1,84 @@
 package sidecar
 
 import (
-	"bufio"
 	"context"
-	"fmt"
-	"io"
+	"crypto/rand"
+	"log/slog"
 	"net"
 	"sync"
 	"sync/atomic"
-	"time"
 )
 
-// idleTimeout is below the keep-alive limit of common servers, so that none closes a connection under a request.
-const idleTimeout = time.Second
+const requestID = "X-Request-Id"
 
-// client sends HTTP/1.1 requests to one server, and keeps its connections open between them. The caller writes a
-// request as text, which is a fifth faster than http.Transport if the server answers at once.
+// client sends HTTP/1.1 requests to one server. The caller writes a request as text, which is a fifth faster than
+// http.Transport if the server answers at once.
+//
+// HTTP/1.1 matches answers to requests by their order alone, so a server that answers twice would ack the next message.
+// An answer therefore counts only if it is the first on its connection or echoes its request's id.
 type client struct {
 	dial func(context.Context) (net.Conn, error)
+	log  *slog.Logger
+
+	// echoes is true if the latest answer had its request's id. Connections are reused only then.
+	echoes atomic.Bool
+	// unreliable ends all reuse, once an answer did not count. Otherwise each such request would run twice.
+	unreliable atomic.Bool
 
 	mu sync.Mutex
 	// free has the most recently used connection last. Some may have been closed since.
 	free []*connection
 }
 
-// do sends a request and waits for its response, until ctx ends. connected is false if nothing was sent.
-// It takes another connection only if it could write nothing to a reused one.
+// do sends a request and waits for its response, until ctx ends. head lacks the blank line. connected is false if
+// nothing was sent, or no answer counts and the server is gone.
+// It takes another connection only if a reused one accepted nothing, or gave an answer that does not count.
 func (c *client) do(ctx context.Context, head, body []byte) (r response, connected bool, err error) {
 	for ctx.Err() == nil {
-		conn := c.take()
+		var conn *connection
+		keep := c.echoes.Load() && !c.unreliable.Load()
+		if keep {
+			conn = c.take()
+		}
 		reused := conn != nil
 		if !reused {
 			if conn, err = c.open(ctx); err != nil {
 				return response{}, false, err
 			}
 		}
-		stop := context.AfterFunc(ctx, conn.close)
-		request := net.Buffers{head, body}
-		if len(body) == 0 { // even an empty write can fail or block
-			request = request[:1]
-		}
-		sent, err := request.WriteTo(conn.Conn)
-		if sent == 0 {
-			conn.close()
-		}
-		// A server may answer and close before it has read the whole body, so a failed write can have an answer.
-		a := <-conn.answers
-		if stop() && err == nil && conn.idle.Load() {
-			c.put(conn)
-		} else {
-			conn.close()
+		id := rand.Text()
+		sent, a := conn.exchange(ctx, endHead(head, id, keep), body)
+		echoed := a.err == nil && a.id == id
+		if a.err == nil {
+			c.echoes.Store(echoed)
 		}
 		switch {
-		case sent > 0 && err != nil && a.err == nil && isSuccess(a.status):
-			return response{}, true, fmt.Errorf("it answered %d before it had read the message: %w", a.status, err)
-		case sent > 0:
-			return a.response, true, a.err
-		case !reused:
-			return response{}, false, err
+		case keep && echoed && a.reusable:
+			c.put(conn)
+		case keep || a.err != nil:
+			conn.close()
+		default: // the server closes first, so that TIME_WAIT does not use up this machine's ports
+		}
+		switch {
+		case reused && a.status != 0 && a.id != id:
+			if !c.unreliable.Swap(true) {
+				c.log.Warn("an answer lacks its request's "+requestID+", so the request is sent again and connections "+
+					"are no longer reused: echo the header in every answer, and answer once", "status", a.status)
+			}
+		case sent || !reused:
+			return a.response, sent, a.err
 		}
 	}
 	return response{}, false, ctx.Err()
+}
+
+func endHead(head []byte, id string, keep bool) []byte {
+	h := headers{text: head}
+	h.line(requestID, id)
+	if !keep {
+		h.line("Connection", "close")
+	}
+	return append(h.text, "\r\n"...)
 }
 
 func (c *client) open(ctx context.Context) (*connection, error) {
@@ -95,52 +113,5 @@ func (c *client) put(conn *connection) {
 func (c *client) closeIdle() {
 	for conn := c.take(); conn != nil; conn = c.take() {
 		conn.close()
-	}
-}
-
-// connection carries one request at a time.
-type connection struct {
-	net.Conn
-	// idle is true from the end of a response until the connection is claimed, for a request or to close it.
-	idle    atomic.Bool
-	answers chan answer
-}
-
-type answer struct {
-	response
-	err error
-}
-
-func (c *connection) claim() bool { return c.idle.Swap(false) }
-
-func (c *connection) close() { _ = c.Close() }
-
-// read reads responses until the connection ends. It also reads between requests, so that no request is sent on a
-// connection that the server has closed, or on which it has sent stray bytes.
-func (c *connection) read() {
-	defer c.close()
-	expiry := time.AfterFunc(idleTimeout, func() {
-		if c.claim() {
-			c.close()
-		}
-	})
-	defer expiry.Stop()
-	limit := &io.LimitedReader{R: c.Conn}
-	in := bufio.NewReader(limit)
-	for reusable := true; reusable; {
-		limit.N = maxResponse
-		_, err := in.Peek(1)
-		if c.claim() {
-			return
-		}
-		if err != nil {
-			c.answers <- answer{err: err}
-			return
-		}
-		var a answer
-		a.response, reusable, a.err = readResponse(in, limit)
-		c.idle.Store(reusable)
-		expiry.Reset(idleTimeout)
-		c.answers <- a
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -21,19 +22,23 @@ import (
 )
 
 const (
-	emptyRequest = "POST / HTTP/1.1\r\nHost: app\r\nContent-Length: 0\r\n\r\n"
-	noContent    = "HTTP/1.1 204 No Content\r\n\r\n"
+	emptyRequest = "POST / HTTP/1.1\r\nHost: app\r\nContent-Length: 0\r\n"
+	// says replaces echo with the id of the latest request.
+	echo      = requestID + ": ID\r\n"
+	noContent = "HTTP/1.1 204 No Content\r\n" + echo + "\r\n"
 )
 
 // pipes returns a client whose connections are served by these functions in turn. Each gets a connection whose first
-// request has been read up to its body. The connection stays open until the client closes it.
+// request has been read up to its body. The connection stays open until the client closes it. The client has seen an
+// echo.
 func pipes(t *testing.T, servers ...func(net.Conn)) *client {
 	t.Helper()
 	c := &client{dial: func(context.Context) (net.Conn, error) {
 		if len(servers) == 0 {
 			return nil, errors.New("refused")
 		}
-		near, far := net.Pipe()
+		near, end := net.Pipe()
+		far := &serverConn{Conn: end}
 		serve := servers[0]
 		servers = servers[1:]
 		go func() {
@@ -41,15 +46,32 @@ func pipes(t *testing.T, servers ...func(net.Conn)) *client {
 			serve(far)
 		}()
 		return near, nil
-	}}
-	t.Cleanup(c.closeIdle)
+	}, log: slog.New(slog.DiscardHandler)}
+	c.echoes.Store(true)
+	t.Cleanup(func() { time.Sleep(2 * idleTimeout) })
 	return c
 }
 
-func readHead(conn net.Conn) { _, _ = io.CopyN(io.Discard, conn, int64(len(emptyRequest))) }
+// serverConn has the latest request, or an empty one.
+type serverConn struct {
+	net.Conn
+	request http.Request
+}
+
+// readHead returns false if the connection has ended. A read from a pipe gets no more than one write, which is the head.
+func readHead(conn net.Conn) bool {
+	r, err := http.ReadRequest(bufio.NewReader(conn))
+	if err == nil {
+		conn.(*serverConn).request = *r
+	}
+	return err == nil
+}
 
 func says(text string) func(net.Conn) {
-	return func(conn net.Conn) { _, _ = io.WriteString(conn, text) }
+	return func(conn net.Conn) {
+		id := conn.(*serverConn).request.Header.Get(requestID)
+		_, _ = io.WriteString(conn, strings.ReplaceAll(text, echo, requestID+": "+id+"\r\n"))
+	}
 }
 
 func wantStatus(t *testing.T, c *client, body string, want int) {
@@ -62,7 +84,7 @@ func wantStatus(t *testing.T, c *client, body string, want int) {
 
 func TestConnectionIsReusedOnlyAfterACompleteResponse(t *testing.T) {
 	t.Parallel()
-	const ok = "HTTP/1.1 200 OK\r\n"
+	const ok = "HTTP/1.1 200 OK\r\n" + echo
 	for name, c := range map[string]struct {
 		text   string
 		status int
@@ -72,10 +94,12 @@ func TestConnectionIsReusedOnlyAfterACompleteResponse(t *testing.T) {
 		"a length":   {ok + "Content-Length: 2\r\n\r\nok", 200, true},
 		"chunks":     {ok + "Transfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\nA: b\r\n\r\n", 200, true},
 		"hints":      {"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\n\r\n" + noContent, 204, true},
-		"an upgrade": {"HTTP/1.1 101 Switching Protocols\r\n\r\n", 101, false},
+		"an upgrade": {"HTTP/1.1 101 Switching Protocols\r\n" + echo + "\r\n", 101, false},
 		"close":      {ok + "Connection: close\r\nContent-Length: 0\r\n\r\n", 200, false},
-		"HTTP/1.0":   {"HTTP/1.0 200 OK\r\nContent-Length: 0\r\n\r\n", 200, false},
-		"a failure":  {"HTTP/1.1 500 Oops\r\nContent-Length: 0\r\n\r\n", 500, false},
+		"HTTP/1.0":   {"HTTP/1.0 200 OK\r\n" + echo + "Content-Length: 0\r\n\r\n", 200, false},
+		"no id":      {"HTTP/1.1 204 No Content\r\n\r\n", 204, false},
+		"another id": {"HTTP/1.1 204 No Content\r\n" + requestID + ": 1\r\n\r\n", 204, false},
+		"a failure":  {"HTTP/1.1 500 Oops\r\n" + echo + "Content-Length: 0\r\n\r\n", 500, false},
 		"a retry":    {ok + "Redeliver-Outcome: retry\r\nContent-Length: 0\r\n\r\n", 200, false},
 		"two":        {noContent + noContent, 204, false},
 		"a long one": {ok + "Content-Length: 999999\r\n\r\n" + strings.Repeat("x", maxResponse), 200, false},
@@ -86,13 +110,72 @@ func TestConnectionIsReusedOnlyAfterACompleteResponse(t *testing.T) {
 				client := pipes(t, func(conn net.Conn) {
 					says(c.text)(conn)
 					readHead(conn)
-					says("HTTP/1.1 201 Reused\r\nContent-Length: 0\r\n\r\n")(conn)
+					says("HTTP/1.1 201 Reused\r\n" + echo + "Content-Length: 0\r\n\r\n")(conn)
 				}, says("HTTP/1.1 202 New\r\nContent-Length: 0\r\n\r\n"))
 				wantStatus(t, client, "", c.status)
 				wantStatus(t, client, "", map[bool]int{true: 201, false: 202}[c.reused])
 			})
 		})
 	}
+}
+
+// The request is sent again, whatever the answer was, and no later request can meet the same fate.
+func TestAnswerWithoutItsIDDoesNotCountOnAReusedConnection(t *testing.T) {
+	t.Parallel()
+	for name, text := range map[string]string{
+		"a success":  "HTTP/1.1 204 No Content\r\n\r\n",
+		"another id": "HTTP/1.1 204 No Content\r\n" + requestID + ": 1\r\n\r\n",
+		"a failure":  "HTTP/1.1 500 Oops\r\nContent-Length: 0\r\n\r\n",
+		"a reject":   "HTTP/1.1 204 No Content\r\nRedeliver-Outcome: reject\r\n\r\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				c := pipes(t, func(conn net.Conn) {
+					says(noContent)(conn)
+					readHead(conn)
+					says(text)(conn)
+				}, answersEach("201"), answersEach("202"))
+				var log strings.Builder
+				c.log = slog.New(slog.NewTextHandler(&log, nil))
+				for _, status := range []int{204, 201, 202} {
+					wantStatus(t, c, "", status)
+				}
+				if strings.Count(log.String(), "echo the header in every answer") != 1 {
+					t.Errorf("the log is %q", log.String())
+				}
+			})
+		})
+	}
+}
+
+func answersEach(status string) func(net.Conn) {
+	return func(conn net.Conn) {
+		for more := true; more; more = readHead(conn) {
+			says("HTTP/1.1 " + status + " OK\r\n" + echo + "Content-Length: 0\r\n\r\n")(conn)
+		}
+	}
+}
+
+// Until a server echoes, it is asked to close each connection, and has a second to do so first.
+func TestReuseStartsAfterAnEcho(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		closing := func(text string) func(net.Conn) {
+			return func(conn net.Conn) {
+				asked, begun := conn.(*serverConn).request.Close, time.Now()
+				says(text)(conn)
+				if more := readHead(conn); !asked || more || time.Since(begun) != idleTimeout {
+					t.Errorf("asked to close: %t; reused: %t, after %s", asked, more, time.Since(begun))
+				}
+			}
+		}
+		c := pipes(t, closing("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"), closing(noContent), answersEach("201"))
+		c.echoes.Store(false)
+		for _, status := range []int{200, 204, 201, 201} {
+			wantStatus(t, c, "", status)
+		}
+	})
 }
 
 // The next request must neither fail, nor take an answer that was sent before it.
@@ -183,8 +266,8 @@ func TestRequestWithoutAValidAnswer(t *testing.T) {
 		"endless hints":  {serve: says(strings.Repeat("HTTP/1.1 103 Early Hints\r\n\r\n", maxResponse))},
 		"silent":         {serve: func(net.Conn) {}, took: time.Minute},
 		"an unread body": {serve: func(net.Conn) {}, body: []byte("unread"), took: time.Minute},
-		"half a body":    {serve: says("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\no"), took: time.Minute},
-		"an open body":   {serve: says("HTTP/1.0 200 OK\r\n\r\no"), took: time.Minute},
+		"half a body":    {serve: says("HTTP/1.1 200 OK\r\n" + echo + "Content-Length: 2\r\n\r\no"), took: time.Minute},
+		"an open body":   {serve: says("HTTP/1.0 200 OK\r\n" + echo + "\r\no"), took: time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -218,6 +301,7 @@ func TestAnswersMatchTheirRequests(t *testing.T) {
 			t.Parallel()
 			server := start(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				body, _ := io.ReadAll(r.Body)
+				w.Header().Set(requestID, r.Header.Get(requestID))
 				if len(body)%7 == 0 {
 					w.Header().Set("Connection", "close")
 				}

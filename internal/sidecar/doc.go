@@ -3,7 +3,8 @@
 //	sidecar.go      the life of the consumer: open, pause while the application is down, close, reopen
 //	handler.go      one attempt, and which failures count
 //	application.go  the application's address, and its readiness
-//	client.go       HTTP/1.1 connections to it, and their reuse
+//	client.go       which connection carries a request, and which answers count
+//	connection.go   one HTTP/1.1 connection
 //	request.go      a message as a request
 //	response.go     a response as an outcome
 //	metrics.go      probes and Prometheus metrics

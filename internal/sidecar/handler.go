@@ -68,9 +68,7 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 func (s *Sidecar) resend(ctx context.Context, m *redeliver.Message) (redeliver.Outcome, result) {
 	s.resends.turn.Lock()
 	defer s.resends.turn.Unlock()
-	own := &client{dial: s.app.connect}
-	defer own.closeIdle()
-	return s.post(ctx, own, m)
+	return s.post(ctx, &client{dial: s.app.connect}, m)
 }
 
 // resends are the interrupted requests that are to be sent again.

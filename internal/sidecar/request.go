@@ -33,7 +33,7 @@ var (
 	traceParent = regexp.MustCompile(`^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$`)
 )
 
-// head returns a message's request up to its body.
+// head returns a message's request line and headers.
 func (s *Sidecar) head(m *redeliver.Message, deadline time.Time) []byte {
 	h := headers{bytes: maxHeaderBytes, lines: maxHeaderLines, text: append(make([]byte, 0, 512), s.app.requestStart...)}
 	h.line("Content-Length", strconv.Itoa(len(m.Body)))
@@ -75,7 +75,7 @@ func (s *Sidecar) head(m *redeliver.Message, deadline time.Time) []byte {
 		// A dot would make the signed text ambiguous.
 		h.sign(s.secret, cmp.Or(strings.ReplaceAll(id, ".", "%2E"), rand.Text()), time.Now(), m.Body)
 	}
-	return append(h.text, "\r\n"...)
+	return h.text
 }
 
 // headers are the lines of a request. bytes and lines are what is left for a publisher's text.

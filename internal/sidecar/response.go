@@ -26,9 +26,9 @@ const (
 // response is an application's complete answer.
 type response struct {
 	status int
-	// outcome and retryAfter are the values of its headers.
-	outcome, retryAfter string
-	body                string
+	// id, outcome and retryAfter are the values of its headers.
+	id, outcome, retryAfter string
+	body                    string
 }
 
 // readResponse reads a response from in, which reads from limit. It does not wait for more than maxResponse bytes of
@@ -46,7 +46,7 @@ func readResponse(in *bufio.Reader, limit *io.LimitedReader) (read response, reu
 	}
 	read = response{
 		status: r.StatusCode, outcome: strings.ToLower(strings.Join(r.Header["Redeliver-Outcome"], ",")),
-		retryAfter: r.Header.Get("Retry-After"),
+		id: r.Header.Get(requestID), retryAfter: r.Header.Get("Retry-After"),
 	}
 	if r.ContentLength != 0 {
 		limit.N = math.MaxInt64

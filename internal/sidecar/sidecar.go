@@ -95,7 +95,7 @@ func New(m topology.Manifest, cfg Config) (*Sidecar, error) {
 	}
 	err := s.validate()
 	if err == nil {
-		s.app, err = newApplication(cfg)
+		s.app, err = newApplication(cfg, s.log)
 	}
 	if err == nil && cfg.Secret != nil {
 		s.secret, err = parseSecret(*cfg.Secret)

@@ -158,7 +158,7 @@ func FuzzHeader(f *testing.F) {
 		for i := range min(count, 500) {
 			m.Headers[name+strings.Repeat("x", i)] = value
 		}
-		wire := s.head(m, time.Now())
+		wire := append(s.head(m, time.Now()), "\r\n"...)
 		request, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(wire)))
 		if err != nil {
 			t.Fatalf("%v:\n%s", err, wire)

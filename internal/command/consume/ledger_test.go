@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -19,13 +20,17 @@ import (
 
 const ackedPrefix = "acked "
 
-// TestLedgerApplication answers at random until it is killed.
+// TestLedgerApplication answers at random until it is killed. Its arguments are its address, and whether it
+// echoes request ids.
 func TestLedgerApplication(t *testing.T) {
-	if flag.NArg() != 1 {
+	if flag.NArg() != 2 {
 		t.Skip("runs only as a process of TestLedger")
 	}
 	answer := func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
+		if flag.Arg(1) == "true" {
+			w.Header().Set("X-Request-Id", r.Header.Get("X-Request-Id"))
+		}
 		time.Sleep(rand.N(2 * time.Millisecond))
 		switch n := rand.N(1000); {
 		case n < 2 || err != nil:
@@ -56,8 +61,11 @@ func TestLedger(t *testing.T) {
 		self, err := os.Executable()
 		must(t, err)
 		var app *testproc.Process
+		echo := false
 		startApplication := func() {
-			app, err = testproc.Start(filepath.Join(f.dir, "app"), self, "-test.run=^TestLedgerApplication$", "--", f.address)
+			echo = !echo
+			app, err = testproc.Start(filepath.Join(f.dir, "app"), self, "-test.run=^TestLedgerApplication$", "--",
+				f.address, strconv.FormatBool(echo))
 			must(t, err)
 		}
 		acked := func() (ids []string) {

@@ -52,6 +52,8 @@ type fixture struct {
 	server           *http.Server
 	listener         net.Listener
 	cmd              *exec.Cmd
+	// noEcho leaves the request's id out of the answers, so that no connection is reused.
+	noEcho bool
 
 	mu       sync.Mutex
 	requests []request
@@ -119,6 +121,9 @@ func (f *fixture) serveOn(listener net.Listener, answer func(http.ResponseWriter
 			f.mu.Lock()
 			f.requests = append(f.requests, got)
 			f.mu.Unlock()
+		}
+		if !f.noEcho {
+			w.Header().Set("X-Request-Id", r.Header.Get("X-Request-Id"))
 		}
 		answer(w, got)
 	})
