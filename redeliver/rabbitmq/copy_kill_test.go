@@ -1,10 +1,8 @@
 package rabbitmq_test
 
 import (
-	"bufio"
 	"bytes"
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -142,31 +140,13 @@ func retryOnce(cfg childConfig, manifest redeliver.Manifest) error {
 // passUntilSettled copies AMQP frames until the client acks, or the broker returns a copy for the hold queue. It
 // signals that, and drops this frame and all later ones.
 func passUntilSettled(to, from net.Conn, hold string, reached chan<- struct{}) {
-	const methodFrame, basicAck, basicReturn = 1, "\x00\x3c\x00\x50", "\x00\x3c\x00\x32"
 	defer to.Close()
-	r := bufio.NewReader(from)
-	start, _ := r.Peek(4)
-	client := string(start) == "AMQP"
-	if client {
-		_, _ = io.CopyN(to, r, 8)
-	}
-	for {
-		head, err := r.Peek(7) // type, channel and size
-		if err != nil {
-			return
-		}
-		frame := make([]byte, 7+binary.BigEndian.Uint32(head[3:])+1)
-		if _, err := io.ReadFull(r, frame); err != nil {
-			return
-		}
-		is := func(method string) bool { return frame[0] == methodFrame && bytes.HasPrefix(frame[7:], []byte(method)) }
-		if client && is(basicAck) || is(basicReturn) && bytes.Contains(frame, []byte(hold)) {
+	passFrames(to, from, func(f frame, fromClient bool) bool {
+		settles := fromClient && f.is(basicAck) || f.is(basicReturn) && bytes.Contains(f, []byte(hold))
+		if settles {
 			reached <- struct{}{}
-			_, _ = io.Copy(io.Discard, r)
-			return
+			_, _ = io.Copy(io.Discard, from)
 		}
-		if _, err := to.Write(frame); err != nil {
-			return
-		}
-	}
+		return !settles
+	})
 }

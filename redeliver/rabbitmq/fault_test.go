@@ -212,9 +212,11 @@ func TestPacketsDropped(t *testing.T) {
 	t.Parallel()
 	underStrategies(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
 		w := newWorld(t, change)
-		p := newProxy(t, w.url()+"?heartbeat=1")
+		deliveries := &unacked{open: make(map[deliveryTag]bool)}
+		p := newProxyWith(t, w.url()+"?heartbeat=1", deliveries.pass)
 		w.via = p.url
 		tr := begin(w, true)
+		tr.unacked = deliveries
 		for n := range 2 {
 			tr.goOn(100)
 			p.hang()

@@ -72,6 +72,8 @@ type trial struct {
 	spare int
 	// alive: only connections are lost, so that the consumer knows of nearly all duplicates.
 	alive bool
+	// unacked is set if a proxy counts the deliveries that the faults left unsettled. Each may cause one duplicate.
+	unacked *unacked
 	// children counts the consumers in processes of their own, which write to pipe; kills ends each of them.
 	children int
 	pipe     *os.File
@@ -245,9 +247,12 @@ func (tr *trial) end() {
 	// been taken all the same. Of a broker that died nobody knows which acknowledgements it had taken.
 	lost := int(s.SessionsLost) + tr.book.reconnects()
 	allowed := publishers + tr.spare + int(s.SetAsideFailed)
-	if tr.alive {
+	switch {
+	case tr.unacked != nil:
+		allowed += tr.unacked.count()
+	case tr.alive:
 		allowed += int(s.Dropped) + lost*acksOnTheirWay //nolint:gosec // few
-	} else {
+	default:
 		allowed += lost * tr.prefetch()
 	}
 	if all > allowed {
