@@ -27,6 +27,8 @@ The answer decides what happens to the message:
     Redeliver-Outcome: WORD   The header overrides the status: retry, defer, reject or park.
     Retry-After: SECONDS      The header sets the delay of a retry or deferral.
 
+Copy the request's X-Request-Id header into every answer, or each request opens a new connection.
+
 While the application is down or not ready, messages wait and keep their attempts. A request that
 loses its connection is sent once more, alone, before it counts.
 

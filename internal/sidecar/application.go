@@ -26,7 +26,7 @@ const (
 type application struct {
 	// ready is nil without a readiness URL.
 	url, ready *url.URL
-	socket     string
+	dialer     *dialer
 	// client posts the messages. requestStart has the lines that each of its requests begins with.
 	client       client
 	requestStart string
@@ -35,7 +35,7 @@ type application struct {
 }
 
 func newApplication(cfg Config, log *slog.Logger) (*application, error) {
-	a := &application{socket: cfg.Socket}
+	a := &application{dialer: newDialer(cfg)}
 	anyHost := cfg.AllowRemote || cfg.Socket != ""
 	var err error
 	if a.url, err = parseURL("--url", cfg.URL, anyHost); err != nil {
@@ -50,7 +50,7 @@ func newApplication(cfg Config, log *slog.Logger) (*application, error) {
 		}
 	}
 	a.probes = &http.Transport{
-		DialContext: a.dial, TLSHandshakeTimeout: probeTimeout, DisableCompression: true, DisableKeepAlives: true,
+		DialContext: a.dialer.dial, TLSHandshakeTimeout: probeTimeout, DisableCompression: true, DisableKeepAlives: true,
 		MaxResponseHeaderBytes: maxResponse,
 	}
 	var empty strings.Builder
@@ -91,13 +91,6 @@ func validPort(port string) bool {
 // String is the URL without its path and query, which may hold a secret.
 func (a *application) String() string { return a.url.Scheme + "://" + a.url.Host }
 
-func (a *application) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if a.socket != "" {
-		network, address = "unix", a.socket
-	}
-	return (&net.Dialer{Timeout: probeTimeout}).DialContext(ctx, network, address)
-}
-
 // probe returns nil if the application accepts a connection, and its readiness URL answers 2xx.
 func (a *application) probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
@@ -126,7 +119,7 @@ func (a *application) probe(ctx context.Context) error {
 // connect opens a connection to the URL that gets the messages.
 func (a *application) connect(ctx context.Context) (net.Conn, error) {
 	host := a.url.Hostname()
-	conn, err := a.dial(ctx, "tcp", net.JoinHostPort(host, cmp.Or(a.url.Port(), defaultPorts[a.url.Scheme])))
+	conn, err := a.dialer.dial(ctx, "tcp", net.JoinHostPort(host, cmp.Or(a.url.Port(), defaultPorts[a.url.Scheme])))
 	if err != nil || a.url.Scheme != "https" {
 		return conn, err
 	}

@@ -5,6 +5,7 @@
 //	application.go  the application's address, and its readiness
 //	client.go       which connection carries a request, and which answers count
 //	connection.go   one HTTP/1.1 connection
+//	dial.go         opening one, also if the listen backlog is full
 //	request.go      a message as a request
 //	response.go     a response as an outcome
 //	metrics.go      probes and Prometheus metrics
