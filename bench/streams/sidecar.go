@@ -62,7 +62,7 @@ func runSidecar(ctx context.Context, o options) error {
 		name := fmt.Sprintf("sidecar / bare, %s of work, echo %t, %d runs", a.work, a.echo, len(all[0]))
 		figures = append(figures, results.Compare(name, all[0], all[1]))
 	}
-	fmt.Printf("sidecar: medians of runs of %d messages; load average %s\n", o.messages, results.LoadAverage())
+	fmt.Printf("sidecar: medians of runs of up to %d messages; load average %s\n", o.messages, results.LoadAverage())
 	return report(figures, o.output)
 }
 

@@ -70,7 +70,8 @@ func (a *app) consumeCommand() *cobra.Command {
 	f.IntSliceVar(&cfg.ParkOn, "park-on", nil, "4xx `statuses` that park a message, such as 415")
 	f.StringVar(&cfg.OrderingHeader, "ordering-header", redeliver.OrderingKeyHeader,
 		"message `header` with the key of a sequenced topic on RabbitMQ")
-	f.IntVar(&c.Workers, "workers", redeliver.DefaultWorkers, "concurrent requests, for each shard")
+	f.IntVar(&c.Workers, "workers", redeliver.DefaultWorkers,
+		"concurrent requests, for each shard; no more than the server handles at once, or they time out in its queue")
 	f.Float64Var(&c.RateLimit, "rate", 0, "most requests per second, for each shard (default: no limit)")
 	f.IntVar(&c.MaxMessageSize, "max-message-size", redeliver.DefaultMaxMessageSize, "park bodies above this many `bytes`")
 	f.Var((*durationFlag)(&c.DrainTimeout), "drain-timeout",

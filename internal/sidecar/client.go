@@ -1,15 +1,21 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 )
 
-const requestID = "X-Request-Id"
+const requestID, idPrefix = "X-Request-Id", "redeliver-"
+
+var errOtherAnswer = errors.New("an answer lacks its request's " + requestID + ": " +
+	"echo it in every answer, read the whole body, and answer once")
 
 // client sends HTTP/1.1 requests to one server. The caller writes a request as text, which is a fifth faster than
 // http.Transport if the server answers at once.
@@ -22,7 +28,7 @@ type client struct {
 
 	// echoes is true if the latest answer had its request's id. Connections are reused only then.
 	echoes atomic.Bool
-	// unreliable ends all reuse, once an answer did not count. Otherwise each such request would run twice.
+	// unreliable ends all reuse, once an answer did not count. Otherwise each such request would be sent twice.
 	unreliable atomic.Bool
 
 	mu sync.Mutex
@@ -31,8 +37,7 @@ type client struct {
 }
 
 // do sends a request and waits for its response, until ctx ends. head lacks the blank line. connected is false if
-// nothing was sent, or no answer counts and the server is gone.
-// It takes another connection only if a reused one accepted nothing, or gave an answer that does not count.
+// nothing was sent. It takes another connection only if it could write nothing to a reused one.
 func (c *client) do(ctx context.Context, head, body []byte) (r response, connected bool, err error) {
 	for ctx.Err() == nil {
 		var conn *connection
@@ -46,30 +51,42 @@ func (c *client) do(ctx context.Context, head, body []byte) (r response, connect
 				return response{}, false, err
 			}
 		}
-		id := rand.Text()
+		id := idPrefix + rand.Text()
 		sent, a := conn.exchange(ctx, endHead(head, id, keep), body)
-		echoed := a.err == nil && a.id == id
-		if a.err == nil {
-			c.echoes.Store(echoed)
+		if a.heard {
+			a = c.match(a, id, reused)
 		}
 		switch {
-		case keep && echoed && a.reusable:
+		case keep && a.reusable:
 			c.put(conn)
 		case keep || a.err != nil:
 			conn.close()
-		default: // the server closes first, so that TIME_WAIT does not use up this machine's ports
+		default:
+			conn.closeLast()
 		}
-		switch {
-		case reused && a.status != 0 && a.id != id:
-			if !c.unreliable.Swap(true) {
-				c.log.Warn("an answer lacks its request's "+requestID+", so the request is sent again and connections "+
-					"are no longer reused: echo the header in every answer, and answer once", "status", a.status)
-			}
-		case sent || !reused:
+		if sent || !reused {
 			return a.response, sent, a.err
 		}
 	}
 	return response{}, false, ctx.Err()
+}
+
+// match replaces an answer that may belong to another request with an error.
+func (c *client) match(a answer, id string, reused bool) answer {
+	echoed := strings.EqualFold(a.id, id)
+	c.echoes.Store(echoed)
+	if echoed {
+		return a
+	}
+	// A proxy reuses its own connections, so even a first answer can have another request's id.
+	if !reused && (len(a.id) != len(id) || !strings.HasPrefix(a.id, idPrefix)) {
+		a.reusable = false
+		return a
+	}
+	if !c.unreliable.Swap(true) {
+		c.log.Warn("connections to the application are no longer reused", "error", errOtherAnswer, "status", a.status)
+	}
+	return answer{err: cmp.Or(a.err, errOtherAnswer)}
 }
 
 func endHead(head []byte, id string, keep bool) []byte {

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -58,7 +59,7 @@ type serverConn struct {
 	request http.Request
 }
 
-// readHead returns false if the connection has ended. A read from a pipe gets no more than one write, which is the head.
+// readHead returns false if the connection has ended. A read from a pipe gets one write, which is the head.
 func readHead(conn net.Conn) bool {
 	r, err := http.ReadRequest(bufio.NewReader(conn))
 	if err == nil {
@@ -119,7 +120,7 @@ func TestConnectionIsReusedOnlyAfterACompleteResponse(t *testing.T) {
 	}
 }
 
-// The request is sent again, whatever the answer was, and no later request can meet the same fate.
+// The request fails whatever the answer was, and no connection is reused after it.
 func TestAnswerWithoutItsIDDoesNotCountOnAReusedConnection(t *testing.T) {
 	t.Parallel()
 	for name, text := range map[string]string{
@@ -127,6 +128,7 @@ func TestAnswerWithoutItsIDDoesNotCountOnAReusedConnection(t *testing.T) {
 		"another id": "HTTP/1.1 204 No Content\r\n" + requestID + ": 1\r\n\r\n",
 		"a failure":  "HTTP/1.1 500 Oops\r\nContent-Length: 0\r\n\r\n",
 		"a reject":   "HTTP/1.1 204 No Content\r\nRedeliver-Outcome: reject\r\n\r\n",
+		"not HTTP":   "hello\r\n\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -138,11 +140,43 @@ func TestAnswerWithoutItsIDDoesNotCountOnAReusedConnection(t *testing.T) {
 				}, answersEach("201"), answersEach("202"))
 				var log strings.Builder
 				c.log = slog.New(slog.NewTextHandler(&log, nil))
-				for _, status := range []int{204, 201, 202} {
-					wantStatus(t, c, "", status)
+				wantStatus(t, c, "", 204)
+				if r, connected, err := c.do(t.Context(), []byte(emptyRequest), nil); err == nil || !connected {
+					t.Errorf("got status %d, connected %t and %v", r.status, connected, err)
 				}
-				if strings.Count(log.String(), "echo the header in every answer") != 1 {
+				wantStatus(t, c, "", 201)
+				wantStatus(t, c, "", 202)
+				if strings.Count(log.String(), "echo it in every answer") != 1 {
 					t.Errorf("the log is %q", log.String())
+				}
+			})
+		})
+	}
+}
+
+// A proxy can pass on a stray answer. A server may also have ids of its own, or change ours.
+func TestFirstAnswerCountsUnlessItHasAnotherRequestsID(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		id   func(string) string
+		want error
+	}{
+		"another request's": {id: func(string) string { return idPrefix + rand.Text() }, want: errOtherAnswer},
+		"its own":           {id: func(string) string { return "0af76519-16cd-43dd-8448-eb211c80319c" }},
+		"a suffix":          {id: func(id string) string { return id + "/1" }},
+		"cut":               {id: func(id string) string { return id[:32] }},
+		"lower case":        {id: strings.ToLower},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				client := pipes(t, func(conn net.Conn) {
+					h := conn.(*serverConn).request.Header
+					h.Set(requestID, c.id(h.Get(requestID)))
+					says(noContent)(conn)
+				})
+				if _, connected, err := client.do(t.Context(), []byte(emptyRequest), nil); !errors.Is(err, c.want) || !connected {
+					t.Errorf("got connected %t and %v, want %v", connected, err, c.want)
 				}
 			})
 		})
@@ -157,7 +191,7 @@ func answersEach(status string) func(net.Conn) {
 	}
 }
 
-// Until a server echoes, it is asked to close each connection, and has a second to do so first.
+// Until a server echoes, it is asked to close each connection, and may do so first.
 func TestReuseStartsAfterAnEcho(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -165,7 +199,7 @@ func TestReuseStartsAfterAnEcho(t *testing.T) {
 			return func(conn net.Conn) {
 				asked, begun := conn.(*serverConn).request.Close, time.Now()
 				says(text)(conn)
-				if more := readHead(conn); !asked || more || time.Since(begun) != idleTimeout {
+				if more := readHead(conn); !asked || more || time.Since(begun) != closeTimeout {
 					t.Errorf("asked to close: %t; reused: %t, after %s", asked, more, time.Since(begun))
 				}
 			}
@@ -236,13 +270,16 @@ func TestAnswerBeforeTheBodyIsRead(t *testing.T) {
 			tooLarge(conn)
 			_ = conn.Close()
 		}, says(noContent))
+		begun := time.Now()
 		wantStatus(t, c, "unread", 413)
 		wantStatus(t, c, "unread", 413)
 		wantStatus(t, c, "", 204)
+		if took := time.Since(begun); took > 0 {
+			t.Errorf("the answers took %s", took)
+		}
 	})
 }
 
-// A request that was sent is never sent again by the client, and ends with its context at the latest.
 func TestSuccessNeedsTheWholeBody(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -253,6 +290,7 @@ func TestSuccessNeedsTheWholeBody(t *testing.T) {
 	})
 }
 
+// A request that was sent is never sent again by the client, and ends with its context at the latest.
 func TestRequestWithoutAValidAnswer(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

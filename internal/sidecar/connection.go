@@ -10,8 +10,12 @@ import (
 	"time"
 )
 
-// idleTimeout is below the keep-alive limit of common servers, so that none closes a connection under a request.
-const idleTimeout = time.Second
+const (
+	// idleTimeout is below the keep-alive limit of common servers, so that none closes a connection under a request.
+	idleTimeout = time.Second
+	// closeTimeout is how long a server has to close a connection first.
+	closeTimeout = 10 * time.Millisecond
+)
 
 // connection carries one request at a time.
 type connection struct {
@@ -23,9 +27,9 @@ type connection struct {
 
 type answer struct {
 	response
-	// reusable is true if the connection can carry another request.
-	reusable bool
-	err      error
+	// heard is true if the server sent anything, and reusable if the connection can carry another request.
+	heard, reusable bool
+	err             error
 }
 
 // exchange writes a request and waits for an answer, until ctx ends. sent is false if it could write nothing.
@@ -55,6 +59,9 @@ func (c *connection) claim() bool { return c.idle.Swap(false) }
 
 func (c *connection) close() { _ = c.Close() }
 
+// closeLast lets the server close first. The side that does has the TIME_WAIT, which could use up a client's ports.
+func (c *connection) closeLast() { _ = c.SetReadDeadline(time.Now().Add(closeTimeout)) }
+
 // read reads responses until the connection ends. It also reads between requests, so that no request is sent on a
 // connection that the server has closed, or on which it has sent stray bytes.
 func (c *connection) read() {
@@ -77,8 +84,10 @@ func (c *connection) read() {
 			c.answers <- answer{err: err}
 			return
 		}
-		var a answer
-		a.response, a.reusable, a.err = readResponse(in, limit)
+		a := answer{heard: true}
+		if a.response, a.reusable, a.err = readResponse(in, limit); !a.reusable {
+			_ = c.SetWriteDeadline(time.Now()) // the server may never read the rest of the body
+		}
 		c.idle.Store(true)
 		expiry.Reset(idleTimeout)
 		c.answers <- a

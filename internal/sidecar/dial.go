@@ -11,7 +11,7 @@ import (
 )
 
 // firstRedial is how long a local connection may take at first. It doubles with each try.
-const firstRedial = 2 * time.Millisecond
+const firstRedial = 10 * time.Millisecond
 
 // dialer opens connections to the application.
 type dialer struct {
@@ -49,13 +49,12 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 	case <-ctx.Done():
 	}
 	for plain.Timeout = firstRedial; ; plain.Timeout *= 2 {
+		next := time.Now().Add(plain.Timeout)
 		conn, err := plain.DialContext(ctx, network, address)
-		failure, ok := errors.AsType[net.Error](err)
-		if !ok || !failure.Timeout() || ctx.Err() != nil {
+		// The error is that of the host's first address, so it can hide a timeout. A Unix socket fails at once.
+		full := time.Now().After(next) || errors.Is(err, syscall.EAGAIN)
+		if err == nil || !full || sleep.For(ctx, time.Until(next)) != nil {
 			return conn, err
-		}
-		if errors.Is(err, syscall.EAGAIN) { // a Unix socket reports its full backlog at once
-			_ = sleep.For(ctx, plain.Timeout)
 		}
 	}
 }

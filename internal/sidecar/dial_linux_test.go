@@ -58,8 +58,12 @@ func TestFullListenBacklogFailsNoRequest(t *testing.T) {
 				workers.Go(func() {
 					for range 10 {
 						ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-						r, _, err := s.app.client.do(ctx, []byte(emptyRequest), nil)
-						if cancel(); r.status != http.StatusOK || err != nil {
+						begun := time.Now()
+						r, connected, err := s.app.client.do(ctx, []byte(emptyRequest), nil)
+						cancel()
+						// A busy machine can outlast the dial's limit. That pauses the consumer, and costs no attempt.
+						paused := !connected && time.Since(begun) >= probeTimeout
+						if !paused && (r.status != http.StatusOK || err != nil) {
 							t.Errorf("got status %d and %v", r.status, err)
 							return
 						}

@@ -3,6 +3,7 @@ package sidecar
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"sync"
 	"time"
@@ -21,7 +22,7 @@ const (
 	unsent
 	// unavailable: the application answered 502 or 503, and is not ready.
 	unavailable
-	// lost: the connection ended without a complete answer.
+	// lost: the connection ended without a complete answer to this request.
 	lost
 )
 
@@ -68,7 +69,7 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 func (s *Sidecar) resend(ctx context.Context, m *redeliver.Message) (redeliver.Outcome, result) {
 	s.resends.turn.Lock()
 	defer s.resends.turn.Unlock()
-	return s.post(ctx, &client{dial: s.app.connect}, m)
+	return s.post(ctx, &client{dial: s.app.connect, log: slog.New(slog.DiscardHandler)}, m)
 }
 
 // resends are the interrupted requests that are to be sent again.
@@ -152,7 +153,11 @@ func (s *Sidecar) post(ctx context.Context, via *client, m *redeliver.Message) (
 	case limited.Err() != nil:
 		s.timedOut.Add(1)
 		s.check(ctx)
-		return redeliver.Retry(&redeliver.TimeoutError{Timeout: s.cfg.Timeout}), decided
+		err = &redeliver.TimeoutError{Timeout: s.cfg.Timeout}
+		if r.status != 0 {
+			err = fmt.Errorf("%w: the body of its %s did not end; send Content-Length", err, statusText(r.status))
+		}
+		return redeliver.Retry(err), decided
 	default:
 		err = fmt.Errorf("the connection to the application ended without a valid answer: %w", brief(err))
 		s.setDown(err)

@@ -6,6 +6,9 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -37,6 +40,19 @@ func answerTwice(conn net.Conn, echo bool) {
 	}
 }
 
+func serveTwice(t *testing.T, address string, echo bool) net.Addr {
+	t.Helper()
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", address)
+	must(t, err)
+	t.Cleanup(func() { _ = listener.Close() })
+	go func() {
+		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+			go answerTwice(conn, echo)
+		}
+	}()
+	return listener.Addr()
+}
+
 func TestSecondAnswerAcksNoOtherMessage(t *testing.T) {
 	t.Parallel()
 	for name, echo := range map[string]bool{"without an id": false, "with the earlier id": true} {
@@ -49,14 +65,7 @@ func TestSecondAnswerAcksNoOtherMessage(t *testing.T) {
 					f.publish("good"+n, "good-too"+n, "bad"+n)
 					bad = append(bad, "bad"+n)
 				}
-				listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", f.address)
-				must(t, err)
-				defer listener.Close()
-				go func() {
-					for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-						go answerTwice(conn, echo)
-					}
-				}()
+				serveTwice(t, f.address, echo)
 				f.start("--workers", "1")
 				f.until("all messages have ended", func() bool { return f.metric("acked_total")+len(f.dead()) >= 15 })
 				if n := f.metric("acked_total"); n != 10 {
@@ -66,5 +75,43 @@ func TestSecondAnswerAcksNoOtherMessage(t *testing.T) {
 				f.stop()
 			})
 		})
+	}
+}
+
+// The proxy keeps its connection to the application, so the stray answer is the first on a new one to the proxy.
+func TestSecondAnswerBehindAProxyAcksNoOtherMessage(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, onNATS, spec{retries: 0})
+	application := &url.URL{Scheme: "http", Host: serveTwice(t, "127.0.0.1:0", true).String()}
+	proxy := httptest.NewServer(httputil.NewSingleHostReverseProxy(application))
+	defer proxy.Close()
+	f.publish("good", "bad")
+	f.start("--workers", "1", "--url", proxy.URL)
+	f.until("both messages have ended", func() bool { return f.metric("acked_total")+len(f.dead()) >= 2 })
+	if n := f.metric("acked_total"); n != 1 {
+		t.Fatalf("%d messages were acked, and the application accepted 1", n)
+	}
+	f.untilDead("bad")
+	f.stop()
+}
+
+// The application echoes the id only on success. One request is repeated, and no attempt is lost or added.
+func TestFailureWithoutTheIDIsRepeatedOnce(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, onNATS, spec{retries: 0})
+	f.publish("good1", "good2", "bad1", "good3", "good4", "bad2")
+	f.serve(func(w http.ResponseWriter, r request) {
+		if strings.HasPrefix(r.body, "bad") {
+			w.Header().Del("X-Request-Id")
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	})
+	f.start("--workers", "1")
+	f.untilDead("bad1", "bad2")
+	f.untilMetric("acked_total", 4)
+	f.stop()
+	// On a busy machine, connections expire before they are reused.
+	if repeats := strings.Count(f.log(), "no longer reused"); repeats > 1 || len(f.seen()) != 6+repeats {
+		t.Errorf("%d requests:\n%s", len(f.seen()), tail(f.log()))
 	}
 }
