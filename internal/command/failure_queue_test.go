@@ -2,6 +2,7 @@ package command_test
 
 import (
 	"encoding/json"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -325,15 +326,27 @@ func TestHandedOut(t *testing.T) {
 	if _, err := ch.Consume("orders-dlq", "busy", false, false, false, false, nil); err != nil {
 		t.Fatal(err)
 	}
-	brokertest.WaitFor(t, func() (bool, string) { // a quorum queue's counts are late
-		r := b.run("dlq", "inspect", "orders.json").exits(0)
-		return contains(r.out, "2 messages were unacked by another client and not scanned"), r.out
+	// A quorum queue's counts are late, and can include the message that an earlier scan had. So the purge comes first.
+	brokertest.WaitFor(t, func() (bool, string) {
+		_, queue := brokertest.Request(t, b.broker, "GET", "/api/queues/"+url.PathEscape(b.vhost)+"/orders-dlq", nil)
+		return contains(string(queue), `"messages_unacknowledged":2`), string(queue)
 	})
-	b.run("dlq", "inspect", "orders.json", "-o", "json").exits(0).says(`"handed_out": 2`, `"found": 1`)
-	b.run("dlq", "replay", "orders.json", "--dry-run").exits(0).says("1 would be replayed", "2 more were unacked by another client and not scanned")
-	b.run("dlq", "replay", "orders.json", "--dry-run", "-o", "json").exits(0).says(`"handed_out": 2`)
-	b.run("dlq", "purge", "orders.json").exits(2).says("has 1 message; pass --yes to delete it; 2 messages that another client has not acked stay")
 	b.run("dlq", "purge", "orders.json", "--yes", "-o", "json").exits(0).says(`"purged": 1`, `"handed_out": 2`)
+	b.publish("orders-dlq", "four")
+	counted := func(count string, args ...string) (r result) {
+		t.Helper()
+		brokertest.WaitFor(t, func() (bool, string) {
+			r = b.run(append([]string{"dlq", args[0], "orders.json"}, args[1:]...)...)
+			return contains(r.out+r.err, count), r.out + r.err
+		})
+		return r
+	}
+	counted("2 messages were unacked by another client and not scanned", "inspect").exits(0)
+	counted(`"handed_out": 2`, "inspect", "-o", "json").exits(0).says(`"found": 1`)
+	counted("2 more were unacked by another client and not scanned", "replay", "--dry-run").
+		exits(0).says("1 would be replayed")
+	counted(`"handed_out": 2`, "replay", "--dry-run", "-o", "json").exits(0)
+	counted("has 1 message; pass --yes to delete it; 2 messages that another client has not acked stay", "purge").exits(2)
 }
 
 // TestAMQPRefusals: what the broker refuses over AMQP is said with the object and what to do.
