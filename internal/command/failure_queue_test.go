@@ -315,38 +315,43 @@ func TestPurge(t *testing.T) {
 }
 
 // TestHandedOut: what somebody has been handed is counted, and neither shown nor replayed nor purged.
+// Each command has its own queue, because a quorum queue's counts can include the message that an earlier scan had.
 func TestHandedOut(t *testing.T) {
-	b := setup(t)
-	b.provision(b.spec())
-	b.publish("orders-dlq", "one", "two", "three")
-	ch := brokertest.Channel(t, b.broker, b.vhost)
-	if err := ch.Qos(2, 0, false); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := ch.Consume("orders-dlq", "busy", false, false, false, false, nil); err != nil {
-		t.Fatal(err)
-	}
-	// A quorum queue's counts are late, and can include the message that an earlier scan had. So the purge comes first.
-	brokertest.WaitFor(t, func() (bool, string) {
-		_, queue := brokertest.Request(t, b.broker, "GET", "/api/queues/"+url.PathEscape(b.vhost)+"/orders-dlq", nil)
-		return contains(string(queue), `"messages_unacknowledged":2`), string(queue)
-	})
-	b.run("dlq", "purge", "orders.json", "--yes", "-o", "json").exits(0).says(`"purged": 1`, `"handed_out": 2`)
-	b.publish("orders-dlq", "four")
-	counted := func(count string, args ...string) (r result) {
-		t.Helper()
-		brokertest.WaitFor(t, func() (bool, string) {
-			r = b.run(append([]string{"dlq", args[0], "orders.json"}, args[1:]...)...)
-			return contains(r.out+r.err, count), r.out + r.err
+	t.Parallel()
+	for command, want := range map[string]struct {
+		code, left int
+		says       []string
+	}{
+		"inspect":         {0, 1, []string{"2 messages were unacked by another client and not scanned"}},
+		"inspect -o json": {0, 1, []string{`"handed_out": 2`, `"found": 1`}},
+		"replay --dry-run": {0, 1, []string{
+			"1 would be replayed", "2 more were unacked by another client and not scanned",
+		}},
+		"replay --dry-run -o json": {0, 1, []string{`"handed_out": 2`}},
+		"purge": {2, 1, []string{
+			"has 1 message; pass --yes to delete it; 2 messages that another client has not acked stay",
+		}},
+		"purge --yes -o json": {0, 0, []string{`"purged": 1`, `"handed_out": 2`}},
+	} {
+		t.Run(command, func(t *testing.T) {
+			b := setup(t)
+			b.provision(b.spec())
+			b.publish("orders-dlq", "one", "two", "three")
+			ch := brokertest.Channel(t, b.broker, b.vhost)
+			if err := ch.Qos(2, 0, false); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := ch.Consume("orders-dlq", "busy", false, false, false, false, nil); err != nil {
+				t.Fatal(err)
+			}
+			brokertest.WaitFor(t, func() (bool, string) {
+				_, queue := brokertest.Request(t, b.broker, "GET", "/api/queues/"+url.PathEscape(b.vhost)+"/orders-dlq", nil)
+				return contains(string(queue), `"messages_unacknowledged":2`), string(queue)
+			})
+			b.run(strings.Fields("dlq " + command + " orders.json")...).exits(want.code).says(want.says...)
+			brokertest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", want.left)
 		})
-		return r
 	}
-	counted("2 messages were unacked by another client and not scanned", "inspect").exits(0)
-	counted(`"handed_out": 2`, "inspect", "-o", "json").exits(0).says(`"found": 1`)
-	counted("2 more were unacked by another client and not scanned", "replay", "--dry-run").
-		exits(0).says("1 would be replayed")
-	counted(`"handed_out": 2`, "replay", "--dry-run", "-o", "json").exits(0)
-	counted("has 1 message; pass --yes to delete it; 2 messages that another client has not acked stay", "purge").exits(2)
 }
 
 // TestAMQPRefusals: what the broker refuses over AMQP is said with the object and what to do.

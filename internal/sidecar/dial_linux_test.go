@@ -53,17 +53,21 @@ func TestFullListenBacklogFailsNoRequest(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			all, stop := context.WithTimeout(t.Context(), 3*time.Minute)
+			defer stop()
 			var workers sync.WaitGroup
 			for range 64 {
 				workers.Go(func() {
-					for range 10 {
-						ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+					for answered := 0; answered < 10; {
+						ctx, cancel := context.WithTimeout(all, 30*time.Second)
 						begun := time.Now()
 						r, connected, err := s.app.client.do(ctx, []byte(emptyRequest), nil)
 						cancel()
 						// A busy machine can outlast the dial's limit. That pauses the consumer, and costs no attempt.
-						paused := !connected && time.Since(begun) >= probeTimeout
-						if !paused && (r.status != http.StatusOK || err != nil) {
+						if !connected && time.Since(begun) >= probeTimeout {
+							continue
+						}
+						if answered++; r.status != http.StatusOK || err != nil {
 							t.Errorf("got status %d and %v", r.status, err)
 							return
 						}

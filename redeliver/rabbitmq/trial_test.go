@@ -249,7 +249,7 @@ func (tr *trial) end() {
 	allowed := publishers + tr.spare + int(s.SetAsideFailed)
 	switch {
 	case tr.unacked != nil:
-		allowed += tr.unacked.count()
+		allowed += min(tr.unacked.count(), lost*tr.prefetch())
 	case tr.alive:
 		allowed += int(s.Dropped) + lost*acksOnTheirWay //nolint:gosec // few
 	default:
