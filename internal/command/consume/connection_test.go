@@ -85,12 +85,14 @@ func TestSecondAnswerBehindAProxyAcksNoOtherMessage(t *testing.T) {
 	application := &url.URL{Scheme: "http", Host: serveTwice(t, "127.0.0.1:0", true).String()}
 	proxy := httptest.NewServer(httputil.NewSingleHostReverseProxy(application))
 	defer proxy.Close()
-	f.publish("good", "bad")
+	f.publish("good")
+	f.publish("bad") // a batch has no order
 	f.start("--workers", "1", "--url", proxy.URL)
 	f.until("both messages have ended", func() bool { return f.metric("acked_total")+len(f.dead()) >= 2 })
 	if n := f.metric("acked_total"); n != 1 {
 		t.Fatalf("%d messages were acked, and the application accepted 1", n)
 	}
+	f.untilLog("no longer reused")
 	f.untilDead("bad")
 	f.stop()
 }
@@ -99,7 +101,9 @@ func TestSecondAnswerBehindAProxyAcksNoOtherMessage(t *testing.T) {
 func TestFailureWithoutTheIDIsRepeatedOnce(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, onNATS, spec{retries: 0})
-	f.publish("good1", "good2", "bad1", "good3", "good4", "bad2")
+	for _, body := range []string{"good1", "good2", "bad1", "good3", "good4", "bad2"} {
+		f.publish(body)
+	}
 	f.serve(func(w http.ResponseWriter, r request) {
 		if strings.HasPrefix(r.body, "bad") {
 			w.Header().Del("X-Request-Id")
@@ -110,8 +114,7 @@ func TestFailureWithoutTheIDIsRepeatedOnce(t *testing.T) {
 	f.untilDead("bad1", "bad2")
 	f.untilMetric("acked_total", 4)
 	f.stop()
-	// On a busy machine, connections expire before they are reused.
-	if repeats := strings.Count(f.log(), "no longer reused"); repeats > 1 || len(f.seen()) != 6+repeats {
+	if strings.Count(f.log(), "no longer reused") != 1 || len(f.seen()) != 7 {
 		t.Errorf("%d requests:\n%s", len(f.seen()), tail(f.log()))
 	}
 }
