@@ -42,13 +42,13 @@ func runSidecar(ctx context.Context, o options) error {
 	for _, a := range applications {
 		app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
-			if id := r.Header["X-Request-Id"]; a.echo && id != nil {
-				w.Header()["X-Request-Id"] = id
+			if id := r.Header["Redeliver-Request-Id"]; a.echo && id != nil {
+				w.Header()["Redeliver-Request-Id"] = id
 			}
 			time.Sleep(a.work)
 		}))
 		defer app.Close()
-		loops := [2]loop{t.sidecar(app.URL), s.bare(t.manifest.WorkQueue.JetStream, post(app.URL))}
+		loops := [2]loop{t.sidecar(app.URL, !a.echo), s.bare(t.manifest.WorkQueue.JetStream, post(app.URL))}
 		var all [2][]float64
 		for round, begun := 0, time.Now(); round < o.runs && time.Since(begun) < share; round++ {
 			for _, i := range []int{round % 2, 1 - round%2} {
@@ -67,7 +67,7 @@ func runSidecar(ctx context.Context, o options) error {
 }
 
 // sidecar has the command's defaults. Its time includes the shutdown, which waits for the confirmations.
-func (t topic) sidecar(url string) loop {
+func (t topic) sidecar(url string, allowMissingID bool) loop {
 	return func(ctx context.Context, n int) (time.Duration, error) {
 		running, stop := context.WithCancel(ctx)
 		defer stop()
@@ -83,6 +83,7 @@ func (t topic) sidecar(url string) loop {
 		}
 		s, err := sidecar.New(t.manifest, sidecar.Config{
 			URL: url, Timeout: requestTimeout, OrderingHeader: redeliver.OrderingKeyHeader, Consumer: cfg,
+			AllowMissingID: allowMissingID,
 		})
 		if err != nil {
 			return 0, err

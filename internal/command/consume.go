@@ -19,15 +19,14 @@ import (
 const consumeLong = `Consume posts each message of a topic to an application over HTTP, and follows the manifest's retry
 policy. It needs only the permissions of the role consumer, and no management API.
 
-The answer decides what happens to the message:
+The application must copy the request's Redeliver-Request-Id header into its answer. An answer
+without it cannot acknowledge, reject or park a message. The answer decides what happens:
 
     2xx                       It is acknowledged.
     429                       It is deferred. If a deferral counts on this topic, it is retried.
     any other status          It is retried. So it is after --timeout.
     Redeliver-Outcome: WORD   The header overrides the status: retry, defer, reject or park.
     Retry-After: SECONDS      The header sets the delay of a retry or deferral.
-
-Copy the request's X-Request-Id header into every answer, or each request opens a new connection.
 
 While the application is down or not ready, messages wait and keep their attempts. A request that
 loses its connection is sent once more, alone, before it counts.
@@ -64,6 +63,8 @@ func (a *app) consumeCommand() *cobra.Command {
 		"`URL` or path that answers 2xx while the application is ready (default: its port accepts connections)")
 	f.StringVar(&cfg.Socket, "unix-socket", "", "connect to this socket `file`, whatever the URL's host")
 	f.BoolVar(&cfg.AllowRemote, "allow-remote", false, "allow URLs that are not loopback")
+	f.BoolVar(&cfg.AllowMissingID, "allow-missing-id", false,
+		"trust answers without Redeliver-Request-Id; a 2xx from a wrong route or a proxy can then lose messages")
 	f.StringVar(&secretFile, "secret-file", "", "`file` with a base64 secret that signs requests (Standard Webhooks)")
 	f.Var((*durationFlag)(&cfg.Timeout), "timeout", "time limit of one request")
 	f.IntSliceVar(&cfg.RejectOn, "reject-on", nil, "4xx `statuses` that dead-letter a message at once, such as 422")

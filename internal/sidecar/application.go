@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/url"
@@ -34,7 +33,7 @@ type application struct {
 	probes *http.Transport
 }
 
-func newApplication(cfg Config, log *slog.Logger) (*application, error) {
+func newApplication(cfg Config) (*application, error) {
 	a := &application{dialer: newDialer(cfg)}
 	anyHost := cfg.AllowRemote || cfg.Socket != ""
 	var err error
@@ -58,7 +57,7 @@ func newApplication(cfg Config, log *slog.Logger) (*application, error) {
 		return nil, errors.New("--url has an invalid host: write http://127.0.0.1:PORT/PATH")
 	}
 	a.requestStart, _, _ = strings.Cut(empty.String(), "Content-Length: ")
-	a.client.dial, a.client.log = a.connect, log
+	a.client.dial, a.client.reuse = a.connect, !cfg.AllowMissingID
 	return a, nil
 }
 

@@ -1,35 +1,25 @@
 package sidecar
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
-	"log/slog"
 	"net"
-	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
-const requestID, idPrefix = "X-Request-Id", "redeliver-"
-
-var errOtherAnswer = errors.New("an answer lacks its request's " + requestID + ": " +
-	"echo it in every answer, read the whole body, and answer once")
+// reusePause is how long no connection is reused, after an answer on a reused one did not match. An application whose
+// error pages have no id would otherwise get most failing requests twice.
+const reusePause = time.Minute
 
 // client sends HTTP/1.1 requests to one server. The caller writes a request as text, which is a fifth faster than
 // http.Transport if the server answers at once.
-//
-// HTTP/1.1 matches answers to requests by their order alone, so a server that answers twice would ack the next message.
-// An answer therefore counts only if it is the first on its connection or echoes its request's id.
 type client struct {
 	dial func(context.Context) (net.Conn, error)
-	log  *slog.Logger
-
-	// echoes is true if the latest answer had its request's id. Connections are reused only then.
-	echoes atomic.Bool
-	// unreliable ends all reuse, once an answer did not count. Otherwise each such request would be sent twice.
-	unreliable atomic.Bool
+	// reuse lets a connection carry another request after a success that echoed its id.
+	reuse  bool
+	paused atomic.Bool
 
 	mu sync.Mutex
 	// free has the most recently used connection last. Some may have been closed since.
@@ -41,7 +31,7 @@ type client struct {
 func (c *client) do(ctx context.Context, head, body []byte) (r response, connected bool, err error) {
 	for ctx.Err() == nil {
 		var conn *connection
-		keep := c.echoes.Load() && !c.unreliable.Load()
+		keep := c.reuse && !c.paused.Load()
 		if keep {
 			conn = c.take()
 		}
@@ -51,13 +41,14 @@ func (c *client) do(ctx context.Context, head, body []byte) (r response, connect
 				return response{}, false, err
 			}
 		}
-		id := idPrefix + rand.Text()
+		id := rand.Text()
 		sent, a := conn.exchange(ctx, endHead(head, id, keep), body)
-		if a.heard {
-			a = c.match(a, id, reused)
+		a.match = matchID(id, a.id, reused)
+		if reused && a.heard && a.match != echoed && !c.paused.Swap(true) {
+			time.AfterFunc(reusePause, func() { c.paused.Store(false) })
 		}
 		switch {
-		case keep && a.reusable:
+		case keep && a.reusable && a.match == echoed:
 			c.put(conn)
 		case keep || a.err != nil:
 			conn.close()
@@ -69,24 +60,6 @@ func (c *client) do(ctx context.Context, head, body []byte) (r response, connect
 		}
 	}
 	return response{}, false, ctx.Err()
-}
-
-// match replaces an answer that may belong to another request with an error.
-func (c *client) match(a answer, id string, reused bool) answer {
-	echoed := strings.EqualFold(a.id, id)
-	c.echoes.Store(echoed)
-	if echoed {
-		return a
-	}
-	// A proxy reuses its own connections, so even a first answer can have another request's id.
-	if !reused && (len(a.id) != len(id) || !strings.HasPrefix(a.id, idPrefix)) {
-		a.reusable = false
-		return a
-	}
-	if !c.unreliable.Swap(true) {
-		c.log.Warn("connections to the application are no longer reused", "error", errOtherAnswer, "status", a.status)
-	}
-	return answer{err: cmp.Or(a.err, errOtherAnswer)}
 }
 
 func endHead(head []byte, id string, keep bool) []byte {

@@ -4,11 +4,9 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -30,8 +28,7 @@ const (
 )
 
 // pipes returns a client whose connections are served by these functions in turn. Each gets a connection whose first
-// request has been read up to its body. The connection stays open until the client closes it. The client has seen an
-// echo.
+// request has been read up to its body. The connection stays open until the client closes it.
 func pipes(t *testing.T, servers ...func(net.Conn)) *client {
 	t.Helper()
 	c := &client{dial: func(context.Context) (net.Conn, error) {
@@ -47,8 +44,7 @@ func pipes(t *testing.T, servers ...func(net.Conn)) *client {
 			serve(far)
 		}()
 		return near, nil
-	}, log: slog.New(slog.DiscardHandler)}
-	c.echoes.Store(true)
+	}, reuse: true}
 	t.Cleanup(func() { time.Sleep(2 * idleTimeout) })
 	return c
 }
@@ -120,9 +116,10 @@ func TestConnectionIsReusedOnlyAfterACompleteResponse(t *testing.T) {
 	}
 }
 
-// The request fails whatever the answer was, and no connection is reused after it.
+// No answer counts, and reuse pauses.
 func TestAnswerWithoutItsIDDoesNotCountOnAReusedConnection(t *testing.T) {
 	t.Parallel()
+	s := valid(t)
 	for name, text := range map[string]string{
 		"a success":  "HTTP/1.1 204 No Content\r\n\r\n",
 		"another id": "HTTP/1.1 204 No Content\r\n" + requestID + ": 1\r\n\r\n",
@@ -137,49 +134,47 @@ func TestAnswerWithoutItsIDDoesNotCountOnAReusedConnection(t *testing.T) {
 					says(noContent)(conn)
 					readHead(conn)
 					says(text)(conn)
-				}, answersEach("201"), answersEach("202"))
-				var log strings.Builder
-				c.log = slog.New(slog.NewTextHandler(&log, nil))
+				}, answersEach("201"), answersEach("202"), answersEach("203"))
 				wantStatus(t, c, "", 204)
-				if r, connected, err := c.do(t.Context(), []byte(emptyRequest), nil); err == nil || !connected {
+				if r, connected, err := c.do(t.Context(), []byte(emptyRequest), nil); !connected ||
+					err == nil && s.mismatch(r.match, s.outcome(r)) == nil {
 					t.Errorf("got status %d, connected %t and %v", r.status, connected, err)
 				}
 				wantStatus(t, c, "", 201)
 				wantStatus(t, c, "", 202)
-				if strings.Count(log.String(), "echo it in every answer") != 1 {
-					t.Errorf("the log is %q", log.String())
-				}
+				time.Sleep(reusePause + time.Second)
+				wantStatus(t, c, "", 203)
+				wantStatus(t, c, "", 203)
 			})
 		})
 	}
 }
 
-// A proxy can pass on a stray answer. A server may also have ids of its own, or change ours.
-func TestFirstAnswerCountsUnlessItHasAnotherRequestsID(t *testing.T) {
+func TestWhichFirstAnswersCount(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		id   func(string) string
-		want error
+	for _, c := range []struct {
+		response
+		byDefault, allowed error
 	}{
-		"another request's": {id: func(string) string { return idPrefix + rand.Text() }, want: errOtherAnswer},
-		"its own":           {id: func(string) string { return "0af76519-16cd-43dd-8448-eb211c80319c" }},
-		"a suffix":          {id: func(id string) string { return id + "/1" }},
-		"cut":               {id: func(id string) string { return id[:32] }},
-		"lower case":        {id: strings.ToLower},
+		{response{status: 200, id: "ID"}, nil, nil},
+		{response{status: 200, id: "ID, ID"}, nil, nil},
+		{response{status: 200, id: "I"}, errWrongID, errWrongID},
+		{response{status: 500, id: "OTHER"}, errWrongID, errWrongID},
+		{response{status: 200}, errMissingID, nil},
+		{response{status: 200, outcome: "ack"}, errMissingID, nil},
+		{response{status: 400, outcome: "reject"}, errMissingID, nil},
+		{response{status: 415}, errMissingID, nil},
+		{response{status: 422}, errMissingID, nil},
+		{response{status: 429}, nil, nil},
+		{response{status: 500}, nil, nil},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				client := pipes(t, func(conn net.Conn) {
-					h := conn.(*serverConn).request.Header
-					h.Set(requestID, c.id(h.Get(requestID)))
-					says(noContent)(conn)
-				})
-				if _, connected, err := client.do(t.Context(), []byte(emptyRequest), nil); !errors.Is(err, c.want) || !connected {
-					t.Errorf("got connected %t and %v, want %v", connected, err, c.want)
-				}
-			})
-		})
+		s := valid(t)
+		for allow, want := range map[bool]error{false: c.byDefault, true: c.allowed} {
+			s.cfg.AllowMissingID = allow
+			if got := s.mismatch(matchID("ID", c.id, false), s.outcome(c.response)); !errors.Is(got, want) {
+				t.Errorf("%+v with --allow-missing-id=%t: got %v, want %v", c.response, allow, got, want)
+			}
+		}
 	}
 }
 
@@ -191,8 +186,8 @@ func answersEach(status string) func(net.Conn) {
 	}
 }
 
-// Until a server echoes, it is asked to close each connection, and may do so first.
-func TestReuseStartsAfterAnEcho(t *testing.T) {
+// The server is asked to close each connection, and may do so first.
+func TestClientWithoutReuse(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		closing := func(text string) func(net.Conn) {
@@ -204,9 +199,9 @@ func TestReuseStartsAfterAnEcho(t *testing.T) {
 				}
 			}
 		}
-		c := pipes(t, closing("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"), closing(noContent), answersEach("201"))
-		c.echoes.Store(false)
-		for _, status := range []int{200, 204, 201, 201} {
+		c := pipes(t, closing("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"), closing(noContent), closing(noContent))
+		c.reuse = false
+		for _, status := range []int{200, 204, 204} {
 			wantStatus(t, c, "", status)
 		}
 	})

@@ -3,7 +3,8 @@
 //	sidecar.go      the life of the consumer: open, pause while the application is down, close, reopen
 //	handler.go      one attempt, and which failures count
 //	application.go  the application's address, and its readiness
-//	client.go       which connection carries a request, and which answers count
+//	client.go       which connection carries a request
+//	echo.go         which answers belong to their requests
 //	connection.go   one HTTP/1.1 connection
 //	dial.go         opening one, also if the listen backlog is full
 //	request.go      a message as a request

@@ -3,7 +3,6 @@ package sidecar
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"sync"
 	"time"
@@ -20,26 +19,61 @@ const (
 	decided result = iota
 	// unsent: the application is down, and has seen nothing.
 	unsent
-	// unavailable: the application answered 502 or 503, and is not ready.
+	// unavailable: the application is not ready, and the answer is a 502, a 503 or unmatched.
 	unavailable
 	// lost: the connection ended without a complete answer to this request.
 	lost
+	// unmatched: the answer may belong to another request, or come from another server.
+	unmatched
 )
 
 var notAttempted = redeliver.Retry(consumer.ErrNotAttempted)
 
 // handle makes one attempt. closing is closed when the consumer begins to shut down.
 //
+// A request whose answer does not match is sent once more, and that result counts.
+func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-chan struct{}) redeliver.Outcome {
+	outcome, got := s.deliver(ctx, &s.app.client, m, closing)
+	if got != unmatched {
+		return outcome
+	}
+	pause := firstProbe // a proxy drops its connection if the real answer arrives while it is idle
+	over, first := s.mismatches.add(outcome.Err())
+	if first {
+		s.log.Error("the application does not echo request ids; no message is acked until it does",
+			"message_id", m.ID, "error", outcome.Err())
+	}
+	if over != nil {
+		pause = s.cfg.Timeout
+	} else {
+		s.log.Warn("an answer does not count; its request is sent once more", "message_id", m.ID, "error", outcome.Err())
+	}
+	select {
+	case <-time.After(pause):
+	case <-over:
+	case <-ctx.Done():
+		return outcome
+	case <-closing:
+		return notAttempted
+	}
+	outcome, _ = s.deliver(ctx, &client{dial: s.app.connect}, m, closing)
+	return outcome
+}
+
+// deliver posts a message, and outlasts one interruption.
+//
 // A restart, or a crash that one message causes, interrupts every open request. Each of those is sent once more while
 // no other starts, and that result counts. So a message pays for its own crashes only. A request that is still open has
 // outlived the interruption, and is not waited for.
-func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-chan struct{}) redeliver.Outcome {
+func (s *Sidecar) deliver(
+	ctx context.Context, via *client, m *redeliver.Message, closing <-chan struct{},
+) (redeliver.Outcome, result) {
 	if !s.resends.await(ctx, closing) {
-		return notAttempted
+		return notAttempted, unsent
 	}
-	outcome, first := s.post(ctx, &s.app.client, m)
-	if first == decided || first == unsent {
-		return outcome
+	outcome, first := s.post(ctx, via, m)
+	if first != unavailable && first != lost {
+		return outcome, first
 	}
 	// Only a request that was interrupted alone, before a shutdown, can be blamed without a second try.
 	alone := s.resends.add(1) == 1 && s.open.Load() == 0 && !isClosed(closing)
@@ -52,15 +86,15 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 		select {
 		case <-s.whenUp():
 		case <-ctx.Done():
-			return outcome
+			return outcome, first
 		case <-closing:
 			if first == lost && alone && s.resends.add(0) == 1 {
-				return outcome // uncounted, a message that also stops this process would never end
+				return outcome, first // uncounted, a message that also stops this process would never end
 			}
-			return notAttempted
+			return notAttempted, unsent
 		}
 		if again, second := s.resend(ctx, m); second != unsent {
-			return again
+			return again, second
 		}
 	}
 }
@@ -69,7 +103,7 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 func (s *Sidecar) resend(ctx context.Context, m *redeliver.Message) (redeliver.Outcome, result) {
 	s.resends.turn.Lock()
 	defer s.resends.turn.Unlock()
-	return s.post(ctx, &client{dial: s.app.connect, log: slog.New(slog.DiscardHandler)}, m)
+	return s.post(ctx, &client{dial: s.app.connect}, m)
 }
 
 // resends are the interrupted requests that are to be sent again.
@@ -122,7 +156,7 @@ func (r *resends) await(ctx context.Context, closing <-chan struct{}) bool {
 	return false
 }
 
-// post sends a message, unless the application is down. With any result but decided, it has paused the consumer.
+// post sends a message, unless the application is down. It pauses the consumer if it finds that out.
 func (s *Sidecar) post(ctx context.Context, via *client, m *redeliver.Message) (redeliver.Outcome, result) {
 	if s.downReason() != nil {
 		return notAttempted, unsent
@@ -139,12 +173,7 @@ func (s *Sidecar) post(ctx context.Context, via *client, m *redeliver.Message) (
 	}
 	switch {
 	case err == nil:
-		outcome := s.outcome(r)
-		mayBeDown := r.status == http.StatusServiceUnavailable || r.status == http.StatusBadGateway
-		if mayBeDown && r.outcome == "" && !s.check(ctx) {
-			return outcome, unavailable
-		}
-		return outcome, decided
+		return s.answered(ctx, r)
 	case ctx.Err() != nil:
 		return redeliver.Retry(context.Cause(ctx)), decided
 	case !connected:
@@ -163,6 +192,21 @@ func (s *Sidecar) post(ctx context.Context, via *client, m *redeliver.Message) (
 		s.setDown(err)
 		return redeliver.Retry(err), lost
 	}
+}
+
+// answered decides what a complete answer means.
+func (s *Sidecar) answered(ctx context.Context, r response) (redeliver.Outcome, result) {
+	outcome, got := s.outcome(r), decided
+	if err := s.mismatch(r.match, outcome); err != nil {
+		outcome, got = redeliver.Retry(fmt.Errorf("%w (%w)", err, s.failure(r))), unmatched
+	} else if outcome.Kind() == redeliver.OutcomeAck {
+		s.mismatches.reset(maxMismatches)
+	}
+	mayBeDown := r.outcome == "" && (r.status == http.StatusServiceUnavailable || r.status == http.StatusBadGateway)
+	if (mayBeDown || got == unmatched) && !s.check(ctx) {
+		got = unavailable
+	}
+	return outcome, got
 }
 
 // brief shortens an error that quotes a malformed response.

@@ -26,6 +26,7 @@ const (
 // response is an application's complete answer.
 type response struct {
 	status int
+	match  match
 	// id, outcome and retryAfter are the values of its headers.
 	id, outcome, retryAfter string
 	body                    string

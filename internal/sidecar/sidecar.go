@@ -48,6 +48,7 @@ type Broker struct {
 type Config struct {
 	URL, ReadyURL, Socket string
 	AllowRemote           bool
+	AllowMissingID        bool
 	// Secret signs the requests, unless it is nil.
 	Secret           *string
 	RejectOn, ParkOn []int
@@ -67,7 +68,8 @@ type Sidecar struct {
 	orderingKey func(*redeliver.Message) string // nil unless the topic is sequenced
 	log         *slog.Logger
 
-	resends resends
+	resends    resends
+	mismatches mismatches
 	// open counts the requests that wait for their answers.
 	open atomic.Int64
 	// lastAttempts counts the interrupted requests whose messages have no retry left.
@@ -95,7 +97,7 @@ func New(m topology.Manifest, cfg Config) (*Sidecar, error) {
 	}
 	err := s.validate()
 	if err == nil {
-		s.app, err = newApplication(cfg, s.log)
+		s.app, err = newApplication(cfg)
 	}
 	if err == nil && cfg.Secret != nil {
 		s.secret, err = parseSecret(*cfg.Secret)
@@ -283,6 +285,7 @@ func (s *Sidecar) setDown(why error) {
 		s.consumer.Pause()
 	}
 	s.app.client.closeIdle()
+	s.mismatches.reset(0) // another version may come up
 	s.log.Warn("the application is down; messages wait and keep their attempts", "error", why)
 	select {
 	case s.wentDown <- struct{}{}:
@@ -345,6 +348,9 @@ func (s *Sidecar) Health() redeliver.Health {
 		h.Reasons = []string{"the consumer is not connected to the broker"}
 	default:
 		h = s.consumer.Health()
+		if err := s.mismatches.err(); err != nil && h.Status != redeliver.HealthDown {
+			h.Status, h.Reasons = redeliver.HealthDegraded, append(h.Reasons, err.Error())
+		}
 	}
 	return h
 }

@@ -14,9 +14,16 @@ import (
 	"time"
 )
 
-// answerTwice accepts messages that start with "good", and fails the others. It repeats each success late: after the
-// next request has arrived on the connection. It ignores "Connection: close".
-func answerTwice(conn net.Conn, echo bool) {
+// twice is an application that accepts messages that start with "good", and fails the others. It answers each success
+// again, after the next request has arrived on the connection. It ignores "Connection: close".
+type twice struct {
+	// first and second are the headers of its answers. ID stands for the request's id.
+	first, second string
+}
+
+const echo = requestID + ": ID\r\n"
+
+func (a twice) answer(conn net.Conn) {
 	defer conn.Close()
 	late := ""
 	for in := bufio.NewReader(conn); ; {
@@ -25,37 +32,35 @@ func answerTwice(conn net.Conn, echo bool) {
 			return
 		}
 		body, _ := io.ReadAll(r.Body)
-		headers := "Content-Length: 0\r\n"
-		if echo {
-			headers += "X-Request-Id: " + r.Header.Get("X-Request-Id") + "\r\n"
+		text := func(status int, headers string) string {
+			headers = strings.ReplaceAll(headers, "ID", r.Header.Get(requestID))
+			return fmt.Sprintf("HTTP/1.1 %d Status\r\nContent-Length: 0\r\n%s\r\n", status, headers)
 		}
 		_, _ = io.WriteString(conn, late)
 		time.Sleep(10 * time.Millisecond) // the work
 		late = ""
 		status := http.StatusInternalServerError
 		if strings.HasPrefix(string(body), "good") {
-			status, late = http.StatusOK, "HTTP/1.1 200 OK\r\n"+headers+"\r\n"
+			status, late = http.StatusOK, text(http.StatusOK, a.second)
 		}
-		_, _ = fmt.Fprintf(conn, "HTTP/1.1 %d Status\r\n%s\r\n", status, headers)
+		_, _ = io.WriteString(conn, text(status, a.first))
 	}
 }
 
-func serveTwice(t *testing.T, address string, echo bool) net.Addr {
-	t.Helper()
-	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", address)
-	must(t, err)
-	t.Cleanup(func() { _ = listener.Close() })
+func (a twice) serve(f *fixture) {
+	listener, err := new(net.ListenConfig).Listen(f.t.Context(), "tcp", f.address)
+	must(f.t, err)
+	f.t.Cleanup(func() { _ = listener.Close() })
 	go func() {
 		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-			go answerTwice(conn, echo)
+			go a.answer(conn)
 		}
 	}()
-	return listener.Addr()
 }
 
 func TestSecondAnswerAcksNoOtherMessage(t *testing.T) {
 	t.Parallel()
-	for name, echo := range map[string]bool{"without an id": false, "with the earlier id": true} {
+	for name, application := range map[string]twice{"without an id": {}, "with the earlier id": {echo, echo}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			onEachBroker(t, func(t *testing.T, on broker) {
@@ -65,8 +70,8 @@ func TestSecondAnswerAcksNoOtherMessage(t *testing.T) {
 					f.publish("good"+n, "good-too"+n, "bad"+n)
 					bad = append(bad, "bad"+n)
 				}
-				serveTwice(t, f.address, echo)
-				f.start("--workers", "1")
+				application.serve(f)
+				f.start("--workers", "1", fmt.Sprint("--allow-missing-id=", application.first == ""))
 				f.until("all messages have ended", func() bool { return f.metric("acked_total")+len(f.dead()) >= 15 })
 				if n := f.metric("acked_total"); n != 10 {
 					t.Fatalf("%d messages were acked, and the application accepted 10", n)
@@ -78,23 +83,46 @@ func TestSecondAnswerAcksNoOtherMessage(t *testing.T) {
 	}
 }
 
-// The proxy keeps its connection to the application, so the stray answer is the first on a new one to the proxy.
-func TestSecondAnswerBehindAProxyAcksNoOtherMessage(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, onNATS, spec{retries: 0})
-	application := &url.URL{Scheme: "http", Host: serveTwice(t, "127.0.0.1:0", true).String()}
-	proxy := httptest.NewServer(httputil.NewSingleHostReverseProxy(application))
-	defer proxy.Close()
-	f.publish("good")
-	f.publish("bad") // a batch has no order
-	f.start("--workers", "1", "--url", proxy.URL)
-	f.until("both messages have ended", func() bool { return f.metric("acked_total")+len(f.dead()) >= 2 })
-	if n := f.metric("acked_total"); n != 1 {
-		t.Fatalf("%d messages were acked, and the application accepted 1", n)
+// proxy returns the URL of a proxy that keeps its connection to the application, and closes those of its clients. A
+// stray answer is then the first on its connection. Like many gateways, it copies X-Request-Id into each answer.
+func (f *fixture) proxy() string {
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: f.address})
+	proxy.Transport = new(http.Transport) // any test server's Close empties the default one
+	proxy.ModifyResponse = func(r *http.Response) error {
+		r.Header.Set("X-Request-Id", r.Request.Header.Get("X-Request-Id"))
+		r.Header.Set("Connection", "close")
+		return nil
 	}
-	f.untilLog("no longer reused")
-	f.untilDead("bad")
-	f.stop()
+	server := httptest.NewServer(proxy)
+	f.t.Cleanup(server.Close)
+	return server.URL
+}
+
+func TestSecondAnswerBehindAProxyEndsNoOtherMessage(t *testing.T) {
+	t.Parallel()
+	for name, second := range map[string]string{
+		"without an id": "", "with the earlier id": echo, "that parks": "Redeliver-Outcome: park\r\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			onEachBroker(t, func(t *testing.T, on broker) {
+				f := newFixture(t, on, spec{retries: 0})
+				twice{echo, second}.serve(f)
+				f.publish("good")
+				f.start("--workers", "1", "--url", f.proxy())
+				f.untilMetric("acked_total", 1)
+				f.publish("bad")
+				f.until("both messages have ended", func() bool {
+					return f.metric("acked_total")+len(f.dead())+len(f.parked()) >= 2
+				})
+				if acked, parked := f.metric("acked_total"), f.parked(); acked != 1 || len(parked) > 0 {
+					t.Fatalf("%d messages were acked and %q parked, and the application accepted 1", acked, parked)
+				}
+				f.untilDead("bad")
+				f.stop()
+			})
+		})
+	}
 }
 
 // The application echoes the id only on success. One request is repeated, and no attempt is lost or added.
@@ -106,7 +134,7 @@ func TestFailureWithoutTheIDIsRepeatedOnce(t *testing.T) {
 	}
 	f.serve(func(w http.ResponseWriter, r request) {
 		if strings.HasPrefix(r.body, "bad") {
-			w.Header().Del("X-Request-Id")
+			w.Header().Del(requestID)
 			w.WriteHeader(http.StatusInternalServerError)
 		}
 	})
@@ -114,7 +142,7 @@ func TestFailureWithoutTheIDIsRepeatedOnce(t *testing.T) {
 	f.untilDead("bad1", "bad2")
 	f.untilMetric("acked_total", 4)
 	f.stop()
-	if strings.Count(f.log(), "no longer reused") != 1 || len(f.seen()) != 7 {
+	if strings.Count(f.log(), "is sent once more") != 1 || strings.Contains(f.log(), "is down") || len(f.seen()) != 7 {
 		t.Errorf("%d requests:\n%s", len(f.seen()), tail(f.log()))
 	}
 }

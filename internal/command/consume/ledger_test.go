@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -20,21 +19,20 @@ import (
 
 const ackedPrefix = "acked "
 
-// TestLedgerApplication answers at random until it is killed. Its arguments are its address, and whether it
-// echoes request ids.
+// TestLedgerApplication answers at random until it is killed. Its argument is its address.
 func TestLedgerApplication(t *testing.T) {
-	if flag.NArg() != 2 {
+	if flag.NArg() != 1 {
 		t.Skip("runs only as a process of TestLedger")
 	}
 	answer := func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
-		if flag.Arg(1) == "true" {
-			w.Header().Set("X-Request-Id", r.Header.Get("X-Request-Id"))
-		}
+		echoID(w, r)
 		time.Sleep(rand.N(2 * time.Millisecond))
 		switch n := rand.N(1000); {
 		case n < 2 || err != nil:
 			panic(http.ErrAbortHandler)
+		case n < 12: // neither of these has done the work
+			w.Header().Set(requestID, []string{"", "another"}[n%2])
 		case n < 200:
 			w.WriteHeader([]int{301, 400, 404, 429, 500, 503}[n%6])
 		case n < 280:
@@ -61,11 +59,8 @@ func TestLedger(t *testing.T) {
 		self, err := os.Executable()
 		must(t, err)
 		var app *testproc.Process
-		echo := false
 		startApplication := func() {
-			echo = !echo
-			app, err = testproc.Start(filepath.Join(f.dir, "app"), self, "-test.run=^TestLedgerApplication$", "--",
-				f.address, strconv.FormatBool(echo))
+			app, err = testproc.Start(filepath.Join(f.dir, "app"), self, "-test.run=^TestLedgerApplication$", "--", f.address)
 			must(t, err)
 		}
 		acked := func() (ids []string) {

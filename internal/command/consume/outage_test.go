@@ -18,7 +18,6 @@ func TestRestartCostsNoAttempt(t *testing.T) {
 	onEachBroker(t, func(t *testing.T, on broker) {
 		const messages, workers = 40, 8
 		f := newFixture(t, on, spec{retries: 0})
-		f.noEcho = true
 		f.publish(numbers(0, messages)...)
 		f.start("--release-after", "0s", "--timeout", "10m")
 		f.untilLog("waiting for the application")

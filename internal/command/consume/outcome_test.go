@@ -286,7 +286,7 @@ func TestRequestsOverTLS(t *testing.T) {
 		t.Skip("needs SSL_CERT_FILE")
 	}
 	f := newFixture(t, onRedis, spec{retries: 0})
-	server := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	server := httptest.NewTLSServer(http.HandlerFunc(echoID))
 	defer server.Close()
 	f.publish(numbers(0, 20)...)
 	f.start("--url", server.URL)

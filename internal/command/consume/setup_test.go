@@ -52,8 +52,6 @@ type fixture struct {
 	server           *http.Server
 	listener         net.Listener
 	cmd              *exec.Cmd
-	// noEcho leaves the request's id out of the answers, so that no connection is reused.
-	noEcho bool
 
 	mu       sync.Mutex
 	requests []request
@@ -122,9 +120,7 @@ func (f *fixture) serveOn(listener net.Listener, answer func(http.ResponseWriter
 			f.requests = append(f.requests, got)
 			f.mu.Unlock()
 		}
-		if !f.noEcho {
-			w.Header().Set("X-Request-Id", r.Header.Get("X-Request-Id"))
-		}
+		echoID(w, r)
 		answer(w, got)
 	})
 	f.mu.Lock()
@@ -132,6 +128,12 @@ func (f *fixture) serveOn(listener net.Listener, answer func(http.ResponseWriter
 	f.mu.Unlock()
 	go func() { _ = server.Serve(listener) }()
 	f.t.Cleanup(func() { _ = server.Close() })
+}
+
+const requestID = "Redeliver-Request-Id"
+
+func echoID(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set(requestID, r.Header.Get(requestID))
 }
 
 func accept(http.ResponseWriter, request) {}
