@@ -19,8 +19,8 @@ import (
 const consumeLong = `Consume posts each message of a topic to an application over HTTP, and follows the manifest's retry
 policy. It needs only the permissions of the role consumer, and no management API.
 
-The application must copy the request's Redeliver-Request-Id header into its answer. An answer
-without it cannot acknowledge, reject or park a message. The answer decides what happens:
+The application must copy the request's Redeliver-Request-Id header into its answer. A 2xx without
+it acknowledges nothing. The answer decides what happens to the message:
 
     2xx                       It is acknowledged.
     429                       It is deferred. If a deferral counts on this topic, it is retried.
@@ -65,6 +65,8 @@ func (a *app) consumeCommand() *cobra.Command {
 	f.BoolVar(&cfg.AllowRemote, "allow-remote", false, "allow URLs that are not loopback")
 	f.BoolVar(&cfg.AllowMissingID, "allow-missing-id", false,
 		"trust answers without Redeliver-Request-Id; a 2xx from a wrong route or a proxy can then lose messages")
+	f.StringVar(&cfg.ContentType, "content-type", sidecar.DefaultContentType,
+		"media `type` of messages that name none, such as application/json")
 	f.StringVar(&secretFile, "secret-file", "", "`file` with a base64 secret that signs requests (Standard Webhooks)")
 	f.Var((*durationFlag)(&cfg.Timeout), "timeout", "time limit of one request")
 	f.IntSliceVar(&cfg.RejectOn, "reject-on", nil, "4xx `statuses` that dead-letter a message at once, such as 422")

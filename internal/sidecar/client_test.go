@@ -137,7 +137,7 @@ func TestAnswerWithoutItsIDDoesNotCountOnAReusedConnection(t *testing.T) {
 				}, answersEach("201"), answersEach("202"), answersEach("203"))
 				wantStatus(t, c, "", 204)
 				if r, connected, err := c.do(t.Context(), []byte(emptyRequest), nil); !connected ||
-					err == nil && s.mismatch(r.match, s.outcome(r)) == nil {
+					err == nil && s.trust(r, s.outcome(r)) == decided {
 					t.Errorf("got status %d, connected %t and %v", r.status, connected, err)
 				}
 				wantStatus(t, c, "", 201)
@@ -147,34 +147,6 @@ func TestAnswerWithoutItsIDDoesNotCountOnAReusedConnection(t *testing.T) {
 				wantStatus(t, c, "", 203)
 			})
 		})
-	}
-}
-
-func TestWhichFirstAnswersCount(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		response
-		byDefault, allowed error
-	}{
-		{response{status: 200, id: "ID"}, nil, nil},
-		{response{status: 200, id: "ID, ID"}, nil, nil},
-		{response{status: 200, id: "I"}, errWrongID, errWrongID},
-		{response{status: 500, id: "OTHER"}, errWrongID, errWrongID},
-		{response{status: 200}, errMissingID, nil},
-		{response{status: 200, outcome: "ack"}, errMissingID, nil},
-		{response{status: 400, outcome: "reject"}, errMissingID, nil},
-		{response{status: 415}, errMissingID, nil},
-		{response{status: 422}, errMissingID, nil},
-		{response{status: 429}, nil, nil},
-		{response{status: 500}, nil, nil},
-	} {
-		s := valid(t)
-		for allow, want := range map[bool]error{false: c.byDefault, true: c.allowed} {
-			s.cfg.AllowMissingID = allow
-			if got := s.mismatch(matchID("ID", c.id, false), s.outcome(c.response)); !errors.Is(got, want) {
-				t.Errorf("%+v with --allow-missing-id=%t: got %v, want %v", c.response, allow, got, want)
-			}
-		}
 	}
 }
 

@@ -1,9 +1,12 @@
 package sidecar
 
 import (
-	"errors"
+	"context"
+	"fmt"
+	"net/http"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -12,13 +15,6 @@ import (
 // answers twice would ack the next message. A proxy can pass that answer on even as the first on a new connection.
 // X-Request-Id would prove nothing, because proxies copy it into answers themselves.
 const requestID = "Redeliver-Request-Id"
-
-var (
-	errMissingID = errors.New("the answer has no " + requestID + ": check --url, and copy that header from each " +
-		"request into its answer; if the application cannot, pass --allow-missing-id")
-	errWrongID = errors.New("the answer has the wrong " + requestID + ": copy it unchanged, read the whole body, " +
-		"and answer once")
-)
 
 // match says how an answer relates to its request.
 type match uint8
@@ -47,24 +43,71 @@ func matchID(sent, got string, reused bool) match {
 	}
 }
 
-// mismatch returns why an answer's outcome does not apply, or nil. Error pages have no id, so an outcome that keeps the
-// message needs none.
-func (s *Sidecar) mismatch(m match, o redeliver.Outcome) error {
-	keeps := o.Kind() == redeliver.OutcomeRetry || o.Kind() == redeliver.OutcomeDefer
+// trust returns decided if an answer's outcome applies. Error pages have no id, so a status that keeps the message
+// needs none.
+func (s *Sidecar) trust(r response, o redeliver.Outcome) result {
+	ack := o.Kind() == redeliver.OutcomeAck
+	final := o.Kind() == redeliver.OutcomeReject || o.Kind() == redeliver.OutcomePark
+	needsID := ack || final && (r.outcome != "" || s.policy.DeadLetter == nil)
 	switch {
-	case m == echoed, m == firstWithoutID && (keeps || s.cfg.AllowMissingID):
-		return nil
-	case m == wrongID:
-		return errWrongID
+	case r.match == echoed:
+		return decided
+	case r.match == wrongID, needsID && !s.cfg.AllowMissingID:
+		if ack {
+			return unmatchedAck
+		}
+		return unmatched
+	case o.Kind() == redeliver.OutcomeDefer, o.Delay() > 0: // a second request would be early
+		return decided
+	case r.status == http.StatusBadGateway && r.outcome == "": // a proxy has lost its connection
+		return unmatched
+	case r.match == reusedWithoutID:
+		return unmatchedOnReuse
 	default:
-		return errMissingID
+		return decided
 	}
 }
 
-// maxMismatches is how many mismatches may follow an ack before the application is blamed, and not their messages.
+func (s *Sidecar) mismatchError(r response) error {
+	switch {
+	case r.match == wrongID:
+		return fmt.Errorf("%w (wrong %s: copy it unchanged, read the whole body, and answer once)", s.failure(r), requestID)
+	case isSuccess(r.status) || r.outcome != "":
+		return fmt.Errorf("%w (no %s: check --url, and copy that header from the request into every answer)",
+			s.failure(r), requestID)
+	default:
+		return fmt.Errorf("%w (no %s)", s.failure(r), requestID)
+	}
+}
+
+// awaitEcho delays a worker while the application seems to echo no ids, or it would do a whole backlog's work in vain.
+// It returns false if the consumer begins to shut down.
+func (s *Sidecar) awaitEcho(ctx context.Context, m *redeliver.Message, reason error, closing <-chan struct{}) bool {
+	over, first := s.mismatches.add(reason, m.RetryCount > 0)
+	if over == nil {
+		return true
+	}
+	if first {
+		text := "answers lack their request's id, so they ack nothing; each worker waits up to --timeout"
+		if s.Stats().Acked == 0 && !s.cfg.AllowMissingID {
+			text += "; only if the application cannot be changed, pass --allow-missing-id, which can lose messages"
+		}
+		s.log.Error(text, "error", reason)
+	}
+	select {
+	case <-over:
+	case <-time.After(s.cfg.Timeout):
+	case <-ctx.Done():
+	case <-closing:
+		return false
+	}
+	return true
+}
+
+// maxMismatches is how many messages in a row may get an unmatched ack before the application is blamed for it.
 const maxMismatches = 32
 
-// mismatches stops workers while the application does not echo ids. It would do a whole backlog's work in vain.
+// mismatches counts the messages that got an unmatched ack since the last ack.
 type mismatches struct {
 	mu sync.Mutex
 	// spare is how many more may pass. It is 0 until the first ack.
@@ -74,12 +117,14 @@ type mismatches struct {
 	over   chan struct{}
 }
 
-// add counts a mismatch. over is nil unless its worker must wait, and first is true for the first that must.
-func (m *mismatches) add(reason error) (over <-chan struct{}, first bool) {
+// add counts a message. over is nil unless its worker must wait, and first is true for the first that must.
+func (m *mismatches) add(reason error, isRetry bool) (over <-chan struct{}, first bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.spare > 0 {
-		m.spare--
+		if !isRetry {
+			m.spare--
+		}
 		return nil, false
 	}
 	if first = m.over == nil; first {

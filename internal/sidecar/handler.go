@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -19,90 +20,73 @@ const (
 	decided result = iota
 	// unsent: the application is down, and has seen nothing.
 	unsent
-	// unavailable: the application is not ready, and the answer is a 502, a 503 or unmatched.
+	// unavailable: the application is not ready, and the answer is a 502, a 503 or an unmatched ack.
 	unavailable
 	// lost: the connection ended without a complete answer to this request.
 	lost
 	// unmatched: the answer may belong to another request, or come from another server.
 	unmatched
+	// unmatchedAck: the same, for an answer that would ack.
+	unmatchedAck
+	// unmatchedOnReuse: a failure would have counted on a new connection.
+	unmatchedOnReuse
 )
+
+// proxyPause lets a proxy notice that an idle connection to the application has ended, or has a stray answer.
+const proxyPause = 50 * time.Millisecond
 
 var notAttempted = redeliver.Retry(consumer.ErrNotAttempted)
 
 // handle makes one attempt. closing is closed when the consumer begins to shut down.
 //
-// A request whose answer does not match is sent once more, and that result counts.
-func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-chan struct{}) redeliver.Outcome {
-	outcome, got := s.deliver(ctx, &s.app.client, m, closing)
-	if got != unmatched {
-		return outcome
-	}
-	pause := firstProbe // a proxy drops its connection if the real answer arrives while it is idle
-	over, first := s.mismatches.add(outcome.Err())
-	if first {
-		s.log.Error("the application does not echo request ids; no message is acked until it does",
-			"message_id", m.ID, "error", outcome.Err())
-	}
-	if over != nil {
-		pause = s.cfg.Timeout
-	} else {
-		s.log.Warn("an answer does not count; its request is sent once more", "message_id", m.ID, "error", outcome.Err())
-	}
-	select {
-	case <-time.After(pause):
-	case <-over:
-	case <-ctx.Done():
-		return outcome
-	case <-closing:
-		return notAttempted
-	}
-	outcome, _ = s.deliver(ctx, &client{dial: s.app.connect}, m, closing)
-	return outcome
-}
-
-// deliver posts a message, and outlasts one interruption.
-//
 // A restart, or a crash that one message causes, interrupts every open request. Each of those is sent once more while
 // no other starts, and that result counts. So a message pays for its own crashes only. A request that is still open has
-// outlived the interruption, and is not waited for.
-func (s *Sidecar) deliver(
-	ctx context.Context, via *client, m *redeliver.Message, closing <-chan struct{},
-) (redeliver.Outcome, result) {
+// outlived the interruption, and is not waited for. Behind a proxy, an unmatched answer is such an interruption.
+func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-chan struct{}) redeliver.Outcome {
 	if !s.resends.await(ctx, closing) {
-		return notAttempted, unsent
+		return notAttempted
 	}
-	outcome, first := s.post(ctx, via, m)
-	if first != unavailable && first != lost {
-		return outcome, first
+	outcome, first := s.post(ctx, &s.app.client, m)
+	if first == unmatchedOnReuse {
+		outcome, first = s.post(ctx, &client{dial: s.app.connect}, m)
 	}
-	// Only a request that was interrupted alone, before a shutdown, can be blamed without a second try.
-	alone := s.resends.add(1) == 1 && s.open.Load() == 0 && !isClosed(closing)
-	defer s.resends.add(-1)
+	if first == decided || first == unsent {
+		return outcome
+	}
 	if m.RetryCount >= s.policy.MaxRetries {
 		s.lastAttempts.Add(1)
 		defer s.lastAttempts.Add(-1)
 	}
+	if first == unmatchedAck && !s.awaitEcho(ctx, m, outcome.Err(), closing) {
+		return notAttempted
+	}
+	// Only a request that was interrupted alone, before a shutdown, can be blamed without a second try.
+	alone := s.resends.add(1) == 1 && s.open.Load() == 0 && !isClosed(closing)
+	defer s.resends.add(-1)
 	for {
 		select {
 		case <-s.whenUp():
 		case <-ctx.Done():
-			return outcome, first
+			return outcome
 		case <-closing:
 			if first == lost && alone && s.resends.add(0) == 1 {
-				return outcome, first // uncounted, a message that also stops this process would never end
+				return outcome // uncounted, a message that also stops this process would never end
 			}
-			return notAttempted, unsent
+			return notAttempted
 		}
-		if again, second := s.resend(ctx, m); second != unsent {
-			return again, second
+		if again, second := s.resend(ctx, m, first); second != unsent {
+			return again
 		}
 	}
 }
 
 // resend posts a message on a connection of its own, because the application may be closing one that was idle.
-func (s *Sidecar) resend(ctx context.Context, m *redeliver.Message) (redeliver.Outcome, result) {
+func (s *Sidecar) resend(ctx context.Context, m *redeliver.Message, after result) (redeliver.Outcome, result) {
 	s.resends.turn.Lock()
 	defer s.resends.turn.Unlock()
+	if after == unmatched || after == unmatchedAck {
+		_ = sleep.For(ctx, proxyPause) // post reports the end of ctx
+	}
 	return s.post(ctx, &client{dial: s.app.connect}, m)
 }
 
@@ -173,7 +157,7 @@ func (s *Sidecar) post(ctx context.Context, via *client, m *redeliver.Message) (
 	}
 	switch {
 	case err == nil:
-		return s.answered(ctx, r)
+		return s.answered(ctx, m, r)
 	case ctx.Err() != nil:
 		return redeliver.Retry(context.Cause(ctx)), decided
 	case !connected:
@@ -195,15 +179,17 @@ func (s *Sidecar) post(ctx context.Context, via *client, m *redeliver.Message) (
 }
 
 // answered decides what a complete answer means.
-func (s *Sidecar) answered(ctx context.Context, r response) (redeliver.Outcome, result) {
-	outcome, got := s.outcome(r), decided
-	if err := s.mismatch(r.match, outcome); err != nil {
-		outcome, got = redeliver.Retry(fmt.Errorf("%w (%w)", err, s.failure(r))), unmatched
+func (s *Sidecar) answered(ctx context.Context, m *redeliver.Message, r response) (redeliver.Outcome, result) {
+	outcome := s.outcome(r)
+	got := s.trust(r, outcome)
+	if got != decided {
+		outcome = redeliver.Retry(s.mismatchError(r))
+		s.log.Warn("an answer does not match its request", "message_id", m.ID, "error", outcome.Err())
 	} else if outcome.Kind() == redeliver.OutcomeAck {
 		s.mismatches.reset(maxMismatches)
 	}
 	mayBeDown := r.outcome == "" && (r.status == http.StatusServiceUnavailable || r.status == http.StatusBadGateway)
-	if (mayBeDown || got == unmatched) && !s.check(ctx) {
+	if (mayBeDown || got == unmatchedAck) && !s.check(ctx) {
 		got = unavailable
 	}
 	return outcome, got

@@ -19,6 +19,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
+// DefaultContentType is the default of --content-type.
+const DefaultContentType = "application/octet-stream"
+
 const (
 	userAgent = "redeliver"
 	// A publisher's text gets at most this many bytes and lines. Common servers refuse more than 8 KiB or 100 lines.
@@ -45,8 +48,8 @@ func (s *Sidecar) head(m *redeliver.Message, deadline time.Time) []byte {
 		h.line("Redeliver-First-Seen", m.FirstSeen.UTC().Format(timeFormat))
 	}
 	id := h.encode("Redeliver-Message-Id", m.ID)
-	if !h.verbatim("Content-Type", m.ContentType) {
-		h.line("Content-Type", "application/octet-stream")
+	if !h.verbatim("Content-Type", contentType(m)) {
+		h.line("Content-Type", cmp.Or(s.cfg.ContentType, DefaultContentType))
 	}
 	h.encode("Redeliver-Content-Encoding", m.ContentEncoding)
 	if s.orderingKey != nil {
@@ -76,6 +79,15 @@ func (s *Sidecar) head(m *redeliver.Message, deadline time.Time) []byte {
 		h.sign(s.secret, cmp.Or(strings.ReplaceAll(id, ".", "%2E"), rand.Text()), time.Now(), m.Body)
 	}
 	return h.text
+}
+
+// contentType returns a message's property, which only RabbitMQ has, or one of the usual headers.
+func contentType(m *redeliver.Message) string {
+	text := m.ContentType
+	for _, name := range [...]string{"content-type", "Content-Type", "contentType", "ContentType", "content_type"} {
+		text = cmp.Or(text, topology.HeaderText(m.Headers[name]))
+	}
+	return text
 }
 
 // headers are the lines of a request. bytes and lines are what is left for a publisher's text.
@@ -118,12 +130,16 @@ func (h *headers) encode(name, value string) string {
 
 // verbatim adds a value that has a syntax of its own, if it is printable ASCII.
 func (h *headers) verbatim(name, value string) bool {
-	if strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r > '~' }) {
+	if !isPrintable(value) {
 		h.omitted++
 		return false
 	}
 	value = strings.TrimSpace(value)
 	return value != "" && h.add(name, value)
+}
+
+func isPrintable(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' })
 }
 
 // headerValues returns the encoded text of a scalar, or of each scalar in a list. ok is false for any other value.

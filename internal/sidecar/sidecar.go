@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -53,6 +54,7 @@ type Config struct {
 	Secret           *string
 	RejectOn, ParkOn []int
 	OrderingHeader   string
+	ContentType      string
 	// Timeout bounds a request. ReleaseAfter is how long the consumer stays open without an application; 0 is forever.
 	Timeout, ReleaseAfter time.Duration
 	Consumer              redeliver.Config
@@ -126,6 +128,8 @@ func (s *Sidecar) validate() error {
 		return fmt.Errorf("--rate is %v: use a number from 0", c.RateLimit)
 	case c.DrainTimeout <= 0 || c.MaxMessageSize <= 0:
 		return errors.New("--drain-timeout or --max-message-size is not positive: use more than 0")
+	case cfg.ContentType != "" && (!isPrintable(cfg.ContentType) || !strings.Contains(cfg.ContentType, "/")):
+		return fmt.Errorf("--content-type is %q: use a media type, such as application/json", cfg.ContentType)
 	case cfg.OrderingHeader != redeliver.OrderingKeyHeader && (!s.policy.Sequenced || s.policy.NativeOrderKey):
 		return fmt.Errorf("--ordering-header has no effect, because topic %q is not ordered by a header: remove it",
 			s.manifest.Topic)

@@ -65,6 +65,8 @@ func TestBadSettingsAreRefused(t *testing.T) {
 		{"cannot have 500", func(c *Config) { c.ParkOn = []int{500} }},
 		{"both have 422", func(c *Config) { c.ParkOn = []int{422} }},
 		{"--timeout is 1h0m0s", func(c *Config) { c.Timeout = time.Hour }},
+		{"--content-type is", func(c *Config) { c.ContentType = "json" }},
+		{"--content-type is", func(c *Config) { c.ContentType = "a/b\r\nHost: other" }},
 		{"--workers is 0", func(c *Config) { c.Consumer.Workers = 0 }},
 		{"--ordering-header has no effect", func(c *Config) { c.OrderingHeader = "customer" }},
 	} {

@@ -118,6 +118,7 @@ func TestSecondAnswerBehindAProxyEndsNoOtherMessage(t *testing.T) {
 				if acked, parked := f.metric("acked_total"), f.parked(); acked != 1 || len(parked) > 0 {
 					t.Fatalf("%d messages were acked and %q parked, and the application accepted 1", acked, parked)
 				}
+				f.untilLog(requestID) // the stray answer has arrived
 				f.untilDead("bad")
 				f.stop()
 			})
@@ -142,7 +143,7 @@ func TestFailureWithoutTheIDIsRepeatedOnce(t *testing.T) {
 	f.untilDead("bad1", "bad2")
 	f.untilMetric("acked_total", 4)
 	f.stop()
-	if strings.Count(f.log(), "is sent once more") != 1 || strings.Contains(f.log(), "is down") || len(f.seen()) != 7 {
+	if strings.Count(f.log(), "does not match") != 1 || strings.Contains(f.log(), "is down") || len(f.seen()) != 7 {
 		t.Errorf("%d requests:\n%s", len(f.seen()), tail(f.log()))
 	}
 }

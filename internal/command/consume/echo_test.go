@@ -2,17 +2,18 @@ package consume
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 )
 
-const missingEcho = "the application does not echo request ids"
+const missingEcho = "answers lack their request's id"
 
 func withoutID(w http.ResponseWriter, _ request) { w.Header().Del(requestID) }
 
 // A placeholder page answers 200 to everything. With no retries, any attempt that it costs is a dead letter.
-func TestSuccessWithoutTheIDKeepsTheBacklog(t *testing.T) {
+func TestSuccessWithoutTheIDAcksNothing(t *testing.T) {
 	t.Parallel()
 	onEachBroker(t, func(t *testing.T, on broker) {
 		const messages, workers = 40, 8
@@ -52,7 +53,7 @@ func TestAdviceForAMissingIDWorks(t *testing.T) {
 }
 
 // Only one path of the application lacks the echo, and its message is the first after a start.
-func TestMessageWithoutTheIDBlocksNoOther(t *testing.T) {
+func TestMessageWithoutTheIDEnds(t *testing.T) {
 	t.Parallel()
 	for name, flags := range map[string][]string{
 		"a free worker": {"--timeout", "10m"}, "one worker": {"--timeout", "5s", "--workers", "1"},
@@ -78,7 +79,7 @@ func TestMessageWithoutTheIDBlocksNoOther(t *testing.T) {
 }
 
 // A rollback removes the echo. The application must not do the whole backlog's work in vain.
-func TestEchoThatEndsKeepsTheBacklog(t *testing.T) {
+func TestEchoThatEndsSlowsTheWorkers(t *testing.T) {
 	t.Parallel()
 	const backlog = 500
 	f := newFixture(t, onRedis, spec{retries: 70})
@@ -94,9 +95,82 @@ func TestEchoThatEndsKeepsTheBacklog(t *testing.T) {
 	f.publish(numbers(0, backlog)...)
 	f.untilLog(missingEcho)
 	f.stop()
+	if strings.Contains(f.log(), "--allow-missing-id") {
+		t.Error("the log recommends the flag for an application that can echo")
+	}
 	if len(f.seen()) > 100 || f.left() != backlog || len(f.dead()) > 0 {
 		t.Errorf("%d requests, %d dead letters, %d left", len(f.seen()), len(f.dead()), f.left())
 	}
+}
+
+// No worker may wait for --timeout, however often these messages are retried.
+func TestAnswersWithoutTheIDBlockNoWorker(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ status, messages, lastAttempt int }{
+		"a validation layer": {http.StatusUnprocessableEntity, 50, 1},
+		"an error page":      {http.StatusInternalServerError, 50, 4},
+		"an early return":    {http.StatusOK, 12, 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t, onRedis, spec{retries: 3})
+			f.serve(func(w http.ResponseWriter, r request) {
+				if r.body != "good" {
+					withoutID(w, r)
+					w.WriteHeader(c.status)
+				}
+			})
+			f.publish("good")
+			f.start("--timeout", "10m", "--reject-on", "422")
+			f.untilMetric("acked_total", 1)
+			f.publish(numbers(0, c.messages)...)
+			f.until("all have ended", func() bool {
+				return len(f.dead()) == c.messages || strings.Contains(f.log(), missingEcho)
+			})
+			f.stop()
+			if got := f.attempts("0"); strings.Contains(f.log(), missingEcho) || slices.Max(got) != c.lastAttempt {
+				t.Errorf("a worker waited, or a message had the attempts %v", got)
+			}
+		})
+	}
+}
+
+func TestCrashAfterAnAnswerWithoutTheIDCounts(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, onRedis, spec{retries: 0})
+	f.publish("poison")
+	f.serve(withoutID)
+	f.start("--timeout", "10m", "--release-after", "0s")
+	f.untilLog(missingEcho)
+	f.crash()
+	f.untilLog("the application is down")
+	f.serve(withoutID)
+	f.until("it ends or waits again", func() bool { return len(f.dead()) > 0 || strings.Count(f.log(), missingEcho) > 1 })
+	f.stop()
+	if f.wantAttempts("poison", 1, 1); len(f.dead()) != 1 {
+		t.Error("the attempt did not count")
+	}
+}
+
+// A proxy answers 502 if another message's failure has closed its connection to the application.
+func TestProxyThatLosesItsConnectionCostsNoAttempt(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, onNATS, spec{retries: 0})
+	f.serve(func(w http.ResponseWriter, r request) {
+		switch {
+		case r.body == "crashing", r.body == "neighbour" && len(f.attempts(r.body)) == 1:
+			panic(http.ErrAbortHandler)
+		case r.body == "failing":
+			w.WriteHeader(http.StatusBadGateway)
+		}
+	})
+	f.publish("crashing", "neighbour", "failing")
+	f.start("--url", f.proxy())
+	f.until("the queue is empty", func() bool { return f.left() == 0 })
+	f.untilDead("crashing", "failing")
+	f.stop()
+	f.wantAttempts("crashing", 1, 1)
+	f.wantAttempts("failing", 1) // the application's own 502 has the id
 }
 
 // A proxy answers for an application that has stopped, on a connection that was in use.

@@ -253,6 +253,32 @@ func TestPublishersCannotSetOurHeaders(t *testing.T) {
 	}
 }
 
+// Only RabbitMQ has a property for it, and frameworks parse no JSON without it.
+func TestContentTypeComesFromAHeader(t *testing.T) {
+	t.Parallel()
+	onEachBroker(t, func(t *testing.T, on broker) {
+		f := newFixture(t, on, spec{})
+		for _, name := range []string{"content-type", "Content-Type", "contentType", "content_type"} {
+			out := redeliver.Outgoing{Body: []byte(name), Headers: map[string]any{name: "application/json"}}
+			must(t, f.publisher.Publish(t.Context(), out))
+		}
+		f.publish("none")
+		f.serve(accept)
+		f.start("--content-type", "text/csv")
+		f.untilMetric("acked_total", 5)
+		f.stop()
+		for _, r := range f.seen() {
+			want := "application/json"
+			if r.body == "none" {
+				want = "text/csv"
+			}
+			if got := r.header.Get("Content-Type"); got != want {
+				t.Errorf("the header %s gave the type %q", r.body, got)
+			}
+		}
+	})
+}
+
 func TestSignedRequestsOverASocket(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, onRedis, spec{retries: 0})
