@@ -15,11 +15,21 @@ import (
 // With no retries, any attempt that an outage costs is a dead letter.
 func TestRestartCostsNoAttempt(t *testing.T) {
 	t.Parallel()
+	restartCostsNoAttempt(t, accept)
+}
+
+func TestRestartCostsNoAttemptWithoutIDs(t *testing.T) {
+	t.Parallel()
+	restartCostsNoAttempt(t, withoutID, "--allow-missing-id")
+}
+
+func restartCostsNoAttempt(t *testing.T, answer func(http.ResponseWriter, request), flags ...string) {
+	t.Helper()
 	onEachBroker(t, func(t *testing.T, on broker) {
 		const messages, workers = 40, 8
 		f := newFixture(t, on, spec{retries: 0})
 		f.publish(numbers(0, messages)...)
-		f.start("--release-after", "0s", "--timeout", "10m")
+		f.start(slices.Concat(flags, []string{"--release-after", "0s", "--timeout", "10m"})...)
 		f.untilLog("waiting for the application")
 		f.untilReadiness(http.StatusServiceUnavailable)
 		if status, _ := f.get("/livez"); status != http.StatusOK || strings.Contains(f.log(), "subscribed") {
@@ -32,7 +42,7 @@ func TestRestartCostsNoAttempt(t *testing.T) {
 		f.until("a probe fails", func() bool { return strings.Count(f.log(), "waiting for the application") > 1 })
 		f.untilReadiness(http.StatusServiceUnavailable)
 
-		f.serve(accept)
+		f.serve(answer)
 		f.untilMetric("acked_total", messages)
 		f.untilReadiness(http.StatusOK)
 		f.stop()
