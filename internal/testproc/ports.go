@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"strconv"
+	"time"
 )
 
 const (
@@ -16,6 +17,8 @@ const (
 	lastPort = 32767
 	// defaultDistributionPort lies in our range and belongs to a RabbitMQ service, running or not.
 	defaultDistributionPort = 25672
+	// reservation is how long a picked port is not picked again. A long search would otherwise use up the range.
+	reservation = 10 * time.Minute
 )
 
 // Ports picks n free ports on 127.0.0.1 below the range from which the kernel takes local ports of outgoing
@@ -26,31 +29,30 @@ func Ports(n int) ([]int, error) {
 	if low, ok := ephemeralLow(); ok && low > firstPort+1000 {
 		last = low - 1
 	}
-	var (
-		picked  []int
-		holders []net.Listener // held until all are picked, so that no port is picked twice
-	)
-	defer func() {
-		for _, l := range holders {
-			_ = l.Close()
-		}
-	}()
+	var picked []int
 	for tries := 0; len(picked) < n; tries++ {
 		if tries == 1000 {
 			return nil, fmt.Errorf("found no free ports on 127.0.0.1 between %d and %d", firstPort, last)
 		}
 		port := firstPort + rand.IntN(last-firstPort+1)
-		if port == defaultDistributionPort {
-			continue
+		if port != defaultDistributionPort && reserve(port) {
+			picked = append(picked, port)
 		}
-		l, err := new(net.ListenConfig).Listen(context.Background(), "tcp4", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
-		if err != nil {
-			continue
-		}
-		holders = append(holders, l)
-		picked = append(picked, port)
 	}
 	return picked, nil
+}
+
+// reserve reports whether a TCP port is free, and binds the UDP port with its number as a lock. No other test process
+// then picks it before its server starts, or during a restart.
+func reserve(port int) bool {
+	address := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
+	lock, err := new(net.ListenConfig).ListenPacket(context.Background(), "udp4", address)
+	if err != nil {
+		return false
+	}
+	time.AfterFunc(reservation, func() { _ = lock.Close() })
+	l, err := new(net.ListenConfig).Listen(context.Background(), "tcp4", address)
+	return err == nil && l.Close() == nil
 }
 
 // ephemeralLow returns the lowest local port that the kernel gives to outgoing connections.
