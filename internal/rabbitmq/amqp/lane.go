@@ -132,6 +132,7 @@ type lane struct {
 	room     int        // how many may be in flight on a link
 	prompt   int        // how many messages in a row were decided promptly, since the last widening
 	heard    time.Time  // when the broker last confirmed or refused one
+	timedOut time.Time  // when a confirm last timed out
 	// safeSize is the largest body that the broker is known to take: see mustWait.
 	safeSize int
 }
@@ -311,9 +312,12 @@ func (l *lane) takeAhead(list []finished, n int) []finished {
 	return list
 }
 
-// open opens the first channel. Where that fails, so does everything that waits for it.
-// It returns false when the publisher was closed.
+// open opens the first channel. If that fails, so do the messages that wait for it, unless an old connection has just
+// ended. It returns false when the publisher was closed.
 func (l *lane) open() bool {
+	l.p.mu.Lock()
+	old := l.p.conn
+	l.p.mu.Unlock()
 	conn, err := l.p.connection(l.p.ctx)
 	var ch *amqp091.Channel
 	var opening error
@@ -329,6 +333,8 @@ func (l *lane) open() bool {
 	switch {
 	case err != nil:
 		lost = l.queue.giveUp(nil, err)
+	case opening != nil && conn == old && conn.IsClosed() && ReplyCode(opening) != amqp091.NotAllowed:
+		// The next call dials. At a channel limit, that would only cut the next connection too.
 	case opening != nil:
 		lost = l.queue.giveUp(nil, l.p.rest(opening))
 	default:
@@ -375,7 +381,7 @@ func (l *lane) expire(list []finished, now time.Time) []finished {
 	switch {
 	case len(list) > before:
 		l.narrow(0)
-		l.room, l.prompt = 1, 0
+		l.room, l.prompt, l.timedOut = 1, 0, now
 		l.wake.Signal()
 	case l.idle():
 		l.narrow(1)
@@ -394,17 +400,18 @@ func (l *lane) expire(list []finished, now time.Time) []finished {
 		return list // it moves, or waits for a large message, which has its own timeout
 	}
 	for l.queue.n > 0 && now.Sub(l.queue.head.since) >= l.p.timeout {
-		list = l.queue.pop().finish(list, l.stalled())
+		o := l.queue.pop()
+		list = o.finish(list, l.stalled(o))
 	}
 	return list
 }
 
-// stalled is why a message was not written.
-func (l *lane) stalled() error {
+// stalled is why a message was not written. The redial that follows a missing confirm is not the cause.
+func (l *lane) stalled(o *outgoing) error {
 	switch {
 	case l.p.blocked:
 		return fmt.Errorf("%w: not sent within %s, because an alarm blocks publishers: %s", ErrNotConnected, l.p.timeout, l.p.reason)
-	case l.p.conn == nil || l.p.conn.IsClosed():
+	case l.p.conn == nil || l.p.conn.IsClosed() && o.since.After(l.timedOut):
 		return fmt.Errorf("%w within %s", ErrNotConnected, l.p.timeout)
 	default:
 		return fmt.Errorf("not sent within %s: earlier messages are %w", l.p.timeout, ErrUnconfirmed)
