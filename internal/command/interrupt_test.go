@@ -107,6 +107,14 @@ func TestInterruptedReplay(t *testing.T) {
 	back := brokertest.Depth(t, b.broker, b.vhost, "orders")
 	b.waitDepth("orders-dlq", n-back)
 	_, _ = replay(back+1000, syscall.SIGKILL)
+	// The broker requeues the unacked messages when it notices the kill.
+	brokertest.WaitFor(t, func() (bool, string) {
+		q, err := ch.QueueDeclarePassive("orders-dlq", true, false, false, false, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return q.Consumers == 0, "the killed replay is still subscribed"
+	})
 	b.run("dlq", "replay", "orders.json").exits(0).says("0 left")
 	b.waitDepth("orders-dlq", 0)
 
