@@ -22,6 +22,7 @@ func TestLiveHeld(t *testing.T) {
 			makeQueue(t, c, vhost, string(kind), kind, nil)
 			brokertest.Publish(t, b, vhost, "", string(kind), amqp091.Publishing{})
 		}
+		waitKnown(t, c, vhost, "quorum") // until then, a count of 0 proves nothing
 		brokertest.WaitFor(t, func() (bool, string) {
 			depths, err := c.DepthsNow(t.Context(), vhost, queues)
 			must(t, err)

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,29 +16,43 @@ import (
 // TestLiveSafeDeletesShareReads: many deletions of one run wait once, and read once.
 func TestLiveSafeDeletesShareReads(t *testing.T) {
 	t.Parallel()
-	var lists atomic.Int64
+	const n = 12
+	var lists, unbinds atomic.Int64
+	unbound := make(chan struct{})
 	c, _, vhost := live(t, func(cfg *Config) {
-		cfg.Logf = func(_ context.Context, _ string, fields map[string]any) {
+		cfg.Logf = func(ctx context.Context, _ string, fields map[string]any) {
 			if address, ok := fields["url"].(string); ok && strings.Contains(address, "enable_queue_totals") {
 				lists.Add(1)
+			}
+			// A count must follow its unbind, so deletions that a slow broker unbinds one by one have nothing to share.
+			if fields["method"] == http.MethodDelete {
+				if unbinds.Add(1) == n {
+					close(unbound)
+				}
+				select {
+				case <-unbound:
+				case <-ctx.Done():
+				}
 			}
 		}
 	})
 	withoutAMQP(c)
-	makeExchange(t, c, vhost, "e", "direct")
-	const n = 12
 	for i := range n {
 		queue := fmt.Sprint("q", i)
 		makeQueue(t, c, vhost, queue, rmqtopology.Quorum, nil)
-		bind(t, c, vhost, bindingTo("e", queue, queue))
+		makeExchange(t, c, vhost, queue, "direct")
+		bind(t, c, vhost, bindingTo(queue, queue, queue))
 	}
 	waitKnown(t, c, vhost, fmt.Sprint("q", n-1))
 	start := time.Now()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
 	var wg sync.WaitGroup
 	for i := range n {
 		wg.Go(func() {
 			queue := fmt.Sprint("q", i)
-			result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}, OwnBindings: []rmqtopology.Binding{bindingTo("e", queue, queue)}})
+			own := []rmqtopology.Binding{bindingTo(queue, queue, queue)}
+			result, err := c.SafeDelete(ctx, SafeDelete{VHost: vhost, Queues: []string{queue}, OwnBindings: own})
 			if err != nil || len(result.Deleted) != 1 {
 				t.Errorf("%s: %+v, %v", queue, result, err)
 			}
