@@ -33,3 +33,14 @@ func TestPorts(t *testing.T) {
 		l.Close()
 	}
 }
+
+func TestPickedPortsStayReserved(t *testing.T) {
+	t.Parallel()
+	ports, err := Ports(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if reserve(ports[0]) {
+		t.Errorf("port %d can be picked again before its server starts", ports[0])
+	}
+}
