@@ -86,6 +86,12 @@ func Rand(t testing.TB) *rand.Rand {
 	if err != nil {
 		seed = ownSeed()
 	}
+	return RandWithSeed(t, seed)
+}
+
+// RandWithSeed is [Rand] with a fixed seed, such as that of a past failure.
+func RandWithSeed(t testing.TB, seed uint64) *rand.Rand {
+	t.Helper()
 	t.Logf("random choices by %s=%d", EnvSeed, seed)
 	name := fnv.New64a()
 	_, _ = name.Write([]byte(t.Name()))

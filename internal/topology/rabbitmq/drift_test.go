@@ -16,7 +16,12 @@ import (
 // by hand both find, but for what the manifest leaves to another resource than the topic's.
 func TestPlanAndVerifyAgree(t *testing.T) {
 	t.Parallel()
-	r := testtier.Rand(t)
+	comparePlanAndVerify(t, testtier.RandWithSeed(t, 2472744009)) // a policy restores a removed TTL
+	comparePlanAndVerify(t, testtier.Rand(t))
+}
+
+func comparePlanAndVerify(t *testing.T, r *rand.Rand) {
+	t.Helper()
 	clean, drifted := 0, 0
 	for range testtier.Size(3000, 20_000) {
 		s := randomSpec(t, r)
@@ -50,6 +55,9 @@ func TestPlanAndVerifyAgree(t *testing.T) {
 			}
 			want := resources[at]
 			unplanned := topology.Breaking(DiffQueue(want, live[want.Name])) || len(want.Contradictions(want.Effects(policies, ""))) > 0
+			if want.Name == changed.Name && policyRestores(stated, changed, key, policies) {
+				unplanned = len(want.Contradictions(want.Effects(policies, ""))) > 0
+			}
 			differences, overridden := stated.Drift(m.Convention, live[want.Name], policies, "")
 			found := topology.Breaking(differences) || len(overridden) > 0
 			leftOpen := want.Role != topology.RoleWork && want.Name == changed.Name && stated.Arguments[key] == nil
@@ -65,6 +73,15 @@ func TestPlanAndVerifyAgree(t *testing.T) {
 	if clean < 1000 || drifted < 100 {
 		t.Errorf("%d clean queues and %d others say little", clean, drifted)
 	}
+}
+
+// policyRestores reports whether a policy sets a removed argument to its wanted value. A plan puts the argument back.
+// Verify must pass, because a manifest does not say whether a setting is an argument or a policy.
+func policyRestores(want Queue, live LiveQueue, key string, policies []Policy) bool {
+	effects := Queue{Name: live.Name, Type: live.Type, Arguments: live.Arguments}.Effects(policies, "")
+	return live.Arguments[key] == nil && slices.ContainsFunc(effects, func(e Effect) bool {
+		return e.Key == key && e.Effective == topology.CanonicalJSON(want.Arguments[key])
+	})
 }
 
 func pickOf[T any](r *rand.Rand, all []T) T { return all[r.IntN(len(all))] }
