@@ -313,7 +313,8 @@ func (l *lane) takeAhead(list []finished, n int) []finished {
 }
 
 // open opens the first channel. If that fails, so do the messages that wait for it, unless an old connection has just
-// ended. It returns false when the publisher was closed.
+// ended. A channel limit fails them too, because it would cut the next connection. It returns false when the publisher
+// was closed.
 func (l *lane) open() bool {
 	l.p.mu.Lock()
 	old := l.p.conn
@@ -334,7 +335,7 @@ func (l *lane) open() bool {
 	case err != nil:
 		lost = l.queue.giveUp(nil, err)
 	case opening != nil && conn == old && conn.IsClosed() && ReplyCode(opening) != amqp091.NotAllowed:
-		// The next call dials. At a channel limit, that would only cut the next connection too.
+		// The next call dials.
 	case opening != nil:
 		lost = l.queue.giveUp(nil, l.p.rest(opening))
 	default:

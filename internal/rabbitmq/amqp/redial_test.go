@@ -2,6 +2,7 @@ package amqp
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -46,8 +47,15 @@ func TestUnsentMessagesTakeANewConnection(t *testing.T) {
 	if n := f.failed(); n > 0 {
 		t.Fatalf("%d messages failed: %v", n, f.await(0))
 	}
-	holds(t, b, vhost, "b", ids("b", 5)...)
-	holds(t, b, vhost, "c", ids("c", 5)...)
+	for _, queue := range []string{"b", "c"} {
+		var got []string
+		for _, d := range brokertest.Drain(t, b, vhost, queue) {
+			got = append(got, d.MessageId)
+		}
+		if want := ids(queue, 5); !slices.Equal(got, want) {
+			t.Errorf("queue %q has %q, want %q", queue, got, want)
+		}
+	}
 	if n := redials.Load(); n != 1 {
 		t.Errorf("%d new connections, want 1", n)
 	}
@@ -77,4 +85,44 @@ func TestUnsentMessagesFailDuringASlowRedial(t *testing.T) {
 	f.await(4)
 	f.want([]string{"written", "behind"}, ErrUnconfirmed)
 	f.want([]string{"later"}, ErrNotConnected)
+}
+
+func TestNoRedialIfANewConnectionEnds(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Shared(t)
+	dial := dialer(t, b, brokertest.VHost(t, b))
+	var dials atomic.Int64
+	f := publish(t, Options{Dial: func(ctx context.Context) (*Conn, error) {
+		conn, err := dial(ctx)
+		if dials.Add(1) == 1 && err == nil {
+			_ = conn.Close(ctx)
+		}
+		return conn, err
+	}}, patient)
+	f.send("", "a", "first")
+	f.await(1)
+	f.want([]string{"first"}, ErrNotConnected)
+	if n := dials.Load(); n != 1 {
+		t.Errorf("%d connections, want 1", n)
+	}
+}
+
+func TestNoRedialAtAChannelLimit(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Shared(t)
+	dial := dialerTo(t, withChannelLimit(t, b, brokertest.VHost(t, b), 0))
+	var dials atomic.Int64
+	f := publish(t, Options{Dial: func(ctx context.Context) (*Conn, error) {
+		dials.Add(1)
+		return dial(ctx)
+	}}, patient)
+	if _, err := f.p.connection(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	f.send("", "a", "first")
+	f.await(1)
+	f.want([]string{"first"}, ErrNotConnected)
+	if n := dials.Load(); n != 1 {
+		t.Errorf("%d connections, want 1", n)
+	}
 }
