@@ -36,12 +36,24 @@ func TestLiveSafeDeletesShareReads(t *testing.T) {
 			}
 		}
 	})
+	deleteTogether(t, c, vhost, n, n)
+	if got := lists.Load(); got > n { // each needs two
+		t.Errorf("%d deletions read %d lists", n, got)
+	}
+}
+
+// deleteTogether binds n queues to the given number of exchanges, and deletes them concurrently.
+func deleteTogether(t *testing.T, c *Client, vhost string, n, exchanges int) {
+	t.Helper()
 	withoutAMQP(c)
+	exchange := func(i int) string { return fmt.Sprint("e", i%exchanges) }
+	for i := range exchanges {
+		makeExchange(t, c, vhost, exchange(i), "direct")
+	}
 	for i := range n {
 		queue := fmt.Sprint("q", i)
 		makeQueue(t, c, vhost, queue, rmqtopology.Quorum, nil)
-		makeExchange(t, c, vhost, queue, "direct")
-		bind(t, c, vhost, bindingTo(queue, queue, queue))
+		bind(t, c, vhost, bindingTo(exchange(i), queue, queue))
 	}
 	waitKnown(t, c, vhost, fmt.Sprint("q", n-1))
 	start := time.Now()
@@ -51,7 +63,7 @@ func TestLiveSafeDeletesShareReads(t *testing.T) {
 	for i := range n {
 		wg.Go(func() {
 			queue := fmt.Sprint("q", i)
-			own := []rmqtopology.Binding{bindingTo(queue, queue, queue)}
+			own := []rmqtopology.Binding{bindingTo(exchange(i), queue, queue)}
 			result, err := c.SafeDelete(ctx, SafeDelete{VHost: vhost, Queues: []string{queue}, OwnBindings: own})
 			if err != nil || len(result.Deleted) != 1 {
 				t.Errorf("%s: %+v, %v", queue, result, err)
@@ -59,10 +71,13 @@ func TestLiveSafeDeletesShareReads(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if got := lists.Load(); got > n { // each needs two
-		t.Errorf("%d deletions read %d lists", n, got)
-	}
 	if took := time.Since(start); took > 30*time.Second { // one waits 10 s at most
 		t.Errorf("they took %s: they did not wait together", took)
 	}
+}
+
+func TestLiveSafeDeletesOnOneExchange(t *testing.T) {
+	t.Parallel()
+	c, _, vhost := live(t, nil)
+	deleteTogether(t, c, vhost, 12, 1)
 }
