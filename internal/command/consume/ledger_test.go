@@ -19,19 +19,22 @@ import (
 
 const ackedPrefix = "acked "
 
-// TestLedgerApplication answers at random until it is killed. Its argument is its address.
+// TestLedgerApplication answers at random until it is killed. Its arguments are its address and the command's flags.
 func TestLedgerApplication(t *testing.T) {
-	if flag.NArg() != 1 {
+	if flag.NArg() == 0 {
 		t.Skip("runs only as a process of TestLedger")
 	}
 	answer := func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
-		echoID(w, r)
+		echoes := flag.Arg(1) != "--allow-missing-id"
+		if echoes {
+			echoID(w, r)
+		}
 		time.Sleep(rand.N(2 * time.Millisecond))
 		switch n := rand.N(1000); {
 		case n < 2 || err != nil:
 			panic(http.ErrAbortHandler)
-		case n < 12: // neither of these has done the work
+		case n < 12 && echoes: // neither of these has done the work
 			w.Header().Set(requestID, []string{"", "another"}[n%2])
 		case n < 200:
 			w.WriteHeader([]int{301, 400, 404, 429, 500, 503}[n%6])
@@ -45,71 +48,80 @@ func TestLedgerApplication(t *testing.T) {
 	t.Fatal(server.ListenAndServe())
 }
 
-// TestLedger kills the application and the command in turn, and then finds every id acked, dead-lettered or parked.
 func TestLedger(t *testing.T) {
 	t.Parallel()
-	onEachBroker(t, func(t *testing.T, on broker) {
-		const perRound = 500
-		rounds := testtier.Size(2, 10)
-		// Kafka waits 45 seconds for a killed member.
-		killsCommand := func(round int) bool {
-			return !strings.HasSuffix(t.Name(), "kafka") || testtier.IsFull() && round%5 == 0
-		}
-		f := newFixture(t, on, spec{retries: 3, lease: 5 * time.Second})
-		self, err := os.Executable()
+	onEachBroker(t, func(t *testing.T, on broker) { runLedger(t, on) })
+}
+
+func TestLedgerWithoutIDs(t *testing.T) {
+	t.Parallel()
+	onEachBroker(t, func(t *testing.T, on broker) { runLedger(t, on, "--allow-missing-id") })
+}
+
+// runLedger kills the application and the command in turn, and then finds every id acked, dead-lettered or parked.
+func runLedger(t *testing.T, on broker, flags ...string) {
+	t.Helper()
+	const perRound = 500
+	rounds := testtier.Size(2, 10)
+	// Kafka waits 45 seconds for a killed member.
+	killsCommand := func(round int) bool {
+		return !strings.HasSuffix(t.Name(), "kafka") || testtier.IsFull() && round%5 == 0
+	}
+	f := newFixture(t, on, spec{retries: 3, lease: 5 * time.Second})
+	self, err := os.Executable()
+	must(t, err)
+	var app *testproc.Process
+	startApplication := func() {
+		args := append([]string{"-test.run=^TestLedgerApplication$", "--", f.address}, flags...)
+		app, err = testproc.Start(filepath.Join(f.dir, "app"), self, args...)
 		must(t, err)
-		var app *testproc.Process
-		startApplication := func() {
-			app, err = testproc.Start(filepath.Join(f.dir, "app"), self, "-test.run=^TestLedgerApplication$", "--", f.address)
-			must(t, err)
-		}
-		acked := func() (ids []string) {
-			log, err := os.ReadFile(filepath.Join(f.dir, "app"))
-			must(t, err)
-			for line := range strings.Lines(string(log)) {
-				if id, ok := strings.CutPrefix(line, ackedPrefix); ok {
-					ids = append(ids, strings.TrimSpace(id))
-				}
+	}
+	acked := func() (ids []string) {
+		log, err := os.ReadFile(filepath.Join(f.dir, "app"))
+		must(t, err)
+		for line := range strings.Lines(string(log)) {
+			if id, ok := strings.CutPrefix(line, ackedPrefix); ok {
+				ids = append(ids, strings.TrimSpace(id))
 			}
-			return ids
 		}
-		// amidWork publishes half a round, and returns when the application is working on it.
-		published := 0
-		amidWork := func() {
-			before := len(acked())
-			f.publish(numbers(published, published+perRound/2)...)
-			published += perRound / 2
-			f.until("the application acks", func() bool { return len(acked()) > before })
-		}
+		return ids
+	}
+	// amidWork publishes half a round, and returns when the application is working on it.
+	published := 0
+	amidWork := func() {
+		before := len(acked())
+		f.publish(numbers(published, published+perRound/2)...)
+		published += perRound / 2
+		f.until("the application acks", func() bool { return len(acked()) > before })
+	}
+	startApplication()
+	t.Cleanup(func() { app.Stop(os.Kill) })
+	f.start(flags...)
+	kills := 0
+	for round := range rounds {
+		amidWork()
+		app.Stop(os.Kill)
 		startApplication()
-		t.Cleanup(func() { app.Stop(os.Kill) })
-		f.start()
-		kills := 0
-		for round := range rounds {
-			amidWork()
-			app.Stop(os.Kill)
-			startApplication()
-			amidWork()
-			if killsCommand(round) {
-				must(t, f.cmd.Process.Kill())
-				_ = f.cmd.Wait()
-				kills++
-			} else {
-				f.stop()
-			}
-			f.start()
+		amidWork()
+		if killsCommand(round) {
+			must(t, f.cmd.Process.Kill())
+			_ = f.cmd.Wait()
+			kills++
+		} else {
+			f.stop()
 		}
-		var ends []string
-		distinct := func() []string { return slices.Compact(slices.Sorted(slices.Values(ends))) }
-		f.until("every message has ended, and the queue is empty", func() bool {
-			time.Sleep(200 * time.Millisecond)
-			ends = slices.Concat(acked(), f.dead(), f.parked())
-			return len(distinct()) >= published && f.left() == 0
-		})
-		if !slices.Equal(distinct(), slices.Sorted(slices.Values(numbers(0, published)))) {
-			t.Errorf("other ids ended than were published: %v", distinct())
-		}
-		t.Logf("%d messages, %d kills of the application, %d of the command: %d dead letters, %d parked, %d duplicates",
-			published, rounds, kills, len(f.dead()), len(f.parked()), len(ends)-published)
+		f.start(flags...)
+	}
+	var ends []string
+	distinct := func() []string { return slices.Compact(slices.Sorted(slices.Values(ends))) }
+	f.until("every message has ended, and the queue is empty", func() bool {
+		time.Sleep(200 * time.Millisecond)
+		ends = slices.Concat(acked(), f.dead(), f.parked())
+		return len(distinct()) >= published && f.left() == 0
 	})
+	if !slices.Equal(distinct(), slices.Sorted(slices.Values(numbers(0, published)))) {
+		t.Errorf("other ids ended than were published: %v", distinct())
+	}
+	t.Logf("%d messages, %d kills of the application, %d of the command: %d dead letters, %d parked, %d duplicates",
+		published, rounds, kills, len(f.dead()), len(f.parked()), len(ends)-published)
 }
