@@ -137,7 +137,7 @@ func TestAnswerWithoutItsIDDoesNotCountOnAReusedConnection(t *testing.T) {
 				}, answersEach("201"), answersEach("202"), answersEach("203"))
 				wantStatus(t, c, "", 204)
 				if r, connected, err := c.do(t.Context(), []byte(emptyRequest), nil); !connected ||
-					err == nil && s.trust(r, s.outcome(r)) == decided {
+					err == nil && s.trust(r, s.outcome(r), false) == decided {
 					t.Errorf("got status %d, connected %t and %v", r.status, connected, err)
 				}
 				wantStatus(t, c, "", 201)

@@ -45,7 +45,10 @@ func matchID(sent, got string, reused bool) match {
 
 // trust returns decided if an answer's outcome applies. Error pages have no id, so a status that keeps the message
 // needs none.
-func (s *Sidecar) trust(r response, o redeliver.Outcome) result {
+//
+// A 502 may mean that another message has closed a proxy's connection. Only a last attempt is repeated for that,
+// because a resend makes every worker wait.
+func (s *Sidecar) trust(r response, o redeliver.Outcome, lastAttempt bool) result {
 	ack := o.Kind() == redeliver.OutcomeAck
 	final := o.Kind() == redeliver.OutcomeReject || o.Kind() == redeliver.OutcomePark
 	needsID := ack || final && (r.outcome != "" || s.policy.DeadLetter == nil)
@@ -59,7 +62,7 @@ func (s *Sidecar) trust(r response, o redeliver.Outcome) result {
 		return unmatched
 	case o.Kind() == redeliver.OutcomeDefer, o.Delay() > 0: // a second request would be early
 		return decided
-	case r.status == http.StatusBadGateway && r.outcome == "": // a proxy has lost its connection
+	case r.status == http.StatusBadGateway && r.outcome == "" && lastAttempt:
 		return unmatched
 	case r.match == reusedWithoutID:
 		return unmatchedOnReuse

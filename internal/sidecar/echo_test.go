@@ -26,7 +26,7 @@ func TestWhichAnswersCount(t *testing.T) {
 	} {
 		for column, s := range []*Sidecar{plain, plain, allowing, discarding} {
 			r.match = matchID("ID", r.id, column == 1)
-			if got := s.trust(r, s.outcome(r)); got != want[column] {
+			if got := s.trust(r, s.outcome(r), true); got != want[column] {
 				t.Errorf("%+v in column %d: got %d, want %d", r, column, got, want[column])
 			}
 		}

@@ -57,9 +57,23 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 		s.lastAttempts.Add(1)
 		defer s.lastAttempts.Add(-1)
 	}
+	if first == lost || first == unavailable {
+		// A placeholder page may have replaced the application.
+		if outcome, first = s.resendWhenUp(ctx, m, outcome, first, closing); first != unmatchedAck {
+			return outcome
+		}
+	}
 	if first == unmatchedAck && !s.awaitEcho(ctx, m, outcome.Err(), closing) {
 		return notAttempted
 	}
+	outcome, _ = s.resendWhenUp(ctx, m, outcome, first, closing)
+	return outcome
+}
+
+// resendWhenUp waits for the application and resends a message. outcome and first are those of the request before.
+func (s *Sidecar) resendWhenUp(
+	ctx context.Context, m *redeliver.Message, outcome redeliver.Outcome, first result, closing <-chan struct{},
+) (redeliver.Outcome, result) {
 	// Only a request that was interrupted alone, before a shutdown, can be blamed without a second try.
 	alone := s.resends.add(1) == 1 && s.open.Load() == 0 && !isClosed(closing)
 	defer s.resends.add(-1)
@@ -67,15 +81,15 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 		select {
 		case <-s.whenUp():
 		case <-ctx.Done():
-			return outcome
+			return outcome, decided
 		case <-closing:
 			if first == lost && alone && s.resends.add(0) == 1 {
-				return outcome // uncounted, a message that also stops this process would never end
+				return outcome, decided // uncounted, a message that also stops this process would never end
 			}
-			return notAttempted
+			return notAttempted, unsent
 		}
 		if again, second := s.resend(ctx, m, first); second != unsent {
-			return again
+			return again, second
 		}
 	}
 }
@@ -181,7 +195,7 @@ func (s *Sidecar) post(ctx context.Context, via *client, m *redeliver.Message) (
 // answered decides what a complete answer means.
 func (s *Sidecar) answered(ctx context.Context, m *redeliver.Message, r response) (redeliver.Outcome, result) {
 	outcome := s.outcome(r)
-	got := s.trust(r, outcome)
+	got := s.trust(r, outcome, m.RetryCount >= s.policy.MaxRetries)
 	if got != decided {
 		outcome = redeliver.Retry(s.mismatchError(r))
 		s.log.Warn("an answer does not match its request", "message_id", m.ID, "error", outcome.Err())

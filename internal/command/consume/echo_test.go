@@ -196,3 +196,47 @@ func TestProxyErrorWithoutTheIDCostsNoAttempt(t *testing.T) {
 	f.stop()
 	f.wantAttempts("second", 1, 1)
 }
+
+// An error page can be a 502 too. If each were sent again alone, a backlog of them would block healthy messages.
+func TestBadGatewayIsSentAgainOnlyOnTheLastAttempt(t *testing.T) {
+	t.Parallel()
+	onEachBroker(t, func(t *testing.T, on broker) {
+		f := newFixture(t, on, spec{retries: 2})
+		f.serve(func(w http.ResponseWriter, r request) {
+			withoutID(w, r)
+			w.WriteHeader(http.StatusBadGateway)
+		})
+		f.publish("failing")
+		f.start()
+		f.untilDead("failing")
+		f.stop()
+		f.wantAttempts("failing", 1, 2, 3, 3)
+	})
+}
+
+func TestPlaceholderAfterACrashCostsNoAttempt(t *testing.T) {
+	t.Parallel()
+	const workers = 8
+	f := newFixture(t, onRedis, spec{retries: 0})
+	f.serve(func(http.ResponseWriter, request) { <-t.Context().Done() })
+	f.publish(numbers(0, workers)...)
+	f.start("--timeout", "10m", "--release-after", "0s")
+	f.until("all workers have a request", func() bool { return len(f.seen()) == workers })
+	f.crash()
+	f.untilLog("the application is down")
+	f.serve(withoutID)
+	f.until("all workers have the placeholder's answer", func() bool {
+		return strings.Count(f.log(), "an answer does not match") >= workers
+	})
+	f.until("it reacts", func() bool { return len(f.dead()) > 0 || strings.Contains(f.log(), missingEcho) })
+	if dead := f.dead(); len(dead) > 0 {
+		t.Fatalf("%q were dead-lettered", dead)
+	}
+	f.stop()
+	f.crash()
+	f.serve(accept)
+	f.start()
+	f.untilMetric("acked_total", workers)
+	f.stop()
+	f.untilDead()
+}
