@@ -183,6 +183,8 @@ func (s *Sidecar) post(ctx context.Context, via *client, m *redeliver.Message) (
 		err = &redeliver.TimeoutError{Timeout: s.cfg.Timeout}
 		if r.status != 0 {
 			err = fmt.Errorf("%w: the body of its %s did not end; send Content-Length", err, statusText(r.status))
+		} else {
+			err = fmt.Errorf("%w: raise --timeout, or lower --workers to what the server handles at once", err)
 		}
 		return redeliver.Retry(err), decided
 	default:

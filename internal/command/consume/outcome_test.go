@@ -189,6 +189,9 @@ func TestTimedOutRequestRunsOncePerAttempt(t *testing.T) {
 	f.stop()
 	f.wantAttempts("silent", 1, 2)
 	f.wantAttempts("trickling", 1, 2)
+	if log := f.log(); !strings.Contains(log, "lower --workers") {
+		t.Errorf("a timeout has no advice: %s", log)
+	}
 	if log := f.log(); !strings.Contains(log, "the body of its HTTP 200 OK did not end") {
 		t.Errorf("the log does not name the open body:\n%s", tail(log))
 	}
