@@ -3,8 +3,6 @@ package nats_test
 import (
 	"testing"
 
-	"github.com/nats-io/nats.go/jetstream"
-
 	"github.com/redeliver/terraform-provider-redeliver/internal/command/commandtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -41,14 +39,14 @@ func TestStatusNamesHiddenFaults(t *testing.T) {
 	config.MaxDeliver = 1
 	_, err = f.js.UpdateConsumer(ctx, "orders", config)
 	f.Must(err)
-	for _, settle := range []func(jetstream.Msg) error{jetstream.Msg.Nak, func(m jetstream.Msg) error {
-		return m.DoubleAck(ctx)
-	}} {
+	for _, answer := range []string{"-NAK", "+ACK"} {
 		_, err = f.js.Publish(ctx, "orders.a", nil)
 		f.Must(err)
 		m, err := consumer.Next()
 		f.Must(err)
-		f.Must(settle(m))
+		// Msg.Nak does not wait for the server, so the next pull could overtake it.
+		_, err = f.js.Conn().RequestWithContext(ctx, m.Reply(), []byte(answer))
+		f.Must(err)
 	}
 	stream, err := f.js.Stream(ctx, "orders-dlq")
 	f.Must(err)

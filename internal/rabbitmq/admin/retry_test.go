@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
@@ -290,10 +291,13 @@ func TestConnectionsAreKept(t *testing.T) {
 		}
 		reply(w, http.StatusOK, queueJSON)
 	})
-	c, _ := newClient(t, nil, f.URL)
-	for range 20 {
-		must(t, second(c.Queue(t.Context(), "v", "q")))
-	}
+	// The clock stands still, because net/http drops a connection if its writing goroutine is 50 ms late.
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := newClient(t, nil, f.URL)
+		for range 20 {
+			must(t, second(c.Queue(t.Context(), "v", "q")))
+		}
+	})
 	first := <-addresses
 	for range 19 {
 		if got := <-addresses; got != first {
