@@ -19,6 +19,7 @@
 //	settle.go      from an action to the broker
 //	copy.go        the headers of a copy
 //	hold.go        deliveries that wait for a delay
+//	migration.go   requeuing those while their queue is recreated
 //	lanes.go       sequenced topics: one message of a key at a time
 //	health.go      what is wrong, in words for an operator
 //	drain.go       shutdown under one deadline

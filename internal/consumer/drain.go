@@ -59,12 +59,12 @@ func (c *Consumer) drain() error {
 			return // the connection hangs
 		}
 		if s != nil {
-			c.requeueAll(s, q.finishes)
+			c.requeueAll(s, redeliver.ErrDraining, q.finishes)
 		}
 		c.workers.Wait()
 		c.publishing.Wait()
 		if s := c.current; s != nil {
-			c.requeueAll(s, nil) // a wait that ended in between made its task ready
+			c.requeueAll(s, redeliver.ErrDraining, nil) // a wait that ended in between made its task ready
 		}
 		close(finished)
 	}()
@@ -119,13 +119,13 @@ func (c *Consumer) drain() error {
 }
 
 // requeueAll requeues a session's waiting tasks, except those that keep selects for the workers.
-func (c *Consumer) requeueAll(s *session, keep func(*task, time.Time) bool) {
+func (c *Consumer) requeueAll(s *session, why error, keep func(*task, time.Time) bool) {
 	queued, waiting := c.scheduler.remove(s, keep)
 	for _, t := range queued {
-		c.requeue(t, redeliver.ErrDraining, 0)
+		c.requeue(t, why, 0)
 	}
 	for _, x := range waiting {
-		c.requeue(x.task, redeliver.ErrDraining, x.next.waitLeft(x.due.Sub(c.clock.Now())))
+		c.requeue(x.task, why, x.next.waitLeft(x.due.Sub(c.clock.Now())))
 	}
 }
 

@@ -39,6 +39,7 @@ func (c *Consumer) start(s Session) {
 	c.log.Info("subscribed", "session", c.current.number, "prefetch", c.cfg.Prefetch, "workers", c.cfg.Workers)
 	c.emit(redeliver.Event{Kind: redeliver.EventConnected})
 	go c.receive(c.current)
+	go c.releaseForMigrations(c.current)
 }
 
 // receive takes deliveries off a session until it ends.

@@ -65,6 +65,14 @@ type Holder interface {
 	Hold(d *Delivery)
 }
 
+// MigrationWatcher is a session whose queue can be recreated while it consumes. New messages are held back until the
+// old queue has no unacked message.
+type MigrationWatcher interface {
+	// AwaitMigration returns true when a migration asks for the waiting deliveries, and false if it never will. It
+	// polls the broker only while hasWaiting returns true.
+	AwaitMigration(ctx context.Context, hasWaiting func() bool) bool
+}
+
 // Diagnoser is a session that can find out more about its end.
 type Diagnoser interface {
 	// Diagnose says more about the error with which Receive ended, and may ask the broker for some seconds.

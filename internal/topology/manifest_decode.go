@@ -172,7 +172,11 @@ func (r ManifestRetry) validate(m Manifest) error {
 	for i, d := range r.Delays {
 		delays[i] = time.Duration(d)
 	}
-	if err := m.Convention.ValidateDelays(delays); err != nil {
+	validate := m.Convention.ValidateDelays
+	if len(m.HoldQueues) > 0 && r.Strategy != InPlace {
+		validate = m.Convention.ValidateTiers
+	}
+	if err := validate(delays); err != nil {
 		return fmt.Errorf("retry.delays: %w", err)
 	}
 	switch {

@@ -58,7 +58,14 @@ func (b Brokers) Redeploy(before, after Manifest) Redeploy {
 	if !slices.Equal(old.writes(), changed.writes()) && len(changed.targets()) > 0 {
 		lines = append(lines, "Check the consumers' write permissions before you redeploy: see `redeliver permissions`.")
 	}
+	if after.repeatsDelay() && !before.repeatsDelay() {
+		lines = append(lines, "Upgrade the redeliver library first: older releases refuse a repeated delay.")
+	}
 	return Redeploy{order, strings.Join(lines, "\n")}
+}
+
+func (m Manifest) repeatsDelay() bool {
+	return !m.Convention.naming().numbered && len(slices.Compact(slices.Clone(m.Retry.Delays))) < len(m.Retry.Delays)
 }
 
 // Limits are the settings of a work queue that matter to consumers besides its [Capabilities].

@@ -125,8 +125,20 @@ func RoundUp(delay, granularity time.Duration) time.Duration {
 	return rounded + granularity
 }
 
-// ValidateDelays refuses delays that are not positive or longer than a hold queue can hold. They must be strictly
-// ascending unless the convention numbers its hold queues.
+// ValidateTiers is [Convention.ValidateDelays] for delays that have hold queues. Those are named after their delays, so
+// a delay cannot repeat unless the convention numbers them.
+func (c Convention) ValidateTiers(delays []time.Duration) error {
+	for i := 1; i < len(delays) && !c.naming().numbered; i++ {
+		if delays[i] == delays[i-1] {
+			return fmt.Errorf("delay %d repeats %s: each tier needs its own delay; remove the duplicate, as the last tier "+
+				"repeats automatically", i+1, FormatDuration(delays[i]))
+		}
+	}
+	return c.ValidateDelays(delays)
+}
+
+// ValidateDelays refuses delays that are not positive or longer than a hold queue can hold. They must not fall unless
+// the convention numbers its hold queues.
 func (c Convention) ValidateDelays(delays []time.Duration) error {
 	names := c.naming()
 	longest, why := MaxDelay, "RabbitMQ refuses a longer TTL"
@@ -143,8 +155,6 @@ func (c Convention) ValidateDelays(delays []time.Duration) error {
 		case delay > longest:
 			return fmt.Errorf("delay %d is %s: delays are at most %s, because %s; shorten it", i+1, text, FormatDuration(longest.Truncate(time.Second)), why)
 		case names.numbered: // any order
-		case i > 0 && delay == delays[i-1]:
-			return fmt.Errorf("delay %d repeats %s: each tier needs its own delay; remove the duplicate, as the last tier repeats automatically", i+1, text)
 		case i > 0 && delay < delays[i-1]:
 			return fmt.Errorf("delay %d (%s) is shorter than the one before it (%s): list delays shortest first", i+1, text, FormatDuration(delays[i-1]))
 		}

@@ -22,6 +22,7 @@ variable "retry" {
     strategy      = optional(string, "in_place")
     max_retries   = optional(number, 10)
     delays        = optional(list(string))
+    hold_from     = optional(string)
     delay_min     = optional(string)
     delay_max     = optional(string)
     give_up_after = optional(string)
@@ -31,8 +32,8 @@ variable "retry" {
   nullable = false
 
   validation {
-    condition     = contains(["in_place", "republish", "broker_delayed"], var.retry.strategy)
-    error_message = "retry.strategy must be in_place, republish or broker_delayed. For hybrid, use the provider's resources."
+    condition     = contains(["in_place", "republish", "hybrid", "broker_delayed"], var.retry.strategy)
+    error_message = "retry.strategy must be in_place, republish, hybrid or broker_delayed."
   }
 }
 
@@ -56,13 +57,13 @@ variable "sequenced" {
 }
 
 variable "on_argument_change" {
-  description = "How the work queue gets new arguments: replace (only without a backlog), or migrate (with its backlog)."
+  description = "How queues get new arguments or names: replace (only without a backlog or dead letters), or migrate."
   type        = string
   default     = null
 }
 
 variable "acknowledge_warnings" {
-  description = "The ids of the topic's warnings that plans no longer show."
+  description = "The ids of the warnings that plans no longer show."
   type        = set(string)
   default     = null
 }
@@ -72,4 +73,52 @@ variable "delete_non_empty" {
   type        = bool
   default     = false
   nullable    = false
+}
+
+variable "extra_arguments" {
+  description = "Further arguments of the work queue, such as x-max-length."
+  type        = any
+  default     = null
+}
+
+variable "delivery_limit" {
+  description = "The work queue's delivery limit. Defaults to one that fits retry.max_retries."
+  type        = number
+  default     = null
+}
+
+variable "settings_via" {
+  description = "Where the work queue's settings are stored: arguments, or policy to change them without a migration."
+  type        = string
+  default     = null
+}
+
+variable "merge_policy" {
+  description = "Whether the work queue's own policy copies another policy that matches it."
+  type        = bool
+  default     = null
+}
+
+variable "adopt_existing" {
+  description = "Whether queues that already exist are taken over."
+  type        = bool
+  default     = null
+}
+
+variable "ignore_arguments" {
+  description = "The arguments whose live values are accepted."
+  type        = set(string)
+  default     = null
+}
+
+variable "allow_default_exchange_loss" {
+  description = "Whether a change may lose messages that are published by a queue's name."
+  type        = bool
+  default     = null
+}
+
+variable "timeouts" {
+  description = "The time limits for changing and deleting a queue."
+  type        = object({ update = optional(string), delete = optional(string) })
+  default     = null
 }

@@ -21,6 +21,8 @@ var (
 	_ consumer.Transport = (*Broker)(nil)
 	_ consumer.Session   = (*session)(nil)
 	_ consumer.Counter   = (*session)(nil)
+
+	_ consumer.MigrationWatcher = (*session)(nil)
 )
 
 const (
@@ -85,6 +87,10 @@ type session struct {
 	before atomic.Uint64
 	// detached: watch has ended the session.
 	detached atomic.Bool
+
+	// releases is true if the user may read the consumer count, in which pulse recognizes a migration.
+	releases bool
+	pulse    rmqtopology.PulseDetector
 }
 
 // Subscribe implements consumer.Transport. It asks whether the queue is there
@@ -116,8 +122,9 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 
 func (b *Broker) subscribe(conn *amqp.Conn, prefetch int) (*session, error) {
 	// This tells a missing queue from a missing permission; a refusal to say means nothing: consuming will tell.
-	if _, err := conn.FindQueue(b.cfg.Queue); err != nil && amqp.ReplyCode(err) != amqp091.AccessRefused {
-		return nil, err
+	_, findErr := conn.FindQueue(b.cfg.Queue)
+	if findErr != nil && amqp.ReplyCode(findErr) != amqp091.AccessRefused {
+		return nil, findErr
 	}
 	if b.cfg.LoopQueue != "" { // without it the broker would drop every retry
 		if _, err := conn.FindQueue(b.cfg.LoopQueue); amqp.ReplyCode(err) == amqp091.NotFound {
@@ -127,6 +134,7 @@ func (b *Broker) subscribe(conn *amqp.Conn, prefetch int) (*session, error) {
 	version, _ := conn.Properties["version"].(string)
 	since43 := rmqtopology.AtLeast(version, "4.3")
 	s := &session{broker: b, conn: conn, queue: b.cfg.Queue, next: make(chan successor, 1), each: b.cfg.AckEach, quorum43: b.cfg.Quorum && since43}
+	s.releases = findErr == nil
 	if b.cfg.Quorum {
 		s.grace.Store(int64(amqp.SettleGrace))
 	}
@@ -151,7 +159,7 @@ func (s *session) consume(c *channel, tag string, prefetch int) (*amqp.Subscript
 		return nil, err
 	}
 	s.cancel = func() error { return c.ch.Cancel(tag, false) }
-	return c.conn.Consume(c.ch, s.queue, tag)
+	return c.conn.ConsumeWith(c.ch, s.queue, tag, amqp091.Table{rmqtopology.ArgReleases: s.releases})
 }
 
 // Receive implements consumer.Session. A cancelled consumer's buffered

@@ -86,7 +86,7 @@ func (r *accessResource) planner(ctx context.Context, diags *diag.Diagnostics) (
 	}
 	switch {
 	case errors.Is(err, rabbitmqadmin.ErrPermission):
-		AddBrokerError(diags, "The provider's user is not an administrator", err)
+		r.rt.sayReadOnly(diags, manageAccess)
 	case err != nil:
 		r.rt.sayUnchecked(diags, err)
 	default:

@@ -65,8 +65,11 @@ func (r *bindingResource) check(ctx context.Context, plan, state *bindingResourc
 		return
 	}
 	same := slices.Equal(before, plan.objects())
-	if state != nil && !same {
-		r.checkEnds(ctx, vhost, b, diags)
+	if !same {
+		source := object{rmqtopology.BindingToExchange, vhost, b.Source}
+		destination := object{b.DestinationType, vhost, b.Destination}
+		r.rt.reportMissing(ctx, path.Root("source"), source, state != nil, diags)
+		r.rt.reportMissing(ctx, path.Root("destination"), destination, state != nil, diags)
 	}
 	switch {
 	case same:
@@ -99,14 +102,11 @@ func (r *bindingResource) planUpdate(ctx context.Context, state *bindingResource
 	}
 }
 
-// checkEnds refuses a new binding whose source or destination is missing.
-func (r *bindingResource) checkEnds(ctx context.Context, vhost string, b rmqtopology.Binding, diags *diag.Diagnostics) {
-	r.rt.refuseMissing(ctx, path.Root("source"), object{rmqtopology.BindingToExchange, vhost, b.Source}, diags)
-	r.rt.refuseMissing(ctx, path.Root("destination"), object{b.DestinationType, vhost, b.Destination}, diags)
-}
-
-// refuseMissing refuses a binding whose end neither exists nor is planned.
-func (rt *Runtime) refuseMissing(ctx context.Context, at path.Path, needs object, diags *diag.Diagnostics) {
+// reportMissing reports a binding's end that neither exists nor is planned. An update is refused, because it would fail
+// halfway. A create gets a warning, because another provider may create the object in the same run.
+func (rt *Runtime) reportMissing(
+	ctx context.Context, at path.Path, needs object, updates bool, diags *diag.Diagnostics,
+) {
 	view, err := rt.view()
 	if err != nil || rt.Applying.Load() || rt.claims.Has(needs.key(), provides) {
 		return
@@ -121,6 +121,10 @@ func (rt *Runtime) refuseMissing(ctx context.Context, at path.Path, needs object
 	switch {
 	case err != nil && !errors.Is(err, rabbitmqadmin.ErrNotFound):
 		rt.sayUnchecked(diags, err)
+	case !found && !updates:
+		diags.AddAttributeWarning(at, fmt.Sprintf("There is no %q", needs.name), fmt.Sprintf("This plan adds a binding that "+
+			"needs %[1]s %[2]q, which vhost %[3]q does not have. Apply fails unless it is created first. Correct the name, "+
+			"or take it from the resource that creates the %[1]s.", needs.kind, needs.name, needs.vhost))
 	case !found:
 		diags.AddAttributeError(at, fmt.Sprintf("There is no %q", needs.name),
 			fmt.Sprintf("This plan adds a binding that needs %s %q, which vhost %q does not have. Correct the name, or take it from the resource that creates the %s.", needs.kind, needs.name, needs.vhost, needs.kind)+createItFirst)

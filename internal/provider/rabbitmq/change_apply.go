@@ -12,6 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/journal"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
@@ -41,6 +42,11 @@ func (rt *Runtime) applyChange(ctx context.Context, c change, request createRequ
 	for _, s := range moves {
 		if err := checkStep(ctx, migrationOf(ctx, admin, c.vhost, s), s); err != nil {
 			return fmt.Errorf("queue %q was not moved to %q: %w%s", s.From, s.To, err, acceptedBy(err))
+		}
+	}
+	for _, s := range c.updates() { // another user may have made the plan
+		if err := migration.CheckPermissions(ctx, migrationOf(ctx, admin, c.vhost, s)); err != nil {
+			return fmt.Errorf("queue %q was not changed: %w", s.From, err)
 		}
 	}
 	if err := rt.createMissing(ctx, j, c, request); err != nil {

@@ -37,7 +37,7 @@ func (rt *Runtime) planChange(ctx context.Context, c change, diags *diag.Diagnos
 	}
 	steps := slices.Concat(c.updates(), c.moves(j))
 	for _, s := range steps {
-		c.describe(s, diags)
+		c.describe(s, rt.describePause(ctx, c.vhost, s), diags)
 		rt.claims.leavesAny.Store(true)
 		rt.claims.Add(tfutil.ObjectKey("queue", c.vhost, s.To), recreates)
 	}
@@ -72,7 +72,7 @@ func (c change) isComputed(b rmqtopology.Binding) bool {
 }
 
 // describe warns of what a step does.
-func (c change) describe(s journal.Step, diags *diag.Diagnostics) {
+func (c change) describe(s journal.Step, pause string, diags *diag.Diagnostics) {
 	if len(c.have[s.From]) == 0 {
 		return // an interrupted migration has deleted it
 	}
@@ -89,8 +89,8 @@ func (c change) describe(s journal.Step, diags *diag.Diagnostics) {
 	if s.Kind == journal.Move {
 		diags.AddWarning(fmt.Sprintf("Queue %q moves to %q", s.From, s.To),
 			fmt.Sprintf("In vhost %q apply moves all bindings of queue %q to queue %q, including those of other "+
-				"configurations. %s The old queue is deleted once no other queue dead-letters to it by name.",
-				c.vhost, s.From, s.To, messages))
+				"configurations. %s The old queue is deleted once no other queue dead-letters to it by name.%s",
+				c.vhost, s.From, s.To, messages, pause))
 		return
 	}
 	summary := fmt.Sprintf("Queue %q differs from the configuration", q.Name)
@@ -100,8 +100,8 @@ func (c change) describe(s journal.Step, diags *diag.Diagnostics) {
 	diags.AddAttributeWarning(path.Root("arguments"), summary,
 		fmt.Sprintf("RabbitMQ cannot change a queue's arguments:\n%s\nApply recreates queue %q in vhost %q. %s "+
 			"Messages published to its exchanges meanwhile wait in queue %q. Consumers are cancelled once and must "+
-			"resubscribe. To keep the queue, add the argument to ignore_arguments.",
-			describeQueue(q, c.differences(q)), q.Name, c.vhost, messages, q.Migrating().Queue.Name))
+			"resubscribe. To keep the queue, add the argument to ignore_arguments.%s",
+			describeQueue(q, c.differences(q)), q.Name, c.vhost, messages, q.Migrating().Queue.Name, pause))
 }
 
 // checkSteps refuses the first step that could lose messages.
@@ -123,8 +123,16 @@ func (rt *Runtime) checkSteps(ctx context.Context, j *journal.Journal, c change,
 		}
 		o := migrationOf(ctx, client, c.vhost, s)
 		o.PlannedSources = rt.routingOf(c.vhost).plannedSources(s.From)
-		if err := checkStep(ctx, o, s); err != nil {
-			diags.AddError(fmt.Sprintf("Queue %q cannot be migrated", s.From), tfutil.Sentence(fmt.Errorf("%w%s", err, acceptedBy(err))))
+		o.ReadOnly = rt.plansReadOnly(ctx, c.vhost, s.From, diags)
+		switch err := checkStep(ctx, o, s); {
+		case err == nil, o.ReadOnly && !migration.IsRefusal(err):
+			rt.warnOfDefaultExchange(ctx, c.vhost, s, diags)
+		default:
+			detail := tfutil.Sentence(fmt.Errorf("%w%s", err, acceptedBy(err)))
+			if migration.NeedsIdle(err) {
+				detail += rt.policyAdvice(ctx, c.vhost, s, deleted)
+			}
+			diags.AddError(fmt.Sprintf("Queue %q cannot be migrated", s.From), detail)
 		}
 		// The plan inside an apply has not seen the resources that Terraform applies later.
 		if s.Kind == journal.Move && s.Role == topology.RoleWork && !s.Options.Discard && rt.AsksLive(true) {
@@ -168,7 +176,7 @@ func checkStep(ctx context.Context, o migration.Options, s journal.Step) error {
 	if err != nil || !found {
 		return err
 	}
-	if s.Kind == journal.Move {
+	if s.Kind == journal.Move && !o.ReadOnly {
 		if err := mayRename(ctx, o.Client, o.VHost, s); err != nil {
 			return err
 		}
@@ -241,9 +249,7 @@ func (rt *Runtime) warnOfNeeded(ctx context.Context, j *journal.Journal, vhost s
 // checkAddedBindings checks the bindings that a custom hold, dead-letter or parked queue gains.
 func (rt *Runtime) checkAddedBindings(ctx context.Context, c change, exists, failures bool, diags *diag.Diagnostics) {
 	added := without(c.after.Bindings, c.inherited())
-	if exists {
-		rt.checkExchangesExist(ctx, c.vhost, added, diags)
-	}
+	rt.checkExchangesExist(ctx, c.vhost, added, exists, diags)
 	rt.warnOfTwins(ctx, c.vhost, added, queueNames(c.before.Queues), failures, diags)
 }
 
@@ -268,10 +274,12 @@ func (rt *Runtime) warnOfTwins(ctx context.Context, vhost string, added []rmqtop
 	})
 }
 
-// checkExchangesExist refuses bindings whose exchanges neither exist nor are planned. The update would fail halfway.
-func (rt *Runtime) checkExchangesExist(ctx context.Context, vhost string, added []rmqtopology.Binding, diags *diag.Diagnostics) {
+// checkExchangesExist reports bindings whose exchanges neither exist nor are planned.
+func (rt *Runtime) checkExchangesExist(
+	ctx context.Context, vhost string, added []rmqtopology.Binding, updates bool, diags *diag.Diagnostics,
+) {
 	for _, b := range added {
-		rt.refuseMissing(ctx, path.Root("bindings"), object{rmqtopology.BindingToExchange, vhost, b.Source}, diags)
+		rt.reportMissing(ctx, path.Root("bindings"), object{rmqtopology.BindingToExchange, vhost, b.Source}, updates, diags)
 	}
 }
 

@@ -114,13 +114,8 @@ func (r *exchangeResource) planRename(ctx context.Context, s journal.Step, vhost
 		return
 	}
 	bindings, _ := exchangeBindings(ctx, client.View(), vhost, s.From) // users reports an error
-	err = mayRename(ctx, client, vhost, s)
-	for _, b := range s.Renamed(bindings) {
-		if err == nil {
-			err = client.CheckBind(ctx, vhost, s.From, b)
-		}
-	}
-	if err != nil {
+	err = mayRenameExchange(ctx, client, vhost, s, bindings)
+	if err != nil && !r.rt.plansReadOnly(ctx, vhost, s.From, diags) {
 		diags.AddError(fmt.Sprintf("Exchange %q cannot be renamed", s.From), tfutil.Sentence(err))
 		return
 	}
@@ -202,7 +197,7 @@ func (r *exchangeResource) tryExchange(ctx context.Context, want rabbitmqadmin.L
 	}
 	key := tfutil.ObjectKey("exchange", want.VHost, want.Type+topology.CanonicalJSON(want.Arguments))
 	refusal, err := r.rt.trials.once(key, func() (string, error) { return client.TryExchange(ctx, want.VHost, want) })
-	r.rt.sayUntried(diags, object{"exchange", want.VHost, want.Name}, replaces, err)
+	r.rt.sayUntried(ctx, diags, object{"exchange", want.VHost, want.Name}, replaces, err)
 	if refusal != "" {
 		diags.AddError("RabbitMQ refuses the exchange", fmt.Sprintf("Exchange %q in vhost %q cannot be created as %s: %s. "+
 			"Change type or extra_arguments, or enable the plugin that provides them.",
@@ -252,4 +247,17 @@ func (rt *Runtime) goes(vhost, exchange string, user rabbitmqadmin.ExchangeUser)
 	}
 	return destroyed("binding", bindingID(vhost, *b)) || b.Source != exchange && destroyed("exchange", b.Source) ||
 		(b.Source == exchange && destroyed(b.DestinationType, b.Destination))
+}
+
+// mayRenameExchange refuses a rename for which the provider's user lacks a permission.
+func mayRenameExchange(
+	ctx context.Context, client *rabbitmqadmin.Client, vhost string, s journal.Step, bindings []rmqtopology.Binding,
+) error {
+	err := mayRename(ctx, client, vhost, s)
+	for _, b := range s.Renamed(bindings) {
+		if err == nil {
+			err = client.CheckBind(ctx, vhost, s.From, b)
+		}
+	}
+	return err
 }

@@ -73,6 +73,13 @@ func (r *exchangeResource) update(ctx context.Context, plan *exchangeModel, old 
 	if err != nil {
 		return err
 	}
+	if old != want.Name {
+		bindings, _ := exchangeBindings(ctx, admin, want.VHost, old) // takeOver reports an error
+		step := journal.Step{Kind: journal.Rename, From: old, To: want.Name}
+		if err := mayRenameExchange(ctx, admin, want.VHost, step, bindings); err != nil {
+			return err
+		}
+	}
 	for _, name := range append(family, want.Name) {
 		if name != old {
 			j.Add(journal.Step{Kind: journal.NewExchange, From: old, To: name})

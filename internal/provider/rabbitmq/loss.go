@@ -127,7 +127,7 @@ func (rt *Runtime) refuseUnprovable(ctx context.Context, vhost string, queues []
 	if err != nil {
 		rt.sayUnchecked(diags, err)
 	}
-	if len(names) > 0 {
+	if len(names) > 0 && !rt.plansReadOnly(ctx, vhost, names[0], diags) {
 		diags.AddError(fmt.Sprintf("Queue %q cannot be proven empty", names[0]),
 			fmt.Sprintf("This plan needs %s in vhost %q to be empty. Apply cannot verify that, and would fail after deleting other objects. %s. "+
 				"To skip the check, set delete_non_empty = true; before a destroy, apply that setting first.", quoted(names), vhost, why))

@@ -38,6 +38,9 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, d
 	if migration.IsRefusal(err) && !report.Resumed {
 		return fmt.Errorf("%w%s. The queue was not changed", err, acceptedBy(err))
 	}
+	if _, undone := errors.AsType[*migration.UndoneError](err); undone && migration.NeedsIdle(err) {
+		return fmt.Errorf("%w%s.%s", err, acceptedBy(err), rt.policyAdvice(ctx, vhost, s, []string{s.From}))
+	}
 	if !leavesQueueDetached(err) {
 		return unfinished(err, vhost, s.From, report)
 	}
@@ -92,6 +95,10 @@ func (rt *Runtime) move(ctx context.Context, vhost string, s journal.Step, wait 
 		return err
 	}
 	report, err := migration.Run(ctx, o)
+	if migration.NeedsIdle(err) {
+		return fmt.Errorf("%w%s. Queue %q has the bindings now, and the old queue stays. Move those publishers to the new "+
+			"name, and apply again to move their messages and delete it", err, acceptedBy(err), s.To)
+	}
 	if err != nil {
 		return unfinished(err, vhost, s.From, report)
 	}

@@ -65,8 +65,8 @@ func defaultExchangeLossAttribute(object string) schema.Attribute {
 	return schema.BoolAttribute{
 		Optional: true,
 		MarkdownDescription: "Allow a change that can lose messages sent to " + object + " through the default exchange, " +
-			"while the queue does not exist. Without it, the plan fails if the queue shows signs of such traffic. " +
-			"Defaults to `false`.",
+			"while the queue does not exist. Without it, the plan or the apply fails if the queue shows signs of such " +
+			"traffic. Defaults to `false`.",
 	}
 }
 
@@ -81,8 +81,8 @@ func migrateAttributes(ctx context.Context, object string) map[string]schema.Att
 		"allow_default_exchange_loss": defaultExchangeLossAttribute(object),
 		"migrating":                   migratingAttribute(),
 		"timeouts": tfutil.TimeoutsAttribute(ctx, timeouts.Opts{
-			Update: true, UpdateDescription: "The time limit for an update. A migration is rolled back if consumers " +
-				"have not settled their unacknowledged messages within half of it. Defaults to an hour.",
+			Update: true, UpdateDescription: "The time limit for an update. If consumers keep messages unacknowledged, a " +
+				"migration makes short attempts for a quarter of it, and then waits for half of the rest. Defaults to an hour.",
 			Delete: true, DeleteDescription: "The time limit for finishing an interrupted migration before a delete. " +
 				"Defaults to an hour.",
 		}),

@@ -195,7 +195,7 @@ func (p planned) tryQueue(ctx context.Context, rt *Runtime, _ *rabbitmqadmin.Vie
 	}
 	// A ladder that only gains tiers deletes nothing.
 	replaces := p.exists && (p.have[q.Name] != nil || len(p.objects.Queues) <= len(p.have))
-	rt.sayUntried(diags, object{"queue", p.vhost, q.Name}, replaces, err)
+	rt.sayUntried(ctx, diags, object{"queue", p.vhost, q.Name}, replaces, err)
 	return nil
 }
 
@@ -282,6 +282,7 @@ func (p planned) checkPolicies(ctx context.Context, rt *Runtime, view *rabbitmqa
 		return err
 	}
 	var texts []string
+	acknowledged := slices.Contains(p.acknowledged, warningPolicy)
 	for _, q := range p.objects.Queues {
 		live, _, err := view.FindQueue(ctx, p.vhost, q.Name)
 		if err != nil {
@@ -298,10 +299,15 @@ func (p planned) checkPolicies(ctx context.Context, rt *Runtime, view *rabbitmqa
 			}
 		}
 		for _, e := range q.Contradictions(effects) {
-			texts = append(texts, fmt.Sprintf("  queue %q: %s", q.Name, e))
+			// A policy of this configuration is intended, unless it overrides a setting that retries depend on.
+			_, isExtra := p.extra[e.Key]
+			mayBeIntended := e.Argument == "" || isExtra
+			if !acknowledged && (!mayBeIntended || !rt.managesPolicy(ctx, p.vhost, e.Policy)) {
+				texts = append(texts, fmt.Sprintf("  queue %q: %s", q.Name, e))
+			}
 		}
 	}
-	if len(texts) > 0 && !slices.Contains(p.acknowledged, warningPolicy) {
+	if len(texts) > 0 && !acknowledged {
 		diags.AddWarning("A policy contradicts the configuration",
 			fmt.Sprintf("In vhost %q the effective settings differ from the configuration:\n%s\nExclude these queues from the policy, "+
 				"or set its values no lower than the configuration. If this is intended, set acknowledge_warnings = [%q].", p.vhost, strings.Join(texts, "\n"), warningPolicy))

@@ -125,7 +125,13 @@ var errNeedsPolicymaker = errors.New(`the provider's user may not write policies
 func (r *policyResource) checkWrite(
 	ctx context.Context, client *rabbitmqadmin.Client, plan *policyModel, step policyStep, diags *diag.Diagnostics,
 ) error {
-	if may, err := client.MayWritePolicies(ctx); err == nil && !may {
+	name := step.Old
+	if plan != nil {
+		name = step.New.Name
+	}
+	may, err := client.MayWritePolicies(ctx)
+	readOnly := err == nil && !may
+	if readOnly && !r.rt.plansReadOnly(ctx, step.vhost, name, diags) {
 		AddBrokerError(diags, "Policies cannot be written", errNeedsPolicymaker)
 		return nil
 	}
@@ -143,6 +149,9 @@ func (r *policyResource) checkWrite(
 	} else if step.Old != step.New.Name && findPolicy(policies, step.New.Name) != nil {
 		diags.AddWarning("The policy exists and is adopted", fmt.Sprintf("RabbitMQ already has %s, exactly as "+
 			"configured. If another configuration manages it, choose another name.", plan))
+	}
+	if readOnly {
+		return nil
 	}
 	refusal, err := client.ValidatePolicy(ctx, vhost, *step.New)
 	if refusal != "" {
@@ -267,4 +276,19 @@ func (rt *Runtime) plannedPolicies(
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.withPlanned(policies), nil
+}
+
+// managesPolicy reports whether a resource of this run has the policy. That resource reports the policy's risks when it
+// changes. Only the first call for a policy waits for the plans of other resources.
+func (rt *Runtime) managesPolicy(ctx context.Context, vhost string, p rmqtopology.Policy) bool {
+	key := tfutil.ObjectKey("policy", vhost, p.Name)
+	managed := func() bool { return rt.claims.Has(key, keeps) }
+	if p.Operator {
+		return false
+	}
+	defer rt.Locks.Lock(key)()
+	if _, awaited := rt.awaitedPolicies.LoadOrStore(key, true); awaited {
+		return managed()
+	}
+	return rt.claims.Await(ctx, managed)
 }

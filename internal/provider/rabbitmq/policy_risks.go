@@ -44,6 +44,9 @@ func withDepths(
 			if at < 0 || !depths[at].Exists || depths[at].Known && depths[at].Total <= risk.Keeps {
 				continue
 			}
+			if d := depths[at]; risk.Keeps == 0 && d.Known && d.Total == d.Unacknowledged {
+				continue // its consumers keep up, and limits count only ready messages
+			}
 			risk.Problem += ": " + depths[at].String()
 		}
 		out = append(out, risk)

@@ -108,6 +108,9 @@ func droppedByPolicy(ctx context.Context, view *rabbitmqadmin.View, count func(c
 		return "", err
 	}
 	messages := depths[0].Total
+	if messages <= after.Messages { // only a limit in bytes is left, and running messages do not count for it
+		messages -= depths[0].Unacknowledged
+	}
 	if depths[0].Exists && !depths[0].Known {
 		messages = rmqtopology.Unlimited
 	}

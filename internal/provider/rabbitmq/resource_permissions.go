@@ -268,6 +268,9 @@ func (r *permissionsResource) Read(ctx context.Context, req resource.ReadRequest
 		return
 	}
 	all, err := view.Permissions(ctx)
+	if r.keepsState(err, state.Read.IsNull(), &resp.Diagnostics) {
+		return
+	}
 	if AddBrokerError(&resp.Diagnostics, "Could not read the permissions", err); err != nil {
 		return
 	}

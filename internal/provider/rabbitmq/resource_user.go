@@ -213,6 +213,9 @@ func (r *userResource) Read(ctx context.Context, req resource.ReadRequest, resp 
 		return
 	}
 	all, err := view.Users(ctx)
+	if r.keepsState(err, state.Tags.IsNull(), &resp.Diagnostics) {
+		return
+	}
 	if AddBrokerError(&resp.Diagnostics, "Could not read the user", err); err != nil {
 		return
 	}

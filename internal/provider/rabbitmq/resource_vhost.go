@@ -28,10 +28,11 @@ func newVHostResource() resource.Resource {
 }
 
 type vhostModel struct {
-	ID          types.String `tfsdk:"id"`
-	Name        types.String `tfsdk:"name"`
-	Description types.String `tfsdk:"description"`
-	Tags        types.Set    `tfsdk:"tags"`
+	ID             types.String `tfsdk:"id"`
+	Name           types.String `tfsdk:"name"`
+	Description    types.String `tfsdk:"description"`
+	Tags           types.Set    `tfsdk:"tags"`
+	DeleteNonEmpty types.Bool   `tfsdk:"delete_non_empty"`
 	// These two are left alone if the configuration does not set them.
 	DefaultQueueType   types.String `tfsdk:"default_queue_type"`
 	DeletionProtection types.Bool   `tfsdk:"deletion_protection"`
@@ -54,7 +55,7 @@ func vhostKey(name string) string { return tfutil.ObjectKey("vhost", name, "") }
 
 func (*vhostResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A virtual host. It is deleted only if it has no queues and no deletion protection." +
+		MarkdownDescription: "A virtual host. It is deleted only if its queues have neither messages nor consumers." +
 			needsAdministrator,
 		Attributes: map[string]schema.Attribute{
 			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The import id: the name, percent-encoded."},
@@ -73,6 +74,11 @@ func (*vhostResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *
 				MarkdownDescription: "The type of a queue that is declared without one: `classic`, or since RabbitMQ " +
 					defaultQueueTypeSince + " `quorum` or `stream`. This provider always states the type of its own " +
 					"queues. Defaults to the broker's current value.",
+			},
+			"delete_non_empty": schema.BoolAttribute{
+				Optional: true,
+				MarkdownDescription: "Delete the vhost even if queues that applications declared have messages or consumers, " +
+					"such as for a preview environment. Apply it before the destroy. Defaults to `false`.",
 			},
 			"deletion_protection": schema.BoolAttribute{
 				Optional: true, Computed: true,
@@ -161,6 +167,9 @@ func (r *vhostResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		return
 	}
 	all, err := view.LiveVHosts(ctx)
+	if r.keepsState(err, state.Tags.IsNull(), &resp.Diagnostics) {
+		return
+	}
 	if AddBrokerError(&resp.Diagnostics, "Could not read the vhost", err); err != nil {
 		return
 	}
@@ -179,17 +188,21 @@ func (r *vhostResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
-	r.rt.addFailure(&resp.Diagnostics, "Could not delete the vhost", r.delete(ctx, state.Name.ValueString()))
+	r.rt.addFailure(&resp.Diagnostics, "Could not delete the vhost", r.delete(ctx, &state))
 }
 
-func (r *vhostResource) delete(ctx context.Context, name string) error {
+func (r *vhostResource) delete(ctx context.Context, state *vhostModel) error {
 	admin, err := r.rt.Admin()
 	if err != nil {
 		return err
 	}
-	queues, err := admin.DeleteVHostIfEmpty(ctx, name)
+	name := state.Name.ValueString()
+	if state.DeleteNonEmpty.ValueBool() {
+		return admin.DeleteVHost(ctx, name)
+	}
+	queues, err := admin.DeleteVHostIfIdle(ctx, name)
 	if len(queues) > 0 {
-		return fmt.Errorf("vhost %q still has %s. %s", name, someQueues(queues), emptyOrKeepVHost)
+		return fmt.Errorf("vhost %q still has %s in use. %s", name, someQueues(queues), emptyOrKeepVHost)
 	}
 	return err
 }

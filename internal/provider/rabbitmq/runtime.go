@@ -38,6 +38,10 @@ type Runtime struct {
 
 	// unchecked: that a plan could not ask the broker was said.
 	unchecked sync.Once
+	// readOnly is the same for a user who may not write.
+	readOnly sync.Once
+	// awaitedPolicies has the keys of the policies that [Runtime.managesPolicy] has waited for.
+	awaitedPolicies sync.Map
 
 	mu sync.Mutex
 	// circles are those in which dead letters go that a plan said something about.

@@ -175,7 +175,8 @@ func (rt *Runtime) planPolicies(ctx context.Context, m *partModel, queues []rmqt
 		diags.AddAttributeWarning(path.Root("settings_via"), fmt.Sprintf("Policy %q differs from the configuration", differ), fate+"\n"+strings.Join(texts, "\n"))
 	}
 	if client, err := rt.asker(); err == nil && (fresh || len(texts) > 0) && !rt.Applying.Load() {
-		if may, err := client.MayWritePolicies(ctx); err == nil && !may {
+		may, err := client.MayWritePolicies(ctx)
+		if err == nil && !may && !rt.plansReadOnly(ctx, m.VHost.ValueString(), queues[0].Name, diags) {
 			diags.AddAttributeError(path.Root("settings_via"), "Policies cannot be written", tfutil.Sentence(errNoPolicymaker))
 		}
 	}

@@ -40,6 +40,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	}
 	if plan == nil {
 		r.rt.checkQueues(ctx, state.queuePlan(ctx, state, nil), &resp.Diagnostics)
+		r.rt.warnOfConsumers(ctx, state, &resp.Diagnostics)
 		r.rt.planSourcesOf(ctx, state, destroysThem, &resp.Diagnostics)
 		r.rt.planUnbinds(state.VHost.ValueString(), state.bindings(), destroys)
 		return
@@ -128,7 +129,9 @@ func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopo
 		r.rt.checkRoutes(ctx, spec.VHost, spec.DeadLetterQueue, objects.Queues, plan.shown(ctx), acknowledged, diags)
 	}
 	if p.state != nil {
-		r.rt.checkExchangesExist(ctx, spec.VHost, without(plan.bindings(), p.state.bindings()), diags)
+		r.rt.checkExchangesExist(ctx, spec.VHost, without(plan.bindings(), p.state.bindings()), true, diags)
+	} else if !exists && !p.second {
+		r.rt.checkExchangesExist(ctx, spec.VHost, plan.bindings(), false, diags)
 	}
 	r.planFailureRoutes(ctx, p, exists, diags)
 }
@@ -136,11 +139,12 @@ func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopo
 // planReplacement checks a move to another vhost, which deletes the old topic first.
 func (r *topicResource) planReplacement(ctx context.Context, plan, state *topicModel, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if tfutil.AllKnown([]attr.Value{plan.Manifest, plan.VHost}) {
-		r.rt.checkExchangesExist(ctx, plan.VHost.ValueString(), plan.bindings(), &resp.Diagnostics)
+		r.rt.checkExchangesExist(ctx, plan.VHost.ValueString(), plan.bindings(), true, &resp.Diagnostics)
 	}
 	if !plan.DeleteNonEmpty.ValueBool() {
 		r.rt.planSourcesOf(ctx, state, replacesThem, &resp.Diagnostics)
 	}
+	r.rt.warnOfConsumers(ctx, state, &resp.Diagnostics)
 	r.warnOfLostBindings(ctx, state, &resp.Diagnostics)
 	guardImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)
 }

@@ -54,3 +54,21 @@ func (m *topicModel) warn(ctx context.Context, spec rmqtopology.Spec, diags *dia
 		}
 	}
 }
+
+// warnOfConsumers warns before a topic with consumers is deleted. They keep its queue empty, so no count shows its use.
+func (rt *Runtime) warnOfConsumers(ctx context.Context, topic *topicModel, diags *diag.Diagnostics) {
+	client, err := rt.asker()
+	if err != nil || rt.Applying.Load() || diags.HasError() {
+		return
+	}
+	vhost := topic.VHost.ValueString()
+	for _, queue := range topic.workQueues() {
+		if n, _ := client.ConsumerCount(ctx, vhost, queue); n > 0 { // the count of messages reports an error
+			diags.AddWarning(fmt.Sprintf("Topic %q is in use", topic.Name.ValueString()), fmt.Sprintf("This plan deletes "+
+				"queue %q in vhost %q, which has %d %s. RabbitMQ then drops new messages that no other queue is bound "+
+				"for. Stop the topic's publishers and consumers first. %s",
+				queue, vhost, n, plural(n, "consumer", "consumers"), movedAdvice))
+			return
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -31,11 +32,12 @@ func (t *trials) once(key string, try func() (refusal string, err error)) (refus
 }
 
 // sayUntried reports a trial that could not be made. A missing permission matters only if an object is recreated.
-func (rt *Runtime) sayUntried(diags *diag.Diagnostics, o object, replaces bool, err error) {
+func (rt *Runtime) sayUntried(ctx context.Context, diags *diag.Diagnostics, o object, replaces bool, err error) {
 	switch {
 	case err == nil:
 	case !errors.Is(err, rabbitmqadmin.ErrUnauthorized):
 		rt.sayUnchecked(diags, err)
+	case rt.plansReadOnly(ctx, o.vhost, o.name, diags):
 	case replaces:
 		diags.AddWarning(fmt.Sprintf("The replacement of %q was not tested", o.name),
 			fmt.Sprintf("The provider's user may not declare a trial %[1]s in vhost %[2]q. If RabbitMQ refuses the new settings, apply fails. "+

@@ -50,7 +50,7 @@ func (r *vhostResource) ModifyPlan(
 	switch {
 	case plan == nil || len(resp.RequiresReplace) > 0:
 		r.claimRemoval(vhostKey(state.Name.ValueString()), state.String(), diags)
-		r.checkDelete(ctx, view, state.Name.ValueString(), plan != nil, diags)
+		r.checkDelete(ctx, view, state, plan != nil, diags)
 	case state == nil && !plan.Name.IsUnknown():
 		all, err := view.LiveVHosts(ctx)
 		_, exists := all[plan.Name.ValueString()]
@@ -97,10 +97,11 @@ func (r *vhostResource) checkDefaultType(
 func (r *vhostResource) checkDelete(
 	ctx context.Context,
 	view *rabbitmqadmin.View,
-	name string,
+	state *vhostModel,
 	renames bool,
 	diags *diag.Diagnostics,
 ) {
+	name := state.Name.ValueString()
 	all, err := view.LiveVHosts(ctx)
 	if all[name].Protected {
 		diags.AddError(fmt.Sprintf("Vhost %q is protected from deletion", name), "This plan destroys or renames it. "+
@@ -112,29 +113,38 @@ func (r *vhostResource) checkDelete(
 		r.rt.sayUnchecked(diags, err)
 		return
 	}
-	remain := func() bool {
-		queues = slices.DeleteFunc(
-			queues,
-			func(q rabbitmqadmin.LiveQueue) bool { return r.rt.claims.destroysQueue(name, q.Name) },
-		)
-		return len(queues) > 0
-	}
 	summary := fmt.Sprintf("Vhost %q has queues", name)
-	switch {
-	case len(queues) == 0:
-	case renames:
+	if renames && len(queues) > 0 {
 		diags.AddError(summary, fmt.Sprintf("This plan replaces vhost %q, which has %s. Add a second vhost "+
 			"resource, move the topics there, and then remove this one.", name, someQueues(queues)))
+		return
+	}
+	destroyed := func(q rabbitmqadmin.LiveQueue) bool { return r.rt.claims.destroysQueue(name, q.Name) }
+	queues = slices.DeleteFunc(queues, destroyed)
+	var used []rabbitmqadmin.LiveQueue
+	if !state.DeleteNonEmpty.ValueBool() {
+		if used, err = view.InUse(ctx, name, queues); err != nil {
+			r.rt.sayUnchecked(diags, err)
+		}
+	}
+	remain := func() bool {
+		used = slices.DeleteFunc(used, destroyed)
+		return len(used) > 0
+	}
+	switch {
 	case r.rt.blocksDestroy(ctx, remain):
-		diags.AddError(summary, fmt.Sprintf("This plan destroys vhost %q, which still has %s. %s.",
-			name, someQueues(queues), emptyOrKeepVHost)+destroyThemFirst)
+		diags.AddError(summary, fmt.Sprintf("This plan destroys vhost %q, which still has %s in use. %s.",
+			name, someQueues(used), emptyOrKeepVHost)+destroyThemFirst)
 	case remain():
-		diags.AddWarning(summary, fmt.Sprintf("This plan destroys vhost %q, which has %s. Apply refuses "+
-			"unless this plan destroys these queues too.", name, someQueues(queues)))
+		diags.AddWarning(summary, fmt.Sprintf("This plan destroys vhost %q, which has %s in use. Apply refuses "+
+			"unless this plan destroys these queues too.", name, someQueues(used)))
+	case len(queues) > 0:
+		diags.AddWarning(summary, fmt.Sprintf("This plan destroys vhost %q, and with it %s.", name, someQueues(queues)))
 	}
 }
 
-const emptyOrKeepVHost = "Delete the queues first, or keep the vhost with terraform state rm ADDRESS"
+const emptyOrKeepVHost = "Stop the consumers and drain the queues first, or keep the vhost with terraform state rm " +
+	"ADDRESS. To lose the messages, apply delete_non_empty = true on the vhost before the destroy"
 
 // someQueues names the first few queues and counts the rest.
 func someQueues(queues []rabbitmqadmin.LiveQueue) string {

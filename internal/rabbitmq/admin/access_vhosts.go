@@ -6,6 +6,8 @@ import (
 	"maps"
 	"net/http"
 	"strings"
+
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // LiveVHost is a vhost as an administrator sees it.
@@ -75,9 +77,10 @@ func (c *Client) CreateVHost(ctx context.Context, v LiveVHost) error {
 	return gone(c.PutPermissions(ctx, UserInVHost{User: self, VHost: v.Name}, Permissions{Configure: ".*", Write: ".*", Read: ".*"}))
 }
 
-// DeleteVHostIfEmpty deletes a vhost that has no queues, or else returns the queues. The vhost may be gone already.
-// RabbitMQ has no conditional delete: a queue that is declared between the two requests is deleted too.
-func (c *Client) DeleteVHostIfEmpty(ctx context.Context, name string) ([]LiveQueue, error) {
+// DeleteVHostIfIdle deletes a vhost whose queues have neither consumers nor messages, or else returns the queues that
+// are in use. The vhost may be gone already. RabbitMQ has no conditional delete: a message that arrives between the
+// count and the delete is deleted too.
+func (c *Client) DeleteVHostIfIdle(ctx context.Context, name string) ([]LiveQueue, error) {
 	all, err := c.LiveVHosts(ctx)
 	live, found := all[name]
 	if err != nil || !found {
@@ -86,11 +89,52 @@ func (c *Client) DeleteVHostIfEmpty(ctx context.Context, name string) ([]LiveQue
 	if err := c.requireRunning(ctx, live); err != nil {
 		return nil, err
 	}
-	if queues, err := c.Queues(ctx, name); err != nil || len(queues) > 0 {
-		return queues, err
+	queues, err := c.Queues(ctx, name)
+	if err != nil {
+		return nil, err
 	}
+	if used, err := c.FreshView().InUse(ctx, name, queues); err != nil || len(used) > 0 {
+		return used, err
+	}
+	proof := SafeDelete{VHost: name}
+	for _, q := range queues {
+		proof.AlsoEmpty = append(proof.AlsoEmpty, q.Name)
+	}
+	if len(queues) > 0 {
+		if _, err := c.SafeDelete(ctx, proof); err != nil {
+			return nil, err
+		}
+	}
+	return nil, c.DeleteVHost(ctx, name)
+}
+
+// DeleteVHost deletes a vhost with all its queues and messages.
+func (c *Client) DeleteVHost(ctx context.Context, name string) error {
 	defer c.forgetVHost(name)
-	return nil, c.remove(ctx, describeVHost(name), "vhosts", name)
+	return c.remove(ctx, describeVHost(name), "vhosts", name)
+}
+
+// InUse returns the queues that have consumers or messages. Exclusive queues and streams cannot be counted, so they are
+// always in use.
+func (v *View) InUse(ctx context.Context, vhost string, queues []LiveQueue) (used []LiveQueue, err error) {
+	for _, q := range queues {
+		if q.Exclusive || q.Type != rmqtopology.Classic && q.Type != rmqtopology.Quorum {
+			used = append(used, q)
+			continue
+		}
+		var held []Depth
+		consumers, err := v.c.ConsumerCount(ctx, vhost, q.Name)
+		if err == nil && consumers == 0 {
+			held, err = v.Held(ctx, vhost, []string{q.Name})
+		}
+		if err != nil {
+			return nil, err
+		}
+		if consumers > 0 || len(held) > 0 && held[0].Known {
+			used = append(used, q)
+		}
+	}
+	return used, nil
 }
 
 // requireRunning fails unless the vhost runs on every node. The list of queues may omit those of a node that is down.

@@ -76,3 +76,16 @@ func effective(q LiveQueue, policies []rmqtopology.Policy) map[string]string {
 	}
 	return applies
 }
+
+// PublishedByName counts the messages that clients have published to a vhost's default exchange in the last ten
+// minutes. The statistics are up to 10 s old. Without them the count is 0.
+func (c *Client) PublishedByName(ctx context.Context, vhost string) (int64, error) {
+	type exchange struct {
+		Stats struct {
+			In rate `json:"publish_in_details"`
+		} `json:"message_stats"`
+	}
+	x := c.newCall(ctx, opRead, "the statistics of the default exchange", vhost)
+	got, err := get[exchange](x, query("msg_rates_age", "600", "msg_rates_incr", "5"), "exchanges", vhost, "amq.default")
+	return got.Stats.In.Samples.Increase(), err
+}

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // Consumer is somebody who is subscribed to a queue.
@@ -12,6 +14,8 @@ type Consumer struct {
 	Queue string
 	// Tag is the consumer's and Connection the connection that it came by; both are "" where the user may not see them.
 	Tag, Connection string
+	// Releases is true if the consumer requeues its waiting messages for a migration.
+	Releases bool
 }
 
 func (c Consumer) String() string {
@@ -32,10 +36,14 @@ type wireConsumer struct {
 	Queue   struct {
 		Name string `json:"name"`
 	} `json:"queue"`
+	Arguments json.RawMessage `json:"arguments"`
 }
 
 func (w wireConsumer) live() Consumer {
-	return Consumer{Queue: w.Queue.Name, Tag: w.Tag, Connection: w.Channel.Connection}
+	var arguments map[string]json.RawMessage
+	_ = json.Unmarshal(w.Arguments, &arguments) // some brokers send an empty table as a list
+	releases := string(arguments[rmqtopology.ArgReleases]) == "true"
+	return Consumer{Queue: w.Queue.Name, Tag: w.Tag, Connection: w.Channel.Connection, Releases: releases}
 }
 
 // subscribed are the consumers that the answer about one queue tells of, whoever asks (3.10 and 4.3): unlike the list of

@@ -22,6 +22,11 @@ const newCounts = 2
 // no API tells. With each count comes the work that the queue's process has done so far (its reductions), of which counting
 // is a part: when that has changed, it has counted. What does not show it in time is not known.
 func (c *Client) countedSince(ctx context.Context, vhost string, names []string) ([]depth, error) {
+	return c.watchCounts(ctx, vhost, names, nil)
+}
+
+// watchCounts is countedSince with a [SafeDelete.Watch].
+func (c *Client) watchCounts(ctx context.Context, vhost string, names []string, watch func() error) ([]depth, error) {
 	if len(names) == 0 {
 		return nil, nil
 	}
@@ -34,7 +39,7 @@ func (c *Client) countedSince(ctx context.Context, vhost string, names []string)
 	for begun := time.Now(); ; {
 		waiting := false
 		for i, name := range names {
-			if out[i].Known {
+			if out[i].Known && watch == nil {
 				continue
 			}
 			q, err := c.queue(ctx, vhost, name)
@@ -58,7 +63,7 @@ func (c *Client) countedSince(ctx context.Context, vhost string, names []string)
 				kind:  q.Type, readyBytes: value(q.ReadyBytes),
 			}
 			out[i].Known = changes[i] >= newCounts && q.Messages != nil && running(q.State)
-			waiting = waiting || !out[i].Known
+			waiting = waiting || !out[i].Known || watch != nil && out[i].Unacknowledged > 0
 			if q.Type == rmqtopology.Classic && !out[i].Known { // it reports when it has something to do, such as to say how much it has
 				if _, err := c.counts.notBefore(ctx, vhost, time.Now()); err != nil {
 					return nil, err
@@ -67,6 +72,11 @@ func (c *Client) countedSince(ctx context.Context, vhost string, names []string)
 		}
 		if !waiting || broker.StatisticsDisabled || time.Since(begun) > c.countWait {
 			return out, nil
+		}
+		if watch != nil {
+			if err := watch(); err != nil {
+				return nil, err
+			}
 		}
 		if err := c.pause(ctx, c.countPoll); err != nil {
 			return nil, err

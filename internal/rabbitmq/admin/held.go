@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 // exactInPlans is how many queues of a vhost a plan counts over AMQP. Each takes a round trip.
@@ -47,47 +49,52 @@ func (v *View) Held(ctx context.Context, vhost string, queues []string) (held []
 	return held, errors.Join(err, failed)
 }
 
-// backlogSamples is how often a queue with consumers is counted before its messages are a backlog.
-const backlogSamples = 3
+// Consumers that keep up leave no ready message at some moment within backlogWait. It covers a quorum queue's tick.
+const backlogWait, backlogPoll = 6 * time.Second, 250 * time.Millisecond
 
-// Each of those samples polls a classic queue this often, with this pause.
-const (
-	classicSamples = 10
-	classicPoll    = 100 * time.Millisecond
-)
-
-// Backlog is [View.Held] without the queues whose consumers keep up: those that are empty at one of several counts.
-func (v *View) Backlog(ctx context.Context, vhost string, queues []string) ([]Depth, error) {
-	held, err := v.Held(ctx, vhost, queues)
-	var backlog []Depth
-	for _, d := range held {
-		consumers, failed := v.c.ConsumerCount(ctx, vhost, d.Queue)
-		drained := false
-		for sample := 1; sample < backlogSamples && consumers > 0 && !drained && failed == nil; sample++ {
-			drained, failed = v.c.drains(ctx, vhost, d.Queue)
+// Backlog returns the queues whose ready messages wait for a consumer. Running messages and waiting retries are not
+// ready, so they are no backlog.
+func (v *View) Backlog(ctx context.Context, vhost string, queues []string) (backlog []Depth, err error) {
+	for end := time.Now().Add(backlogWait); ; {
+		exact, failed := v.c.exactDepths(ctx, vhost, queues)
+		mayDrain := false
+		backlog = nil
+		var left []string
+		for _, name := range queues {
+			own, counted := exact[name]
+			if counted && own.messages == 0 {
+				continue
+			}
+			d, err := v.c.LastCount(ctx, vhost, name)
+			if err != nil {
+				return nil, err
+			}
+			if counted {
+				d.setReady(own.messages)
+			}
+			if d.Ready > 0 {
+				backlog, left = append(backlog, d), append(left, name)
+				mayDrain = mayDrain || !counted || own.consumers > 0
+			}
 		}
-		if err = errors.Join(err, failed); !drained {
-			backlog = append(backlog, d)
+		if !mayDrain || time.Now().After(end) {
+			return backlog, failed
+		}
+		queues = left
+		if err := sleep.For(ctx, backlogPoll); err != nil {
+			return nil, err
 		}
 	}
-	return backlog, err
 }
 
-// drains reports whether a queue is empty at its next count. A classic queue is counted on request, so it is polled.
-func (c *Client) drains(ctx context.Context, vhost, queue string) (bool, error) {
-	for range classicSamples {
-		depths, err := c.depths(ctx, vhost, []string{queue}, time.Now(), 0)
-		if err == nil && !depths[0].exact {
-			depths, err = c.countedSince(ctx, vhost, []string{queue})
-		}
-		if err != nil || depths[0].empty() || !depths[0].exact {
-			return err == nil && depths[0].empty(), err
-		}
-		if err := c.pause(ctx, classicPoll); err != nil {
-			return false, err
-		}
-	}
-	return false, nil
+// LastCount returns a queue's latest count without waiting. A quorum queue counts every 5 s by default, so the result
+// does not prove that it is empty.
+func (c *Client) LastCount(ctx context.Context, vhost, queue string) (Depth, error) {
+	list, err := c.counts.notBefore(ctx, vhost, time.Now())
+	n, listed := list[queue]
+	return Depth{
+		Queue: queue, Total: n.total, Ready: n.ready, Unacknowledged: n.unacknowledged, Exists: listed, Known: n.present,
+	}, err
 }
 
 // ConsumerCount counts a queue's consumers over AMQP. Without AMQP it uses the statistics, which are some seconds old.

@@ -29,6 +29,9 @@ type SafeDelete struct {
 	OwnBindings []rmqtopology.Binding
 	// DeleteNonEmpty skips all checks: the queues are deleted with what they hold.
 	DeleteNonEmpty bool
+	// Watch, if set, is called while new counts are awaited, and once more before the delete. Its error is a refusal.
+	// With it, a quorum queue that counts unacked messages is counted again for up to a minute.
+	Watch func() error
 }
 
 // SafeDeleteResult is what was done. It is filled in as far as that went when there is an error, too.
@@ -52,6 +55,9 @@ func (c *Client) SafeDelete(ctx context.Context, req SafeDelete) (SafeDeleteResu
 	depths, err := d.check(ctx)
 	if err == nil && (depths == nil || len(req.OwnBindings) > 0) {
 		depths, err = d.detach(ctx)
+	}
+	if err == nil && req.Watch != nil {
+		err = req.Watch()
 	}
 	if err == nil {
 		err = d.delete(ctx, depths)
@@ -158,7 +164,7 @@ func (d *deletion) prove(ctx context.Context) (map[string]depth, error) {
 	if len(open) == 0 {
 		return byName(depths), nil
 	}
-	counted, err := d.c.countedSince(ctx, d.req.VHost, open)
+	counted, err := d.c.watchCounts(ctx, d.req.VHost, open, d.req.Watch)
 	if err != nil {
 		return nil, err
 	}

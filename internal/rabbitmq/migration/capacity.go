@@ -24,6 +24,7 @@ func (m *run) checkLength(ctx context.Context, live rabbitmqadmin.LiveQueue) err
 		return err
 	}
 	before, after := m.oldQueue(argumentsOf(live)).Capacity(policies), m.Queue.PlannedCapacity(policies)
+	after.Bytes = rmqtopology.Unlimited // see checkBytes
 	if !after.Below(before) {
 		return nil
 	}
@@ -50,8 +51,8 @@ func (m *run) checkFull(ctx context.Context) error {
 	return err
 }
 
-// checkBytes refuses a backlog if the new queue drops messages at a limit in bytes. Counting bytes takes seconds, in
-// which publishers can fill the queue.
+// checkBytes refuses a backlog that is near the limit in bytes at which the new queue drops messages. Counting bytes
+// takes seconds, in which publishers can fill the queue.
 func (m *run) checkBytes(ctx context.Context) error {
 	policies, err := m.Client.View().Policies(ctx, m.VHost)
 	c := m.Queue.PlannedCapacity(policies)
@@ -60,6 +61,9 @@ func (m *run) checkBytes(ctx context.Context) error {
 	}
 	held, err := m.Client.View().Backlog(ctx, m.VHost, []string{m.old()})
 	if len(held) == 0 {
+		return err
+	}
+	if d, err := m.estimate(ctx, true); err != nil || fits(d.bytes, c.Bytes) {
 		return err
 	}
 	return refusef("with %s = %d%s %w: drain it first, or set %s = \"reject-publish\"",

@@ -32,6 +32,15 @@ func (r refusal) Unwrap() error { return r.error }
 // IsRefusal reports whether a check has refused a migration.
 func IsRefusal(err error) bool { return errors.As(err, &refusal{}) }
 
+// busyError refuses a queue that must be idle.
+type busyError struct{ error }
+
+// NeedsIdle reports whether a migration was refused or stopped because clients use the queue.
+func NeedsIdle(err error) bool {
+	_, byName := errors.AsType[*ByNameError](err)
+	return byName || errors.As(err, &busyError{})
+}
+
 func refusef(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
 
 // reader is what the checks read from: the plan's shared view, or the broker.
@@ -73,8 +82,15 @@ func Check(ctx context.Context, o Options, live rabbitmqadmin.LiveQueue) error {
 	return check(ctx, live)
 }
 
-// checkStart is check for a run that resumes no other.
-func (m *run) checkStart(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
+// CheckPermissions returns an error unless the user may declare the migration's objects and move the queue's bindings.
+func CheckPermissions(ctx context.Context, o Options) error {
+	return newRun(o, exact{o.Client}).checkPermissions(ctx)
+}
+
+func (m *run) checkPermissions(ctx context.Context) error {
+	if m.ReadOnly {
+		return nil
+	}
 	for _, name := range []string{m.names.Switch, m.names.Branch} {
 		if err := m.Client.CheckPermissions(ctx, m.VHost, name); err != nil {
 			return fmt.Errorf("the migration needs the configure, write and read permissions on %q and %q: %w",
@@ -90,6 +106,14 @@ func (m *run) checkStart(ctx context.Context, live rabbitmqadmin.LiveQueue) erro
 		if err := m.Client.CheckBind(ctx, m.VHost, m.old(), b); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// checkStart is check for a run that resumes no other.
+func (m *run) checkStart(ctx context.Context, live rabbitmqadmin.LiveQueue) error {
+	if err := m.checkPermissions(ctx); err != nil {
+		return err
 	}
 	if err := m.check(ctx, live); err != nil {
 		return err
@@ -133,18 +157,18 @@ func (m *run) checkIdle(ctx context.Context, live rabbitmqadmin.LiveQueue) error
 	if use == "" || err != nil {
 		return err
 	}
-	return refusef("%s, and %s. Stop its publishers and consumers and drain it, or %s", use, why, fix)
+	return refusal{busyError{fmt.Errorf("%s, and %s. Stop its publishers and consumers and drain it%s", use, why, fix)}}
 }
 
-// needsIdle returns why a queue must be idle and the alternative, or "".
+// needsIdle returns why a queue must be idle, or "". fix continues the advice to drain it.
 func (m *run) needsIdle(ctx context.Context, live rabbitmqadmin.LiveQueue) (why, fix string, err error) {
-	const usePolicy = `change its settings in a policy (settings_via = "policy")`
 	single := rmqtopology.ArgSingleActiveConsumer
 	switch {
 	case m.Ordered, live.Arguments[single] == true, m.Queue.Arguments[single] == true:
-		return "a migration would break its message order", usePolicy, nil
-	case m.broker == nil && (m.From == "" || m.Queue.Role != topology.RoleHold): // an old hold queue drains itself
-		return "moving messages needs AMQP", "set the provider's rabbitmq.amqp_endpoints", nil
+		return "a migration would break its message order", "", nil
+	// An old hold queue drains itself.
+	case m.broker == nil && !m.ReadOnly && (m.From == "" || m.Queue.Role != topology.RoleHold):
+		return "moving messages needs AMQP", ", or set the provider's rabbitmq.amqp_endpoints", nil
 	}
 	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.old())
 	if err != nil {
@@ -158,21 +182,14 @@ func (m *run) needsIdle(ctx context.Context, live rabbitmqadmin.LiveQueue) (why,
 			return "", "", err
 		case !slices.Contains([]string{"direct", fanout, "topic", "headers"}, source.Type):
 			return fmt.Sprintf("it cannot be rebound to exchange %q of type %q without changing its routing",
-				b.Source, source.Type), usePolicy, nil
+				b.Source, source.Type), "", nil
 		}
 	}
 	if m.From != "" {
 		return "", "", nil
 	}
-	policies, err := m.Client.View().Policies(ctx, m.VHost)
-	for _, hazard := range m.names.Queue.Hazards(policies) {
-		if hazard.Key == rmqtopology.ArgDeadLetterExchange || hazard.Key == rmqtopology.ArgDeadLetterKey {
-			continue // a route alone removes no message
-		}
-		return fmt.Sprintf("the migration keeps its messages in queue %q, where %s", m.names.Queue.Name, hazard),
-			"exclude that name from the policy: start its pattern with ^(?!.*-migrating$)", nil
-	}
-	return "", "", err
+	why, err = m.expectedTempHazard(ctx)
+	return why, ", or have the policy's owner raise that limit or start its pattern with ^(?!.*-migrating$)", err
 }
 
 // checkSources refuses to recreate a queue while other queues can dead-letter to it by name. A redirect needs no such
@@ -208,7 +225,7 @@ func (m *run) checkSources(ctx context.Context) error {
 // does not report whether a bound queue has such publishers too.
 func (m *run) checkBound(ctx context.Context) error {
 	work := m.Queue.Role == topology.RoleWork
-	if m.AllowDefaultExchangeLoss || m.From != "" && !work { // consumers get the new name with their manifest
+	if !m.guardsByName() {
 		return nil
 	}
 	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.old())

@@ -8,7 +8,11 @@
 //	check.go             refusals, shared by plan and apply
 //	state.go             progress, read from the broker
 //	switch.go            the switch and its branch
-//	move.go              moving messages, and deleting a queue once it is empty
+//	move.go              moving messages
+//	drain.go             deleting a queue once it is empty
+//	pause.go             keeping the consumers' pause short
+//	byname.go            noticing publishers that use the queue's name
+//	demand.go            whether the messages fit under policies
 //	pin.go               keeping hold queues from expiring into a missing queue
 //	capacity.go          length limits
 //	lock.go              one run at a time
@@ -68,6 +72,7 @@
 // # The default exchange
 //
 // The default exchange cannot be rerouted. A message sent to the queue by name is lost during the second in which the
-// queue does not exist. [Check] refuses a queue that shows signs of such traffic, but RabbitMQ does not report every
-// publisher. A replay is one of them, so it refuses a queue that is being migrated.
+// queue does not exist. [Check] refuses a queue that shows signs of such traffic, and a run keeps the queue if such a
+// message arrives after the bindings are diverted. A rare publisher escapes both. A replay publishes by name, so it
+// refuses a queue that is being migrated.
 package migration

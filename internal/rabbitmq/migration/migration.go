@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
@@ -48,6 +49,8 @@ type Options struct {
 	AllowOverflow bool
 	// Discard deletes the old queue with its messages, and accepts every other loss.
 	Discard bool
+	// ReadOnly makes [Check] skip what depends on the user, because another user applies the change.
+	ReadOnly bool
 
 	// Replaced, if set, is called once the new queue exists and before messages return, to write its policy. created is
 	// false if an earlier run created the queue, which may then hold messages.
@@ -71,6 +74,7 @@ const (
 	StepReturn  Step = "moving messages back"
 	StepForward Step = "moving bindings and messages to the new queue"
 	StepRestore Step = "restoring bindings"
+	StepRest    Step = "letting consumers continue before the next attempt"
 )
 
 // Progress says how far a run is.
@@ -125,6 +129,10 @@ type run struct {
 	late []rmqtopology.Binding
 	// unpin releases the pinned hold queues.
 	unpin func()
+	// byName counts the moved messages that were sent by name. It restarts when the old queue is detached and empty.
+	byName atomic.Int64
+	// mayStall lets the attempt wait for unacked messages, however long consumers pause.
+	mayStall bool
 }
 
 func newRun(o Options, r reader) *run {
@@ -168,7 +176,7 @@ func (m *run) run(ctx context.Context) error {
 	if m.From != "" {
 		return m.redirect(ctx)
 	}
-	return m.recreate(ctx)
+	return m.recreateInAttempts(ctx)
 }
 
 // finishOther finishes an interrupted run that had another target, so that this one can use the switch.

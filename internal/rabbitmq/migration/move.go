@@ -9,7 +9,6 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 	rabbitmqtransfer "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
@@ -23,8 +22,6 @@ const (
 	// moveTries is how often in a row a move may fail without progress, with movePause in between.
 	moveTries = 5
 	movePause = time.Second
-	// followPatience is how long the broker may take to cancel the consumer of a deleted queue.
-	followPatience = 15 * time.Second
 )
 
 // watch is called before a move and a few times a second during it. It may be nil.
@@ -51,90 +48,6 @@ func (m *run) moveMost(ctx context.Context, queue string, watch watch) error {
 		before = r.Left
 	}
 	return nil
-}
-
-// drainAndDelete moves a queue's remaining messages, waits for unacked ones, and deletes the queue. detach stops new
-// messages, and is called before each attempt.
-func (m *run) drainAndDelete(ctx context.Context, queue string, detach func() error) (err error) {
-	var stopFollowing func(deleted bool)
-	defer func() {
-		if stopFollowing != nil {
-			stopFollowing(err == nil)
-		}
-	}()
-	for held := ""; ; {
-		err = m.tryDelete(ctx, queue, detach)
-		var notEmpty *rabbitmqadmin.NotEmptyError
-		if errors.As(err, &notEmpty) {
-			depth := notEmpty.Depths[0]
-			if m.broker == nil && (queue != m.old() || m.Queue.Role != topology.RoleHold) { // a hold queue drains itself
-				return fmt.Errorf("%s, and %w", depth, ErrNoAMQP)
-			}
-			if stopFollowing == nil && queue == m.old() && (depth.Unacknowledged > 0 || held != "") {
-				stopFollowing = m.follow(ctx, queue)
-			}
-			held = depth.String()
-			m.progress(Progress{Left: int(depth.Total), Waiting: held})
-			if err = sleep.For(ctx, movePause); err == nil && depth.Queue != queue {
-				err = m.deleteReturning(ctx)
-			}
-			if err == nil {
-				continue
-			}
-		}
-		if err == nil {
-			m.progress(Progress{}) // a quick step may not have reported yet
-		}
-		if err != nil && ctx.Err() != nil && held != "" {
-			err = fmt.Errorf("%s, and its consumers must settle their unacknowledged messages: %w", held, ctx.Err())
-		}
-		return err
-	}
-}
-
-func (m *run) tryDelete(ctx context.Context, queue string, detach func() error) error {
-	if err := detach(); err != nil {
-		return err
-	}
-	if _, err := m.move(ctx, queue, nil); err != nil {
-		return err
-	}
-	result, err := m.Client.SafeDelete(ctx, rabbitmqadmin.SafeDelete{
-		VHost: m.VHost, Queues: []string{queue}, AlsoEmpty: m.Returning,
-		DeleteNonEmpty: m.Discard && (queue == m.old() || m.broker == nil),
-	})
-	if queue == m.old() {
-		m.late = append(m.late, result.Bindings...)
-	}
-	return err
-}
-
-// follow moves messages as soon as they are ready, until stop is called. Otherwise a consumer that retries in place would
-// get its message back until its last retry, and a publisher that uses the queue's name would keep it from being empty.
-func (m *run) follow(ctx context.Context, queue string) (stop func(deleted bool)) {
-	if m.broker == nil {
-		return func(bool) {}
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan transfer.Report)
-	o := m.transfer(queue)
-	o.Follow = true
-	if queue != m.Queue.Name && m.waitsFor(m.capacity) {
-		o.Target, o.Capacity = m.Queue.Name, m.capacity.Messages
-	}
-	go func() {
-		r, _ := rabbitmqtransfer.Move(ctx, o) // it loses nothing if it fails, or stops at a full target
-		done <- r
-	}()
-	return func(deleted bool) {
-		var patience time.Duration
-		if deleted { // what it has received exists nowhere else, so it must reach the broker's cancel
-			patience = followPatience
-		}
-		defer cancel()
-		defer time.AfterFunc(patience, cancel).Stop()
-		m.count(<-done)
-	}
 }
 
 // move moves the messages that are ready in a queue, as the target's capacity allows.
@@ -214,7 +127,13 @@ func (m *run) moveBatch(ctx context.Context, queue string, watch watch) (_ trans
 // transfer returns the options that move a queue's messages through the branch.
 func (m *run) transfer(queue string) rabbitmqtransfer.Options {
 	return rabbitmqtransfer.Options{
-		Dial: m.broker.Dial, Source: queue, Exchange: m.names.Branch, Edit: m.preserve,
+		Dial: m.broker.Dial, Source: queue, Exchange: m.names.Branch,
+		Edit: func(original *amqp091.Delivery, moved *amqp091.Publishing) {
+			if sentByName(original) {
+				m.byName.Add(1)
+			}
+			m.preserve(original, moved)
+		},
 		Route: func(d *amqp091.Delivery) string { return d.RoutingKey },
 	}
 }

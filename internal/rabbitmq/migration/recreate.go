@@ -39,7 +39,7 @@ func (m *run) recreate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.report.Resumed = s.begun
+	m.report.Resumed = m.report.Resumed || s.begun
 	if s.begun {
 		m.keepIgnored(s.replacing)
 		if s, err = m.resume(ctx, s); err != nil {

@@ -43,10 +43,11 @@ func (m *run) redirect(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := m.forward(ctx); err != nil {
+	err = m.forward(ctx)
+	if _, keepsOld := errors.AsType[*ByNameError](err); err != nil && !keepsOld {
 		return err
 	}
-	return m.restore(ctx)
+	return errors.Join(err, m.restore(ctx))
 }
 
 // nothingToRedirect reports whether a queue that stays has neither bindings nor ready messages.

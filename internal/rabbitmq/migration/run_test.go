@@ -61,8 +61,8 @@ func TestRefused(t *testing.T) {
 		}, []string{"x-max-length = 3 it is full"}},
 		"it may drop messages": {func(y *yard, o *Options) {
 			y.fill(3)
-			o.Queue.Arguments[rmqtopology.ArgMaxLengthBytes] = int64(1 << 20)
-		}, []string{"holds 3 messages", "x-max-length-bytes = 1048576", "may drop the oldest"}},
+			o.Queue.Arguments[rmqtopology.ArgMaxLengthBytes] = int64(40)
+		}, []string{"x-max-length-bytes = 40", "drops its oldest"}},
 		"a policy bounds the migrating queue": {func(y *yard, _ *Options) {
 			y.request(http.MethodPut, "policies/%s/short", map[string]any{"pattern": "^orders-", "apply-to": "queues", "definition": map[string]any{"max-length": 10}})
 			y.subscribe("orders")

@@ -128,16 +128,16 @@ func killRedirect(t *testing.T, b *brokertest.Broker, after int) int {
 	return g.passed()
 }
 
-func TestByteLimitRefusesABacklog(t *testing.T) {
+func TestOnlyATightByteLimitRefusesABacklog(t *testing.T) {
 	t.Parallel()
 	y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
 	o := y.options()
 	o.Queue.Arguments[rmqtopology.ArgMaxLengthBytes] = int64(1 << 20)
-	y.runTo(o)
 	y.fill(1)
+	y.runTo(o)
 	again := y.options()
 	again.Queue = y.before()
-	again.Queue.Arguments[rmqtopology.ArgMaxLengthBytes] = int64(1 << 20)
+	again.Queue.Arguments[rmqtopology.ArgMaxLengthBytes] = int64(20)
 	if _, err := Run(t.Context(), again); !errors.Is(err, ErrMayOverflow) {
 		t.Errorf("got %v, want %v", err, ErrMayOverflow)
 	}

@@ -71,7 +71,7 @@ func openSource(ctx context.Context, o Options) (*source, error) {
 	}
 	s := &source{queue: o.Source, conn: conn, name: "transfer-" + rand.Text()}
 	if o.Follow {
-		s.args = amqp091.Table{rmqtopology.ArgConsumerPriority: int32(math.MaxInt32)}
+		s.args = amqp091.Table{rmqtopology.ArgConsumerPriority: int32(math.MaxInt32), rmqtopology.ArgReleases: true}
 	}
 	err = s.ask(func() error {
 		if s.ch, err = conn.Channel(); err != nil {

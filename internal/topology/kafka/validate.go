@@ -161,7 +161,7 @@ func CheckRetention(topic string, retention time.Duration, r topology.ManifestRe
 
 // Validate refuses a ladder that Kafka or the convention cannot have.
 func (l Ladder) Validate() error {
-	err := cmp.Or(l.Identity.validate(), l.TopicOptions.validate(), l.Convention.ValidateDelays(l.Delays))
+	err := cmp.Or(l.Identity.validate(), l.TopicOptions.validate(), l.Convention.ValidateTiers(l.Delays))
 	switch {
 	case err != nil:
 		return err

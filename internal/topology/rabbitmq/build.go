@@ -326,7 +326,8 @@ func (s Spec) withExtra(o Objects) (Objects, error) {
 		}
 		args := q.Arguments.Clone()
 		for _, key := range slices.Sorted(maps.Keys(extra)) {
-			if computed, taken := args[key]; taken {
+			computed, taken := args[key]
+			if taken && topology.CanonicalJSON(computed) != topology.CanonicalJSON(extra[key]) {
 				return Objects{}, fmt.Errorf("extra_arguments %q: the provider computes this argument of queue %q as %s; remove it, "+
 					"and change the attribute that sets it%s",
 					key, q.Name, topology.CanonicalJSON(computed), map[string]string{ArgQueueType: " (queue_type)", ArgMessageTTL: " (delays)"}[key])

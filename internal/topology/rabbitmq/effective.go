@@ -123,7 +123,8 @@ func (p Policy) MayMatch(q Queue) bool {
 }
 
 // Policies are the policy and the operator policy that apply to the queue. live is the name of the policy that the
-// broker says applies, "" where it does not say. A policy that may match or not is none of them: see [Queue.Hazards].
+// broker says applies, "" where it does not say. A policy that may match or not is none of them: see
+// [Queue.PossibleEffects].
 func (q Queue) Policies(policies []Policy, live string) []Policy {
 	var out []Policy
 	for _, operator := range []bool{false, true} {
@@ -246,6 +247,7 @@ func (q Queue) Contradictions(effects []Effect) []Effect {
 	for _, e := range effects {
 		switch {
 		case e.Key == ArgConsumerTimeout, q.Custom && e.Argument == "":
+		case e.Argument == "" && q.discardsNothing(e, effects):
 		case e.Key == ArgOverflow && e.Argument == "":
 			// To drop is the default, and a queue that refuses what it has no room for loses nothing.
 		case e.Key == ArgDeadLetterStrategy && e.Argument == "":
@@ -260,14 +262,33 @@ func (q Queue) Contradictions(effects []Effect) []Effect {
 	return out
 }
 
-// Hazards are the contradictions that policies would be for a queue that is not there yet, so that no broker says which of
-// them apply: besides those of policies that match it, those of every one that may.
-func (q Queue) Hazards(policies []Policy) []Effect {
-	out := q.Contradictions(q.Effects(policies, ""))
+// discardsNothing reports whether an effect is a limit at which the queue rejects or dead-letters messages. Such a
+// limit is its owner's decision.
+func (q Queue) discardsNothing(e Effect, effects []Effect) bool {
+	settings := q.Settings().Canonical()
+	for _, other := range effects {
+		settings[other.Key] = other.Effective
+	}
+	deadLetters := q.Role == topology.RoleWork && settings[ArgDeadLetterExchange] != ""
+	switch e.Key {
+	case ArgMessageTTL:
+		return deadLetters
+	case ArgMaxLength, ArgMaxLengthBytes:
+		// The sources of a classic dead-letter queue usually drop the dead letters that it rejects.
+		resent := !q.keepsFailures() || q.Type == Quorum || isHighLimit(e.Effective)
+		return deadLetters || resent && strings.Contains(settings[ArgOverflow], "reject-publish")
+	}
+	return false
+}
+
+// PossibleEffects are the effects on a queue that does not exist yet. They include those of every policy whose pattern
+// cannot be evaluated.
+func (q Queue) PossibleEffects(policies []Policy) []Effect {
+	out := q.Effects(policies, "")
 	for _, p := range policies {
 		if p.MayMatch(q) {
 			p.assumed = true
-			out = append(out, q.Contradictions(q.Effects([]Policy{p}, ""))...)
+			out = append(out, q.Effects([]Policy{p}, "")...)
 		}
 	}
 	return out

@@ -98,7 +98,7 @@ func TestPatternsThatGoCannotRead(t *testing.T) {
 				t.Errorf("the others are %v", others)
 			}
 			var hazards []string
-			for _, e := range q.Hazards(policies) {
+			for _, e := range q.PossibleEffects(policies) {
 				hazards = append(hazards, e.String())
 			}
 			if got := strings.Join(hazards, "; "); !strings.Contains(got, test.hazard) || (got == "") != (test.hazard == "") {

@@ -38,7 +38,7 @@ var effects = map[string]effect{
 	},
 	ArgMessageTTL: {
 		changed: "messages leave this queue after {live} instead of {want}",
-		missing: "messages do not expire after {want}, so those in a hold queue never return to the work queue",
+		missing: "messages stay in the queue instead of expiring after {want}",
 		added:   "messages expire after {live}: they are dead-lettered, or dropped if the queue has no dead-letter exchange",
 		show:    showMilliseconds,
 	},

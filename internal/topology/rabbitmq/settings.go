@@ -258,3 +258,27 @@ func union(a, b map[string]string) map[string]string {
 
 // PolicyKey is the name that a queue argument has in a policy.
 func PolicyKey(argument string) string { return strings.TrimPrefix(argument, "x-") }
+
+// PolicyInstead returns a policy that gives live queues q's limits without recreating them, or nil if no policy can.
+// live has their arguments. The policy copies the one that applies now, because only one applies to a queue.
+func (q Queue) PolicyInstead(live topology.Arguments, names []string, policies []Policy) *Policy {
+	if q.Policy != nil || OwnPolicy(q.Name, policies) != nil {
+		return nil
+	}
+	p := Policy{Name: q.Name + "-limits", Pattern: exactly(names), ApplyTo: "queues", Definition: topology.Arguments{}}
+	if others := q.Others(policies, ""); len(others) > 0 {
+		p.Definition, p.Priority = others[0].Definition.Clone(), others[0].Priority+1
+	}
+	for _, d := range DiffArguments(q.Arguments, live) {
+		want := q.Arguments[d.Key]
+		isLimit := slices.Contains([]string{ArgMaxLength, ArgMaxLengthBytes, ArgMessageTTL}, d.Key)
+		switch {
+		case d.Meaning == topology.EqualInEffect:
+		case isLimit && lower(want, live[d.Key]), d.Key == ArgOverflow && d.Live == "":
+			p.Definition[PolicyKey(d.Key)] = want
+		default:
+			return nil
+		}
+	}
+	return &p
+}

@@ -84,14 +84,14 @@ func (s Spec) ValidateFailureQueue(role topology.Role, name string) error {
 	return s.names().ValidateSetAside(role, name)
 }
 
-// ValidateLadder refuses a ladder that cannot be: see [Convention.ValidateDelays] for the
+// ValidateLadder refuses a ladder that cannot be: see [Convention.ValidateTiers] for the
 // delays; a convention without ladders; shards it does not have.
 func (s Spec) ValidateLadder() error {
 	scheme := schemeOf(s.Convention)
 	if len(s.HoldDelays) > 0 && scheme.noLadder != "" {
 		return fmt.Errorf("the %s convention does not support a hold ladder: %s", s.Convention.OrDefault(), scheme.noLadder)
 	}
-	if err := s.Convention.ValidateDelays(s.HoldDelays); err != nil {
+	if err := s.Convention.ValidateTiers(s.HoldDelays); err != nil {
 		return err
 	}
 	if s.custom() && len(s.HoldDelays) != len(s.customHolds) {

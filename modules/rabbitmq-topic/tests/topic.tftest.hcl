@@ -21,14 +21,32 @@ run "republish_has_one_hold_queue_for_each_reachable_delay" {
   }
 }
 
-run "hybrid_is_refused" {
+run "advised_settings_reach_every_queue" {
   command = plan
 
   variables {
-    retry = { strategy = "hybrid" }
+    retry                = { strategy = "hybrid", hold_from = "30s" }
+    parked_queue         = true
+    extra_arguments      = { "x-max-length" = 1000 }
+    settings_via         = "policy"
+    merge_policy         = true
+    on_argument_change   = "migrate"
+    acknowledge_warnings = ["policy", "delivery_limit", "unused_hold_queues"]
+    timeouts             = { update = "2h" }
   }
 
-  expect_failures = [var.retry]
+  assert {
+    condition     = length(jsondecode(output.manifest).hold_queues) == 3 && redeliver_rabbitmq_topic.this.settings_via == "policy"
+    error_message = "The topic needs hold queues and a policy."
+  }
+
+  assert {
+    condition = alltrue([
+      for q in [redeliver_rabbitmq_dead_letter_queue.this, redeliver_rabbitmq_parked_queue.this[0]] :
+      q.on_argument_change == "migrate" && q.acknowledge_warnings == toset(["policy", "delivery_limit"])
+    ])
+    error_message = "The dead-letter and parked queues must get the settings that their errors advise."
+  }
 }
 
 run "defaults_retry_in_place_and_dead_letter" {

@@ -1,0 +1,25 @@
+package consumer
+
+import (
+	"errors"
+)
+
+var errMigrating = errors.New("the queue is being migrated")
+
+// releaseForMigrations requeues the deliveries that wait for a delay or a worker whenever a migration asks for them.
+// It returns when the session ends.
+func (c *Consumer) releaseForMigrations(s *session) {
+	watcher, ok := s.Session.(MigrationWatcher)
+	if !ok || c.policy.Sequenced {
+		return
+	}
+	q := c.scheduler
+	hasWaiting := func() (has bool) {
+		q.read(func() { has = q.held.len() > 0 || len(q.queued()) > 0 })
+		return has
+	}
+	for watcher.AwaitMigration(s.alive, hasWaiting) {
+		c.log.Info("the queue is being migrated: requeuing the waiting messages", "session", s.number)
+		c.requeueAll(s, errMigrating, nil)
+	}
+}

@@ -1,0 +1,149 @@
+package migration
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+// Consumers get no new message while the old queue waits for its unacked ones. This file keeps that pause short.
+
+const (
+	// stallAfter is how long consumers may settle no message before the run rolls back. It covers a quorum queue's tick.
+	stallAfter = 8 * time.Second
+	// Between two attempts, consumers get at least minRest, and up to maxRest to catch up.
+	minRest, maxRest = 10 * time.Second, 2 * time.Minute
+	// A run makes short attempts for 1/attemptsPart of its time. It cannot tell another client's waiting message from a
+	// slow handler, so its last attempt waits for both.
+	attemptsPart = 4
+)
+
+var errStalled = errors.New("its consumers keep messages unacknowledged")
+
+// recreateInAttempts repeats a recreate that was rolled back to let consumers continue.
+func (m *run) recreateInAttempts(ctx context.Context) error {
+	deadline, limited := ctx.Deadline()
+	lastAttempt := time.Now().Add(time.Until(deadline) / attemptsPart)
+	for {
+		m.mayStall = limited && time.Now().After(lastAttempt)
+		err := m.recreate(ctx)
+		undone, rolledBack := errors.AsType[*UndoneError](err)
+		if !rolledBack || !errors.Is(err, errStalled) {
+			return err
+		}
+		m.step = StepRest
+		m.progress(Progress{Waiting: undone.Err.Error()})
+		if err := m.rest(ctx); err != nil {
+			undone.Err = fmt.Errorf("%w: %w", undone.Err, err)
+			return undone
+		}
+	}
+}
+
+// rest lets consumers handle the messages that an attempt has held back.
+func (m *run) rest(ctx context.Context) error {
+	for end := time.Now().Add(maxRest); time.Now().Before(end); {
+		if err := sleep.For(ctx, minRest); err != nil {
+			return err
+		}
+		if ready, err := m.ready(ctx, m.Queue.Name); ready == 0 {
+			return err
+		}
+	}
+	return nil
+}
+
+// stallDetector tells consumers that work off their prefetched messages from those that only wait.
+type stallDetector struct {
+	// total is the queue's last count, and followed the number of messages that were moved by then.
+	total, followed int64
+	since           time.Time
+}
+
+// observe reports whether no message was settled for stallAfter. A requeue does not count: retries that end one after
+// another would prolong the pause.
+func (s *stallDetector) observe(total, followed int64, now time.Time) bool {
+	if s.since.IsZero() || total > s.total || s.total-total > followed-s.followed {
+		s.since = now
+	}
+	if total != s.total {
+		s.total, s.followed = total, followed
+	}
+	return total > 0 && now.Sub(s.since) >= stallAfter
+}
+
+// checkWait reports the unacked messages. It returns an error if the diverted messages should not wait for them.
+func (d *drain) checkWait(ctx context.Context) error {
+	depth, err := d.Client.LastCount(ctx, d.VHost, d.queue)
+	if err != nil {
+		return err
+	}
+	d.hasUnacked.Store(depth.Unacknowledged > 0)
+	if depth.Unacknowledged > 0 {
+		d.waitFor(depth)
+	}
+	stalled := d.stall.observe(depth.Total, d.followed.Load(), time.Now())
+	if d.From != "" || depth.Total == 0 { // a successor's consumers already get the new messages
+		return nil
+	}
+	diverted, err := d.ready(ctx, d.names.Queue.Name)
+	if err != nil || diverted == 0 {
+		return err
+	}
+	if why, err := d.tempHazard(ctx, demand{messages: diverted, duration: time.Since(d.begun)}); why != "" || err != nil {
+		return cmp.Or(err, fmt.Errorf("%s, and %s. Apply again when its consumers have settled them", depth, why))
+	}
+	if !stalled || d.mayStall {
+		return nil
+	}
+	live, err := d.Client.Queue(ctx, d.VHost, d.queue)
+	delayedByBroker := depth.Total > depth.Ready+depth.Unacknowledged
+	if err == nil && (delayedByBroker || !ConsumersRelease(live)) {
+		err = fmt.Errorf("%s: %w", depth, errStalled)
+	}
+	return err
+}
+
+// ConsumersRelease reports whether every consumer of a queue is known to requeue its waiting messages for a migration.
+func ConsumersRelease(live rabbitmqadmin.LiveQueue) bool {
+	keeps := func(c rabbitmqadmin.Consumer) bool { return !c.Releases }
+	return live.Subscribed != nil && !slices.ContainsFunc(live.Subscribed, keeps)
+}
+
+// pulse asks a queue's consumers to requeue their waiting messages, until ctx ends: see [rmqtopology.PulseDetector].
+// Its own consumers have the lowest priority, so [drain.follow] gets the messages. A failure only prolongs the wait.
+func (d *drain) pulse(ctx context.Context) {
+	conn, err := d.broker.Dial(ctx, " (migration of "+d.queue+", signal)")
+	if err != nil {
+		return
+	}
+	closeConn := sync.OnceFunc(func() { _ = conn.Close(context.WithoutCancel(ctx)) })
+	defer closeConn()
+	context.AfterFunc(ctx, closeConn)
+	args := amqp091.Table{rmqtopology.ArgConsumerPriority: int32(math.MinInt32), rmqtopology.ArgReleases: true}
+	for step := 0; err == nil && sleep.For(ctx, rmqtopology.PulseStep) == nil; step++ {
+		if !d.hasUnacked.Load() {
+			continue
+		}
+		var ch *amqp091.Channel
+		if ch, err = conn.Channel(); err != nil {
+			return
+		}
+		err = ch.Qos(1, 0, false)
+		for i := 0; i < rmqtopology.PulseConsumers && err == nil; i++ {
+			_, err = conn.ConsumeWith(ch, d.queue, fmt.Sprintf("migration-%d-%d", step, i), args)
+		}
+		err = cmp.Or(err, sleep.For(ctx, rmqtopology.PulseStep), ch.Close())
+	}
+}
