@@ -144,7 +144,7 @@ func TestDriftOfPoliciesIsRepaired(t *testing.T) {
 	expect(t, out, `+ "dead-letter-exchange" = "\"orders-retry\""`, `~ "delivery-limit" = "7" -> "50"`, `- "expires" = "999999999" -> null`)
 	expect(t, out, `+ "orders-hold-5s" = {`, `+ "message-ttl" = "5000"`)
 	expect(t, out, `dead-letter-exchange: want "orders-retry", live absent: rejected and expired messages are discarded instead of going to exchange "orders-retry"`)
-	expect(t, out, `message-ttl: want 5000, live absent: messages do not expire after 5s, so those in a hold queue never return to the work queue`)
+	expect(t, out, `message-ttl: want 5000, live absent: messages stay in the queue instead of expiring after 5s`)
 	expectNot(t, out, "Apply recreates")
 	expect(t, c.apply(), "0 added, 3 changed, 0 destroyed")
 	if got := b.policies(); fmt.Sprint(got) != fmt.Sprint(want) {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -247,7 +248,7 @@ func (q Queue) Contradictions(effects []Effect) []Effect {
 	for _, e := range effects {
 		switch {
 		case e.Key == ArgConsumerTimeout, q.Custom && e.Argument == "":
-		case e.Argument == "" && q.discardsNothing(e, effects):
+		case e.Argument == "" && q.isSafetyLimit(e, effects):
 		case e.Key == ArgOverflow && e.Argument == "":
 			// To drop is the default, and a queue that refuses what it has no room for loses nothing.
 		case e.Key == ArgDeadLetterStrategy && e.Argument == "":
@@ -262,23 +263,22 @@ func (q Queue) Contradictions(effects []Effect) []Effect {
 	return out
 }
 
-// discardsNothing reports whether an effect is a limit at which the queue rejects or dead-letters messages. Such a
-// limit is its owner's decision.
-func (q Queue) discardsNothing(e Effect, effects []Effect) bool {
+// generousLimits are the least limits that a queue does not reach while its consumers keep up.
+var generousLimits = map[string]int64{ArgMaxLength: 1000, ArgMaxLengthBytes: 1 << 20, ArgMessageTTL: 10 * 60_000}
+
+// isSafetyLimit reports whether an effect is a generous limit, at which the queue rejects or dead-letters messages.
+// Hosts and platform teams set such limits for all queues.
+func (q Queue) isSafetyLimit(e Effect, effects []Effect) bool {
+	limit, _ := strconv.ParseInt(e.Effective, 10, 64)
+	if least, isLimit := generousLimits[e.Key]; !isLimit || limit < least {
+		return false
+	}
 	settings := q.Settings().Canonical()
 	for _, other := range effects {
 		settings[other.Key] = other.Effective
 	}
-	deadLetters := q.Role == topology.RoleWork && settings[ArgDeadLetterExchange] != ""
-	switch e.Key {
-	case ArgMessageTTL:
-		return deadLetters
-	case ArgMaxLength, ArgMaxLengthBytes:
-		// The sources of a classic dead-letter queue usually drop the dead letters that it rejects.
-		resent := !q.keepsFailures() || q.Type == Quorum || isHighLimit(e.Effective)
-		return deadLetters || resent && strings.Contains(settings[ArgOverflow], "reject-publish")
-	}
-	return false
+	return q.Role == topology.RoleWork && settings[ArgDeadLetterExchange] != "" ||
+		e.Key != ArgMessageTTL && strings.Contains(settings[ArgOverflow], "reject-publish")
 }
 
 // PossibleEffects are the effects on a queue that does not exist yet. They include those of every policy whose pattern

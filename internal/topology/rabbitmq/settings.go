@@ -175,7 +175,8 @@ func (q Queue) Merge(others []Policy) (merged Queue, kept []topology.Difference,
 	maps.Copy(own.Definition, q.Policy.Definition)
 	own.Priority = max(own.Priority, other.Priority+1)
 	for _, d := range DiffArguments(q.Policy.Over(nil), other.Over(nil)) {
-		if d.Want != "" && d.Live != "" {
+		stricter := generousLimits[d.Key] > 0 && lower(own.Definition[PolicyKey(d.Key)], other.Definition[PolicyKey(d.Key)])
+		if d.Want != "" && d.Live != "" && !stricter {
 			d.Key = strings.TrimPrefix(d.Key, "x-")
 			kept = append(kept, d)
 		}
