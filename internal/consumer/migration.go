@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"errors"
+	"time"
 )
 
 var errMigrating = errors.New("the queue is being migrated")
@@ -15,11 +16,12 @@ func (c *Consumer) releaseForMigrations(s *session) {
 	}
 	q := c.scheduler
 	hasWaiting := func() (has bool) {
-		q.read(func() { has = q.held.len() > 0 || len(q.queued()) > 0 })
+		q.read(func() { has = q.held.len()+q.ready.len()+len(q.overtaken)+len(q.suspects.waiting) > 0 })
 		return has
 	}
+	isLastDelivery := func(t *task, _ time.Time) bool { return t.retries() >= q.lastDelivery }
 	for watcher.AwaitMigration(s.alive, hasWaiting) {
 		c.log.Info("the queue is being migrated: requeuing the waiting messages", "session", s.number)
-		c.requeueAll(s, errMigrating, nil)
+		c.requeueAll(s, errMigrating, isLastDelivery)
 	}
 }

@@ -2,6 +2,7 @@ package rabbitmq
 
 import (
 	"context"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
@@ -32,6 +33,7 @@ func (s *session) countConsumers() int {
 	if s.stopped.Load() || s.replacing.Load() {
 		return 0
 	}
+	defer time.AfterFunc(subscribeTimeout, s.abandon).Stop()                                    // Stop and replace wait for the lock
 	queue, _ := s.active.Load().ch.QueueDeclarePassive(s.queue, true, false, false, false, nil) // Receive reports errors
 	return queue.Consumers
 }

@@ -68,7 +68,7 @@ func (rt *Runtime) policyAdvice(ctx context.Context, vhost string, s journal.Ste
 	}
 	var text strings.Builder
 	fmt.Fprintf(&text, `
-A policy makes this edit without recreating the queue. Revert the edit, and add:
+A policy makes this edit without recreating the queue. Revert the edit, and add or update this resource:
   resource "redeliver_rabbitmq_policy" %q {
     vhost    = %s
     name     = %s

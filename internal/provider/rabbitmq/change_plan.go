@@ -125,7 +125,9 @@ func (rt *Runtime) checkSteps(ctx context.Context, j *journal.Journal, c change,
 		o.PlannedSources = rt.routingOf(c.vhost).plannedSources(s.From)
 		o.ReadOnly = rt.plansReadOnly(ctx, c.vhost, s.From, diags)
 		switch err := checkStep(ctx, o, s); {
-		case err == nil, o.ReadOnly && !migration.IsRefusal(err):
+		case err != nil && o.ReadOnly && !migration.IsRefusal(err):
+			rt.sayUnchecked(diags, err)
+		case err == nil:
 			rt.warnOfDefaultExchange(ctx, c.vhost, s, diags)
 		default:
 			detail := tfutil.Sentence(fmt.Errorf("%w%s", err, acceptedBy(err)))

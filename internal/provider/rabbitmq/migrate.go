@@ -125,6 +125,10 @@ func tally(vhost, queue string, report migration.Report) string {
 	if report.Resumed {
 		text += ". This run resumed an earlier apply, so messages that were in flight then may be duplicated"
 	}
+	if report.ByName > 0 {
+		text += fmt.Sprintf(". %d arrived through the default exchange just before the queue was deleted, so their "+
+			"publishers may have lost others", report.ByName)
+	}
 	if report.Unconfirmed > 0 {
 		text += fmt.Sprintf(". %d of them may be duplicated, because a connection was lost", report.Unconfirmed)
 	}

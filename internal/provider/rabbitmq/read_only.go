@@ -11,7 +11,7 @@ import (
 )
 
 // A pipeline often plans as a user who may only read, and applies as another. A missing permission therefore fails a
-// plan only if the user can write other things, and is thus likely to apply it. Apply checks every permission again.
+// plan only if the user may change the object itself, and is thus likely to apply it. Apply checks again.
 
 // plansReadOnly reports whether the provider's user may not change an object. It then adds the run's one warning.
 func (rt *Runtime) plansReadOnly(ctx context.Context, vhost, name string, diags *diag.Diagnostics) bool {

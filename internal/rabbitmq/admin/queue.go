@@ -31,6 +31,8 @@ type LiveQueue struct {
 	// Messages (all of them, those that wait to be dead-lettered included), Ready and Unacknowledged are from the
 	// statistics: up to 10 s late. nil is unknown: on a fresh queue, and in lists.
 	Messages, Ready, Unacknowledged *int64
+	// Bytes is the size of their bodies, or 0.
+	Bytes int64
 }
 
 // wireQueue is a queue in the API's JSON. rabbit-hole's type cannot tell an absent count from 0 and rounds integers.
@@ -50,6 +52,7 @@ type wireQueue struct {
 	Messages       *int64             `json:"messages"`
 	Ready          *int64             `json:"messages_ready"`
 	Unacknowledged *int64             `json:"messages_unacknowledged"`
+	Bytes          *int64             `json:"message_bytes"`
 	ReadyBytes     *int64             `json:"message_bytes_ready"`
 	// Reductions are what the queue's process has done so far. They come with the counts, from the statistics.
 	Reductions *int64 `json:"reductions"`
@@ -82,7 +85,8 @@ var (
 
 const (
 	columnsList   = "name,vhost,type,durable,auto_delete,exclusive,arguments,policy,state"
-	columnsSingle = columnsList + ",owner_pid_details,consumers,consumer_details,messages,messages_ready,messages_unacknowledged,message_bytes_ready,reductions"
+	columnsSingle = columnsList + ",owner_pid_details,consumers,consumer_details,messages,messages_ready," +
+		"messages_unacknowledged,message_bytes,message_bytes_ready,reductions"
 )
 
 func (w wireQueue) live() LiveQueue {
@@ -90,7 +94,7 @@ func (w wireQueue) live() LiveQueue {
 		Name: w.Name, VHost: w.VHost, Type: w.Type,
 		Durable: bool(w.Durable), AutoDelete: bool(w.AutoDelete), Exclusive: bool(w.Exclusive), Owner: string(w.Owner),
 		Arguments: w.Arguments, Policy: w.Policy, State: w.State, Consumers: w.Consumers,
-		Messages: w.Messages, Ready: w.Ready, Unacknowledged: w.Unacknowledged,
+		Messages: w.Messages, Ready: w.Ready, Unacknowledged: w.Unacknowledged, Bytes: value(w.Bytes),
 	}
 }
 

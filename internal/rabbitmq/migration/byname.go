@@ -30,12 +30,16 @@ func (o Options) guardsByName() bool {
 // watchTime returns how long to wait before the first attempt to delete. inBacklog is true if stored messages had come
 // by name.
 func (d *drain) watchTime(ctx context.Context, inBacklog, hasConsumers bool) time.Duration {
-	if !d.guardsByName() || !inBacklog && !hasConsumers {
+	if !d.guardsByName() {
 		return 0
 	}
-	wait := briefWatch
-	if n, _ := d.Client.PublishedByName(ctx, d.VHost); n > 0 || inBacklog { // the statistics are only a hint
+	var wait time.Duration
+	published, _ := d.Client.PublishedByName(ctx, d.VHost) // the statistics are only a hint
+	switch {
+	case inBacklog, published > 0 && d.Queue.Role == topology.RoleWork:
 		wait = longWatch
+	case hasConsumers:
+		wait = briefWatch
 	}
 	if live, _ := d.Client.Queue(ctx, d.VHost, d.queue); live.Type == rmqtopology.Quorum && hasConsumers {
 		return wait / 3 // the watch goes on while the delete waits 5 to 10 s for a new count

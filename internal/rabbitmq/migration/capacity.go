@@ -59,7 +59,11 @@ func (m *run) checkBytes(ctx context.Context) error {
 	if err != nil || c.Bytes == rmqtopology.Unlimited || c.Refuses || m.AllowOverflow {
 		return err
 	}
-	held, err := m.Client.View().Backlog(ctx, m.VHost, []string{m.old()})
+	read := m.Client.View().Backlog
+	if m.From != "" { // the successor has no consumers yet, so waiting retries fill it too
+		read = m.Client.View().Held
+	}
+	held, err := read(ctx, m.VHost, []string{m.old()})
 	if len(held) == 0 {
 		return err
 	}

@@ -1,6 +1,7 @@
 package migration
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -42,17 +43,27 @@ func (m *run) estimate(ctx context.Context, withBytes bool) (demand, error) {
 	}
 	d := demand{duration: expectedPause + time.Duration(stored.Total)*expectedPerMsg}
 	d.messages = stored.Total + int64(perSecond*d.duration.Seconds())
-	size := int64(expectedSize)
-	if withBytes && stored.Ready > 0 {
-		total, err := m.Client.ReadyBytes(ctx, m.VHost, m.old())
-		if err != nil {
-			d.bytes = rmqtopology.Unlimited
-			return d, ctx.Err()
-		}
-		size = total/stored.Ready + 1
+	if !withBytes {
+		return d, nil
 	}
-	d.bytes = d.messages * size
-	return d, nil
+	if stored.Ready == 0 {
+		d.bytes = d.messages * cmp.Or(m.averageSize(ctx, m.old()), expectedSize)
+		return d, nil
+	}
+	d.bytes = rmqtopology.Unlimited
+	if total, err := m.Client.ReadyBytes(ctx, m.VHost, m.old()); err == nil {
+		d.bytes = d.messages * (total/stored.Ready + 1)
+	}
+	return d, ctx.Err()
+}
+
+// averageSize returns the size of a queue's messages by its statistics, or 0.
+func (m *run) averageSize(ctx context.Context, queue string) int64 {
+	live, err := m.Client.Queue(ctx, m.VHost, queue)
+	if err != nil || live.Messages == nil || *live.Messages == 0 {
+		return 0
+	}
+	return live.Bytes / *live.Messages
 }
 
 // expectedTempHazard is tempHazard for the estimated demand.

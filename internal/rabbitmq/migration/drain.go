@@ -11,6 +11,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
 	rabbitmqtransfer "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -30,13 +31,16 @@ type drain struct {
 	queue string
 	// detach stops new messages. It is called before each attempt to delete.
 	detach func() error
-	// begun is when the first attempt began, and checked when watch last read from the broker.
-	begun, checked time.Time
+	// checked is when watch last read from the broker.
+	checked time.Time
 	// held describes the messages that keep the queue from being deleted.
 	held string
 	// stopFollowing is nil until follow is called. followed counts the messages that follow has moved.
 	stopFollowing func(deleted bool)
 	followed      atomic.Int64
+	// followErr is why follow has failed. pulseEnded is true once consumers are no longer asked to requeue.
+	followErr  atomic.Pointer[error]
+	pulseEnded atomic.Bool
 	// hasUnacked is true if the last count had unacked messages.
 	hasUnacked atomic.Bool
 	stall      stallDetector
@@ -48,6 +52,9 @@ func (m *run) drainAndDelete(ctx context.Context, queue string, detach func() er
 	err := d.untilDeleted(ctx)
 	if d.stopFollowing != nil {
 		d.stopFollowing(err == nil)
+	}
+	if err == nil && d.hasClients() {
+		m.report.ByName = int(m.byName.Load())
 	}
 	if err == nil {
 		m.progress(Progress{}) // a quick step may not have reported yet
@@ -93,7 +100,6 @@ func (d *drain) begin(ctx context.Context) error {
 	if !d.hasClients() {
 		return nil
 	}
-	d.begun = time.Now()
 	consumers, err := d.Client.ConsumerCount(ctx, d.VHost, d.queue)
 	if err == nil {
 		err = d.detachAndMove(ctx)
@@ -153,6 +159,9 @@ func (d *drain) watch(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := d.followErr.Load(); err != nil { // consumers would take the messages that arrive by name
+		return fmt.Errorf("watching queue %q for new messages: %w", d.queue, *err)
+	}
 	return d.checkByName()
 }
 
@@ -183,7 +192,12 @@ func (d *drain) follow(ctx context.Context) {
 	running.Go(func() { d.pulse(ctx) })
 	running.Go(func() {
 		defer cancel()
-		report, _ = rabbitmqtransfer.Move(ctx, o) // it loses nothing if it fails, or stops at a full target
+		var err error
+		report, err = rabbitmqtransfer.Move(ctx, o)
+		hasExclusiveConsumer := amqp.ReplyCode(err) == amqp091.AccessRefused
+		if err != nil && !hasExclusiveConsumer && !errors.Is(err, rabbitmqtransfer.ErrFull) {
+			d.followErr.Store(&err)
+		}
 	})
 	d.stopFollowing = func(deleted bool) {
 		var patience time.Duration

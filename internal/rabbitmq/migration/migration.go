@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
@@ -94,6 +95,8 @@ type Report struct {
 	Out, Back int
 	// Unconfirmed counts messages that may be duplicated, because this run lost a connection while it moved them.
 	Unconfirmed int
+	// ByName counts the messages that arrived by name just before the delete. Later ones may be lost.
+	ByName int
 }
 
 // Run migrates a queue, or resumes an interrupted run. It does nothing if there is nothing to change. After an
@@ -131,8 +134,9 @@ type run struct {
 	unpin func()
 	// byName counts the moved messages that were sent by name. It restarts when the old queue is detached and empty.
 	byName atomic.Int64
-	// mayStall lets the attempt wait for unacked messages, however long consumers pause.
-	mayStall bool
+	// begun is when the attempt began to move messages. patience is how long it waits while no message is settled.
+	begun    time.Time
+	patience time.Duration
 }
 
 func newRun(o Options, r reader) *run {

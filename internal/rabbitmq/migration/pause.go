@@ -20,44 +20,59 @@ import (
 // Consumers get no new message while the old queue waits for its unacked ones. This file keeps that pause short.
 
 const (
-	// stallAfter is how long consumers may settle no message before the run rolls back. It covers a quorum queue's tick.
-	stallAfter = 8 * time.Second
+	// firstPatience is how long consumers may settle no message before a rollback. It covers a quorum queue's tick.
+	firstPatience = 8 * time.Second
 	// Between two attempts, consumers get at least minRest, and up to maxRest to catch up.
 	minRest, maxRest = 10 * time.Second, 2 * time.Minute
-	// A run makes short attempts for 1/attemptsPart of its time. It cannot tell another client's waiting message from a
-	// slow handler, so its last attempt waits for both.
+	// A run makes short attempts for 1/attemptsPart of its time. Some message may always wait, so the last attempt
+	// waits for it.
 	attemptsPart = 4
 )
 
-var errStalled = errors.New("its consumers keep messages unacknowledged")
+// stalledError ends an attempt. diverted counts the messages that it has held back.
+type stalledError struct {
+	depth    rabbitmqadmin.Depth
+	diverted int64
+}
+
+func (e *stalledError) Error() string { return e.depth.String() + ", and its consumers settle none" }
 
 // recreateInAttempts repeats a recreate that was rolled back to let consumers continue.
 func (m *run) recreateInAttempts(ctx context.Context) error {
 	deadline, limited := ctx.Deadline()
 	lastAttempt := time.Now().Add(time.Until(deadline) / attemptsPart)
-	for {
-		m.mayStall = limited && time.Now().After(lastAttempt)
+	for m.patience = firstPatience; ; {
+		if limited && time.Now().After(lastAttempt) {
+			m.patience = time.Until(deadline)
+		}
 		err := m.recreate(ctx)
 		undone, rolledBack := errors.AsType[*UndoneError](err)
-		if !rolledBack || !errors.Is(err, errStalled) {
+		stall, stalled := errors.AsType[*stalledError](err)
+		if !rolledBack || !stalled {
 			return err
 		}
 		m.step = StepRest
-		m.progress(Progress{Waiting: undone.Err.Error()})
-		if err := m.rest(ctx); err != nil {
-			undone.Err = fmt.Errorf("%w: %w", undone.Err, err)
+		m.progress(Progress{Waiting: stall.Error()})
+		if err := m.rest(ctx, stall); err != nil {
+			undone.Err = fmt.Errorf("%w: %w", stall, err)
 			return undone
 		}
 	}
 }
 
-// rest lets consumers handle the messages that an attempt has held back.
-func (m *run) rest(ctx context.Context) error {
+// rest lets consumers handle the messages that an attempt has held back. If they finish hardly any, their handlers are
+// slow, and the next attempt waits longer for them.
+func (m *run) rest(ctx context.Context, stall *stalledError) error {
 	for end := time.Now().Add(maxRest); time.Now().Before(end); {
 		if err := sleep.For(ctx, minRest); err != nil {
 			return err
 		}
-		if ready, err := m.ready(ctx, m.Queue.Name); ready == 0 {
+		depth, err := m.Client.LastCount(ctx, m.VHost, m.Queue.Name)
+		slow := depth.Total >= stall.depth.Total+stall.diverted-stall.diverted/10
+		if slow {
+			m.patience *= 2
+		}
+		if slow || depth.Ready == 0 {
 			return err
 		}
 	}
@@ -71,16 +86,16 @@ type stallDetector struct {
 	since           time.Time
 }
 
-// observe reports whether no message was settled for stallAfter. A requeue does not count: retries that end one after
+// observe returns for how long no message was settled. A requeue does not count: retries that end one after
 // another would prolong the pause.
-func (s *stallDetector) observe(total, followed int64, now time.Time) bool {
+func (s *stallDetector) observe(total, followed int64, now time.Time) time.Duration {
 	if s.since.IsZero() || total > s.total || s.total-total > followed-s.followed {
 		s.since = now
 	}
 	if total != s.total {
 		s.total, s.followed = total, followed
 	}
-	return total > 0 && now.Sub(s.since) >= stallAfter
+	return now.Sub(s.since)
 }
 
 // checkWait reports the unacked messages. It returns an error if the diverted messages should not wait for them.
@@ -93,24 +108,27 @@ func (d *drain) checkWait(ctx context.Context) error {
 	if depth.Unacknowledged > 0 {
 		d.waitFor(depth)
 	}
-	stalled := d.stall.observe(depth.Total, d.followed.Load(), time.Now())
+	requeued := d.followed.Load()
+	stalled := d.stall.observe(depth.Total, requeued, time.Now()) >= d.patience
 	if d.From != "" || depth.Total == 0 { // a successor's consumers already get the new messages
 		return nil
 	}
-	diverted, err := d.ready(ctx, d.names.Queue.Name)
-	if err != nil || diverted == 0 {
+	temp, err := d.Client.ExactDepths(ctx, d.VHost, []string{d.names.Queue.Name})
+	if err != nil || temp[0].Ready == 0 {
 		return err
 	}
-	if why, err := d.tempHazard(ctx, demand{messages: diverted, duration: time.Since(d.begun)}); why != "" || err != nil {
+	diverted := temp[0].Ready
+	used := demand{diverted, diverted * d.averageSize(ctx, temp[0].Queue), time.Since(d.begun)}
+	if why, err := d.tempHazard(ctx, used); why != "" || err != nil {
 		return cmp.Or(err, fmt.Errorf("%s, and %s. Apply again when its consumers have settled them", depth, why))
 	}
-	if !stalled || d.mayStall {
+	if !stalled || diverted <= requeued {
 		return nil
 	}
 	live, err := d.Client.Queue(ctx, d.VHost, d.queue)
 	delayedByBroker := depth.Total > depth.Ready+depth.Unacknowledged
-	if err == nil && (delayedByBroker || !ConsumersRelease(live)) {
-		err = fmt.Errorf("%s: %w", depth, errStalled)
+	if err == nil && (delayedByBroker || d.pulseEnded.Load() || !ConsumersRelease(live)) {
+		err = &stalledError{depth, diverted}
 	}
 	return err
 }
@@ -122,8 +140,9 @@ func ConsumersRelease(live rabbitmqadmin.LiveQueue) bool {
 }
 
 // pulse asks a queue's consumers to requeue their waiting messages, until ctx ends: see [rmqtopology.PulseDetector].
-// Its own consumers have the lowest priority, so [drain.follow] gets the messages. A failure only prolongs the wait.
+// Its own consumers have the lowest priority, so [drain.follow] gets the messages.
 func (d *drain) pulse(ctx context.Context) {
+	defer d.pulseEnded.Store(true)
 	conn, err := d.broker.Dial(ctx, " (migration of "+d.queue+", signal)")
 	if err != nil {
 		return

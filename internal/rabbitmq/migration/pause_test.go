@@ -2,10 +2,13 @@ package migration
 
 import (
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
@@ -59,10 +62,41 @@ func TestStallDetector(t *testing.T) {
 		var d stallDetector
 		var got bool
 		for i, n := range tc.counts {
-			got = d.observe(n[0], n[1], time.Unix(int64(5*i), 0))
+			got = d.observe(n[0], n[1], time.Unix(int64(5*i), 0)) >= firstPatience
 		}
 		if got != tc.want {
 			t.Errorf("%s: got %v, want %v", name, got, tc.want)
 		}
+	}
+}
+
+// Another client always has a job that takes longer than the first attempt waits.
+func TestSlowHandlersOfAnotherClientAreAwaited(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	y := newYard(t, brokertest.Shared(t), rmqtopology.Classic)
+	y.fill(100)
+	ch := brokertest.Channel(t, y.b, y.vhost)
+	must(t, ch.Qos(2, 0, false))
+	deliveries, err := ch.Consume("orders", "", false, false, false, false, nil)
+	must(t, err)
+	var acked atomic.Int64
+	go func() {
+		for d := range deliveries {
+			if sleep.For(t.Context(), firstPatience*3/2) == nil && d.Ack(false) == nil {
+				acked.Add(1)
+			}
+		}
+	}()
+	o, rests := y.options(), 0
+	o.Progress = func(p Progress) {
+		if p.Step == StepRest {
+			rests++
+		}
+	}
+	y.runWithin(o, 20*time.Minute)
+	brokertest.WaitDepth(t, y.b, y.vhost, "orders", 100-int(acked.Load()))
+	if rests > 2 {
+		t.Errorf("the run rolled back %d times", rests)
 	}
 }

@@ -231,6 +231,7 @@ func (m *run) moveOut(ctx context.Context, s state) error {
 		defer cancel()
 	}
 	m.enter(StepDivert)
+	m.begun = time.Now()
 	if err := m.divert(ctx, m.Queue.Name); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package migration
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,7 +48,7 @@ func (m *run) redirect(ctx context.Context) error {
 	if _, keepsOld := errors.AsType[*ByNameError](err); err != nil && !keepsOld {
 		return err
 	}
-	return errors.Join(err, m.restore(ctx))
+	return cmp.Or(m.restore(ctx), err)
 }
 
 // nothingToRedirect reports whether a queue that stays has neither bindings nor ready messages.

@@ -218,7 +218,7 @@ func show(key, value string) string {
 func TestDifferenceString(t *testing.T) {
 	t.Parallel()
 	got := DiffArguments(topology.Arguments{ArgMessageTTL: int64(5000)}, nil)[0].String()
-	if !strings.HasPrefix(got, "x-message-ttl: want 5000, live absent: messages do not expire") {
+	if !strings.HasPrefix(got, "x-message-ttl: want 5000, live absent: messages stay") {
 		t.Errorf("String() = %q", got)
 	}
 }
