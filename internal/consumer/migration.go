@@ -19,9 +19,8 @@ func (c *Consumer) releaseForMigrations(s *session) {
 		q.read(func() { has = q.held.len()+q.ready.len()+len(q.overtaken)+len(q.suspects.waiting) > 0 })
 		return has
 	}
-	isLastDelivery := func(t *task, _ time.Time) bool { return t.retries() >= q.lastDelivery }
 	for watcher.AwaitMigration(s.alive, hasWaiting) {
 		c.log.Info("the queue is being migrated: requeuing the waiting messages", "session", s.number)
-		c.requeueAll(s, errMigrating, isLastDelivery)
+		c.requeueAll(s, errMigrating, nil)
 	}
 }
