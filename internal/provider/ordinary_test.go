@@ -16,7 +16,7 @@ func TestTopicIsPlannedByAReader(t *testing.T) {
 resource "redeliver_rabbitmq_user" "app" { name = "app-%x" }
 resource "redeliver_rabbitmq_permissions" "app" {
   user   = redeliver_rabbitmq_user.app.name
-  grants = [{ manifest = redeliver_rabbitmq_topic.orders.manifest, role = "consumer" }]
+  grants = [{ manifest = redeliver_rabbitmq_topic.orders.manifest, roles = ["consumer"] }]
 }
 resource "redeliver_rabbitmq_exchange" "events" {
   name = "events"

@@ -54,7 +54,7 @@ func TestRefusals(t *testing.T) {
 		"hold_from without hybrid":       {topic(good + `retry = { delays = ["5s"], hold_from = "5s" }`), "retry.hold_from is for the hybrid strategy"},
 		"give_up_after of zero":          {topic(good + `retry = { delays = ["5s"], give_up_after = "0s" }`), "would never retry: set retry.max_retries = 0 for that"},
 		"descending delays":              {topic(good + `retry = { delays = ["30s", "5s"] }`), "is shorter than"},
-		"a delay twice":                  {topic(good + `retry = { delays = ["5s", "5s"] }`), "5s"},
+		"a delay that falls":             {topic(good + `retry = { delays = ["5s", "1s"] }`), "shortest first"},
 		"a delay that is none":           {topic(good + `retry = { delays = ["5M"] }`), `"M" could mean minutes or months; write it as 500ms, 5s, 2m, 1h30m or 1d. Correct retry.delays[0].`},
 		"a delay that is null":           {topic(good + `retry = { delays = ["1s", null] }`), "Delay number 2 is null"},
 		"a delay of zero":                {topic(good + `retry = { delays = ["0s"] }`), "delay"},

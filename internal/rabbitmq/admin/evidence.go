@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/routes"
 )
@@ -198,7 +197,7 @@ func (c *Client) hides(ctx context.Context, vhost string, d depth) (bool, error)
 	if err != nil {
 		return false, err
 	}
-	if kind := effective(live, policies)[rmqtopology.ArgDelayedRetryType]; kind != "" && kind != topology.CanonicalJSON("disabled") {
+	if hasDelayedRetry(live, policies) {
 		return true, nil
 	}
 	if !keepsUntilRouted(live, policies) {

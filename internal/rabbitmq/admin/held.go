@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // exactInPlans is how many queues of a vhost a plan counts over AMQP. Each takes a round trip.
@@ -52,29 +54,28 @@ func (v *View) Held(ctx context.Context, vhost string, queues []string) (held []
 // Consumers that keep up leave no ready message at some moment within backlogWait. It covers a quorum queue's tick.
 const backlogWait, backlogPoll = 6 * time.Second, 250 * time.Millisecond
 
-// Backlog returns the queues whose ready messages wait for a consumer. Running messages and waiting retries are not
-// ready, so they are no backlog.
-func (v *View) Backlog(ctx context.Context, vhost string, queues []string) (backlog []Depth, err error) {
+// Backlog returns the queues whose messages wait for a consumer or a dead-letter target. Running messages and waiting
+// retries are no backlog.
+func (v *View) Backlog(ctx context.Context, vhost string, queues []string) ([]Depth, error) {
 	for end := time.Now().Add(backlogWait); ; {
 		exact, failed := v.c.exactDepths(ctx, vhost, queues)
-		mayDrain := false
-		backlog = nil
+		var backlog []Depth
 		var left []string
+		mayDrain := false
 		for _, name := range queues {
-			own, counted := exact[name]
-			if counted && own.messages == 0 {
-				continue
-			}
 			d, err := v.c.LastCount(ctx, vhost, name)
 			if err != nil {
 				return nil, err
 			}
+			stuck := d.Total > d.Ready+d.Unacknowledged && !v.delaysRetries(ctx, vhost, name)
+			own, counted := exact[name]
 			if counted {
+				d.Total -= d.Ready
 				d.setReady(own.messages)
 			}
-			if d.Ready > 0 {
+			if d.Ready > 0 || stuck {
 				backlog, left = append(backlog, d), append(left, name)
-				mayDrain = mayDrain || !counted || own.consumers > 0
+				mayDrain = mayDrain || stuck || !counted || own.consumers > 0
 			}
 		}
 		if !mayDrain || time.Now().After(end) {
@@ -85,6 +86,18 @@ func (v *View) Backlog(ctx context.Context, vhost string, queues []string) (back
 			return nil, err
 		}
 	}
+}
+
+// delaysRetries reports whether a queue is known to delay requeued messages.
+func (v *View) delaysRetries(ctx context.Context, vhost, queue string) bool {
+	live, _, _ := v.FindQueue(ctx, vhost, queue)
+	policies, _ := v.Policies(ctx, vhost)
+	return hasDelayedRetry(live, policies)
+}
+
+func hasDelayedRetry(q LiveQueue, policies []rmqtopology.Policy) bool {
+	kind := effective(q, policies)[rmqtopology.ArgDelayedRetryType]
+	return kind != "" && kind != topology.CanonicalJSON("disabled")
 }
 
 // LastCount returns a queue's latest count without waiting. A quorum queue counts every 5 s by default, so the result
