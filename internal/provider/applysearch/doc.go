@@ -5,6 +5,9 @@
 //   - A3. No stored message is deleted, and no route starts to deliver twice without a warning.
 //   - A4. After a success the plan is empty and verify passes. After an interruption, the old or the new
 //     configuration applies.
+//   - A5. A safe edit passes, and so does its revert. A refusal names a real hazard, and its advice works. An
+//     unchanged, sound configuration plans without a warning.
+//   - A6. Healthy messages wait at most 20 s plus the running handlers, also while others wait for a retry.
 //
 // It runs the real Terraform and a separately built provider on a real broker. It knows no broker, and never ships.
 //
@@ -13,8 +16,12 @@
 // A [Scenario] is an [Estate] and a list of steps. A [Step] starts its [Load], saves a plan of its edit, and applies
 // that plan. If the step interrupts the apply, it then applies the old or the new configuration. Finally it sends one
 // message on every [Route], drains the broker, compares the message ids with its ledger, plans once more, and runs
-// verify. A refused plan is legal if the broker is unchanged: the edit is counted and dropped. Start reading at
-// step.go.
+// verify. Start reading at step.go.
+//
+// A refused plan must leave the broker unchanged. The step counts it by [Cause], plans with each setting that it names
+// or drains the queues, and applies the result (refusal.go). An edit with other advice, such as an invalid one, is
+// dropped. Under a live load, consumers are busy and have a waiting retry (consumer.go), and the step times their
+// pauses (pause.go).
 //
 // # Adding a broker
 //
@@ -32,7 +39,7 @@
 //
 // "make test" runs fixed seeds. "make explore" runs new ones, continues after a failure, and sets these variables:
 //
-//	REDELIVER_SEARCH_EDITS     explore until this many edits were applied
+//	REDELIVER_SEARCH_EDITS     explore until this many edits were tried
 //	REDELIVER_SEARCH_TIME      explore for this long, such as 10m
 //	REDELIVER_SEARCH_SEED      the first seed; random by default
 //	REDELIVER_SEARCH_WORKERS   how many scenarios run at once; 4 by default

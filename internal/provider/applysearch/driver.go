@@ -33,6 +33,10 @@ type Driver struct {
 	Excepts func(old, edited Estate) bool
 	// Irreversible, if set, reports whether the broker cannot undo an edit. An interruption of it is never reverted.
 	Irreversible func(changes []Change) bool
+	// Causes classify refusals. The first match counts.
+	Causes []Cause
+	// Warnings are parts of the warnings that an unchanged plan may give, because some estates deserve them.
+	Warnings []string
 	// DuplicatesAfterKill is how many messages a killed apply may duplicate.
 	DuplicatesAfterKill int
 }
@@ -49,8 +53,9 @@ type Broker interface {
 	// Routes returns the ways in which messages reach a queue. It must not change the broker, because the deployment
 	// may be only planned.
 	Routes(d Deployment) []Route
-	// Consume handles messages until the context ends, and reports each one that it removes from the broker. It fails
-	// some of them. It resubscribes if an apply cancels it, and has settled every delivery when it returns.
+	// Consume handles messages until the context ends, and reports each one that it removes from the broker. It takes
+	// [HandlerTime] for each, and lets those that [Waits] selects wait for a retry. It resubscribes if an apply cancels
+	// it. When it returns, Drain can reach every other message.
 	Consume(ctx context.Context, d Deployment, found Found) error
 	// Drain removes and reports all messages that are ready. It returns true if others are still on their way, such as
 	// retries that wait, and is then called again. The first deployment is the current one; the others belong to the
@@ -90,6 +95,9 @@ type Route struct {
 	// To is the place where the message must be found. Use the address of the resource that owns the queue, which a
 	// rename keeps.
 	To string
+	// Consumer names what a consumer subscribes to, if the route brings it healthy messages without a delay. An edit
+	// that changes the name needs a redeployment, so that consumer may stop.
+	Consumer string
 	// Send sends a message with this id, and returns nil once the broker has confirmed that it is stored. Calls never
 	// overlap.
 	Send func(ctx context.Context, id string) error

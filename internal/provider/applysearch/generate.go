@@ -110,6 +110,7 @@ func (d Driver) drawStep(e Estate, seed, index int) Step {
 				step.Interruption.Revert = false
 			}
 		}
+		step.PlanRevert = Chance(t, 50)
 		return step
 	}).Example(seed*1000 + index + 1)
 }

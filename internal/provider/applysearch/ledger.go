@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -26,6 +27,7 @@ type entry struct {
 	id     string
 	route  Route
 	phase  phase
+	sent   time.Duration
 	err    error
 	places []string
 }
@@ -34,6 +36,7 @@ type entry struct {
 type ledger struct {
 	prefix  string
 	sending sync.Mutex
+	ticks   atomic.Int64
 
 	mu      sync.Mutex
 	phase   phase
@@ -52,12 +55,15 @@ func (l *ledger) enter(p phase) {
 }
 
 // send sends one message on each route.
-func (l *ledger) send(ctx context.Context, routes ...Route) {
+func (l *ledger) send(ctx context.Context, routes ...Route) { l.sendAs(ctx, "", routes...) }
+
+// sendAs is send with a suffix for the ids.
+func (l *ledger) sendAs(ctx context.Context, suffix string, routes ...Route) {
 	l.sending.Lock()
 	defer l.sending.Unlock()
 	for _, route := range routes {
 		l.mu.Lock()
-		e := &entry{id: fmt.Sprint(l.prefix, len(l.entries)), route: route, phase: l.phase, err: ErrUnconfirmed}
+		e := &entry{id: fmt.Sprint(l.prefix, len(l.entries), suffix), route: route, phase: l.phase, err: ErrUnconfirmed}
 		l.entries, l.byID[e.id] = append(l.entries, e), e
 		l.mu.Unlock()
 
@@ -66,7 +72,7 @@ func (l *ledger) send(ctx context.Context, routes ...Route) {
 		cancel()
 
 		l.mu.Lock()
-		e.err = err
+		e.err, e.sent = err, l.now()
 		l.mu.Unlock()
 	}
 }

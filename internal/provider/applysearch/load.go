@@ -2,6 +2,7 @@ package applysearch
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 )
@@ -19,15 +20,24 @@ const (
 	drainTimeout = 4 * time.Minute
 )
 
-// startLoad returns a function that ends the load, and returns the consumer's error. It may be called again.
-func (s *stepRun) startLoad(ctx context.Context, load Load) (stop func() error) {
+// startLoad sets s.stopLoad. It returns once the consumers of a live load are busy, and each has a waiting retry.
+func (s *stepRun) startLoad(ctx context.Context, load Load) {
 	if load == Full {
 		for range storedPerRoute {
 			s.ledger.send(ctx, s.routes...)
 		}
 	}
 	if load != Live || len(s.routes) == 0 {
-		return func() error { return nil }
+		s.stopLoad = func() error { return nil }
+		return
+	}
+	seen := map[string]bool{"": true}
+	for _, route := range s.routes {
+		if !seen[route.Consumer] {
+			seen[route.Consumer] = true
+			s.ledger.sendAs(ctx, waitsSuffix, route)
+			s.ledger.send(ctx, route)
+		}
 	}
 	running, cancel := context.WithCancel(ctx)
 	var group sync.WaitGroup
@@ -42,16 +52,22 @@ func (s *stepRun) startLoad(ctx context.Context, load Load) (stop func() error) 
 				return
 			case <-ticker.C:
 				s.ledger.send(ctx, s.routes[i%len(s.routes)])
+				s.ledger.ticks.Add(1)
 			}
 		}
 	})
 	s.live.Store(true)
-	return func() error {
+	s.stopLoad = func() error {
 		s.live.Store(false)
 		cancel()
 		group.Wait()
 		return err
 	}
+	s.awaitConsumers(ctx, beforeApply, s.routes)
+}
+
+func (s *stepRun) stopAndDrain(ctx context.Context, deployments ...Deployment) error {
+	return errors.Join(s.stopLoad(), s.drain(ctx, func() bool { return true }, deployments...))
 }
 
 // drain empties the queues into the ledger. It ends when no message is on its way, and either the ledger is complete

@@ -21,6 +21,8 @@ type Step struct {
 	Interruption Interruption `json:"interruption,omitzero"`
 	// MustApply makes a refused plan a failure.
 	MustApply bool `json:"must_apply,omitempty"`
+	// PlanRevert also plans the old configuration, if the edit applies at the first try.
+	PlanRevert bool `json:"plan_revert,omitempty"`
 }
 
 // Load is the traffic during a step. The zero value means [Empty].
@@ -80,6 +82,11 @@ type violation struct {
 }
 
 func (v violation) kind() string { return v.promise + ": " + v.summary }
+
+// derails reports whether later steps would start from an unknown state.
+func (v violation) derails() bool {
+	return v.promise == "test" || v.promise == "A4" && v.summary != verifyFails
+}
 
 // failure is a scenario whose last step broke promises.
 type failure struct {

@@ -68,7 +68,7 @@ func (d Driver) runCases(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			counts := newTally()
-			if f := d.replay(t, cases[name], counts); f != nil {
+			for _, f := range d.replay(t, cases[name], counts) {
 				t.Error(f)
 			}
 			t.Log(counts.reasons)
@@ -119,7 +119,7 @@ func (d Driver) search(t *testing.T, o options) {
 	var started, attempts atomic.Int64
 	var broken atomic.Bool
 	enough := func() bool {
-		done := counts.total(applied, interrupted, failed) >= o.edits || int(attempts.Load()) > 10*o.edits+50
+		done := counts.total(tried) >= o.edits || int(attempts.Load()) > 10*o.edits+50
 		return o.edits > 0 && done || o.duration > 0 && time.Since(start) > o.duration
 	}
 	steps := fixedSteps
@@ -138,11 +138,11 @@ func (d Driver) search(t *testing.T, o options) {
 				attempts.Add(1)
 				t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 					scenario := Scenario{Estate: d.drawEstate(seed), MayRefuseEstate: o.exploring()}
-					f := d.play(t, scenario, counts, func(index int, e Estate) (Step, bool) {
+					failures := d.play(t, scenario, counts, func(index int, e Estate) (Step, bool) {
 						attempts.Add(1)
 						return d.drawStep(e, seed, index), index < steps && !enough()
 					})
-					if f != nil {
+					for _, f := range failures {
 						d.reportFailure(t, d.shrink(t, f, o.shrink), seed, o, counts)
 					}
 					finished = true
@@ -155,7 +155,7 @@ func (d Driver) search(t *testing.T, o options) {
 	}
 	workers.Wait()
 	t.Logf("%s, from seed %d, in %s:\n%s", d.Name, o.seed, time.Since(start).Round(time.Second), counts.report())
-	if counts.total(refused, estateRefused) > 3*counts.total(applied, interrupted, failed)+fixedSteps {
+	if counts.total(dropped, estateRefused) > 3*counts.total(applied, interrupted, failed)+fixedSteps {
 		t.Error("more than three in four plans were refused, so the search shows little")
 	}
 }
@@ -163,7 +163,7 @@ func (d Driver) search(t *testing.T, o options) {
 // reportFailure fails the test, and saves the scenario and its report.
 func (d Driver) reportFailure(t *testing.T, f *failure, seed int, o options, counts *tally) {
 	for _, v := range f.violations {
-		counts.count(violated, fmt.Sprintf("%s (seed %d)", v.kind(), seed))
+		counts.count(violated, v.kind())
 	}
 	t.Error(f)
 	var err error
@@ -183,7 +183,7 @@ func (d Driver) reportFailure(t *testing.T, f *failure, seed int, o options, cou
 	if err := encoder.Encode(f.scenario); err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(dir, fmt.Sprintf("%s-%d", d.Name, seed))
+	path := filepath.Join(dir, fmt.Sprintf("%s-%d-%d", d.Name, seed, len(f.scenario.Steps)))
 	for extension, content := range map[string][]byte{".json": scenario.Bytes(), ".txt": []byte(f.String())} {
 		if err := os.WriteFile(path+extension, content, 0o600); err != nil {
 			t.Fatal(err)

@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
+	"time"
 )
 
 // sequence is one scenario in progress.
 type sequence struct {
+	t             *testing.T
+	maxPause      time.Duration
 	driver        Driver
 	broker        Broker
 	watchesWrites bool
@@ -20,6 +24,8 @@ type sequence struct {
 	current Deployment
 	// doubled has the places that get duplicates since a plan warned of it.
 	doubled map[string]bool
+	// warned has the summaries of the warnings that were reported.
+	warned map[string]bool
 
 	hookMu    sync.RWMutex
 	writeHook func()
@@ -28,8 +34,8 @@ type sequence struct {
 // nextStep returns the step with this index for the estate as it is now, or false after the last one.
 type nextStep func(index int, e Estate) (Step, bool)
 
-// replay runs a scenario, and returns its failure or nil.
-func (d Driver) replay(t *testing.T, scenario Scenario, counts *tally) *failure {
+// replay runs a scenario, and returns its failures.
+func (d Driver) replay(t *testing.T, scenario Scenario, counts *tally) []*failure {
 	return d.play(t, scenario, counts, func(index int, _ Estate) (Step, bool) {
 		if index >= len(scenario.Steps) {
 			return Step{}, false
@@ -38,10 +44,14 @@ func (d Driver) replay(t *testing.T, scenario Scenario, counts *tally) *failure 
 	})
 }
 
-// play applies the scenario's estate and then the steps from next, until one of them breaks a promise.
-func (d Driver) play(t *testing.T, scenario Scenario, counts *tally, next nextStep) *failure {
+// play applies the scenario's estate and then the steps from next, until one of them derails.
+func (d Driver) play(t *testing.T, scenario Scenario, counts *tally, next nextStep) (failures []*failure) {
 	ctx := t.Context()
 	q := &sequence{driver: d, broker: d.Open(t, scenario.Estate), tally: counts, doubled: map[string]bool{}}
+	q.t, q.warned, q.maxPause = t, map[string]bool{}, fixedPause
+	if readOptions(t).exploring() {
+		q.maxPause = exploredPause
+	}
 	q.workspace = newWorkspace(t.TempDir(), q.broker)
 	if watcher, ok := q.broker.(WriteWatcher); ok {
 		q.watchesWrites = true
@@ -50,10 +60,21 @@ func (d Driver) play(t *testing.T, scenario Scenario, counts *tally, next nextSt
 	scenario.Steps = nil
 	s := &stepRun{sequence: q, edited: scenario.Estate, ledger: newLedger(0), stopLoad: func() error { return nil }}
 	created, err := s.create(ctx, scenario.MayRefuseEstate)
-	for index := 0; created && err == nil && len(s.violations) == 0; index++ {
+	for index := 0; ; index++ {
+		if errors.Is(err, errStateLost) || errors.Is(err, errHalfDeclared) {
+			counts.count(abandoned, err.Error())
+		} else if err != nil {
+			s.violate("test", "the search could not continue", err.Error())
+		}
+		if len(s.violations) > 0 {
+			failures = append(failures, &failure{scenario, s.violations, s.old.Estate, s.transcript(ctx)})
+		}
+		if !created || err != nil || slices.ContainsFunc(s.violations, violation.derails) {
+			return failures
+		}
 		step, ok := next(index, q.current.Estate)
 		if !ok {
-			break
+			return failures
 		}
 		scenario.Steps = append(scenario.Steps, step)
 		q.workspace.transcript.Reset()
@@ -61,15 +82,6 @@ func (d Driver) play(t *testing.T, scenario Scenario, counts *tally, next nextSt
 		s.edited = q.current.With(step.Changes...)
 		err = s.run(ctx)
 	}
-	if errors.Is(err, errStateLost) || errors.Is(err, errHalfDeclared) {
-		counts.count(abandoned, err.Error())
-	} else if err != nil {
-		s.violate("test", "the search could not continue", err.Error())
-	}
-	if len(s.violations) == 0 {
-		return nil
-	}
-	return &failure{scenario: scenario, violations: s.violations, before: s.old.Estate, transcript: s.transcript(ctx)}
 }
 
 // create applies the first configuration, and checks that its routes deliver.

@@ -10,11 +10,14 @@ import (
 func (d Driver) shrink(t *testing.T, f *failure, limit time.Duration) *failure {
 	deadline, kind := time.Now().Add(limit), f.violations[0].kind()
 	for candidates := f.simpler(); len(candidates) > 0 && time.Now().Before(deadline); {
-		var again *failure
+		var again []*failure
 		t.Run("shrink", func(t *testing.T) { again = d.replay(t, candidates[0], newTally()) })
 		candidates = candidates[1:]
-		if again != nil && slices.ContainsFunc(again.violations, func(v violation) bool { return v.kind() == kind }) {
-			f, candidates = again, again.simpler()
+		for _, smaller := range again {
+			if slices.ContainsFunc(smaller.violations, func(v violation) bool { return v.kind() == kind }) {
+				f, candidates = smaller, smaller.simpler()
+				break
+			}
 		}
 	}
 	return f

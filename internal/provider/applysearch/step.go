@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -26,6 +27,11 @@ const twinWait = 2 * time.Second
 // refusesTraffic matches the refusal of a step that is safe only without traffic. A1 does not cover traffic that starts
 // after the plan, but the other promises do.
 var refusesTraffic = regexp.MustCompile(`has consumers|holds \d+ message`)
+
+// refusesByName matches an apply that has rolled back, because only it could see that publishers use a queue's name.
+var refusesByName = regexp.MustCompile(`(?s)through the default exchange.*allow_default_exchange_loss`)
+
+const verifyFails = "verify fails"
 
 // refusesDelete matches the refusal to destroy a queue in which a message has arrived since the plan.
 var refusesDelete = regexp.MustCompile(`^Refusing to delete .* holds \d+ message`)
@@ -54,8 +60,9 @@ type stepRun struct {
 	// routes are those of the old configuration, which the load uses.
 	routes []Route
 
-	ledger   *ledger
-	live     atomic.Bool
+	ledger *ledger
+	live   atomic.Bool
+	// stopLoad ends the load, and returns the consumer's error. It may be called again.
 	stopLoad func() error
 
 	// plans has every plan that passed, for its warnings and changes.
@@ -79,18 +86,22 @@ func (s *stepRun) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := s.workspace.configure(s.edited); err != nil {
-		return err
-	}
-	s.stopLoad = s.startLoad(ctx, s.Load)
+	s.startLoad(ctx, s.Load)
 	defer func() { _ = s.stopLoad() }() // Every path that gives a verdict has checked this error.
 
-	plan, err := s.workspace.run(ctx, nil, "plan", "-out="+editPlan)
+	s.tally.count(tried, "")
+	plan, err := s.plan(ctx, s.edited, editPlan)
+	firstTry := plan.ok
+	if err == nil && !firstTry {
+		s.PlanRevert = false
+		plan, err = s.checkRefusal(ctx, plan, before)
+	}
 	if err != nil {
 		return err
 	}
 	if !plan.ok {
-		return s.checkRefusal(ctx, plan.firstError(), before)
+		s.tally.count(dropped, "")
+		return s.checkMessages(ctx, s.old, s.old)
 	}
 	s.plans = append(s.plans, plan)
 	if len(plan.changed) == 0 {
@@ -100,7 +111,7 @@ func (s *stepRun) run(ctx context.Context) error {
 	}
 
 	if s.Load == LiveAfterPlan {
-		s.stopLoad = s.startLoad(ctx, Live)
+		s.startLoad(ctx, Live)
 	}
 	in := &interrupter{Interruption: s.Interruption, countsWrites: s.watchesWrites}
 	s.finishedRename()
@@ -110,13 +121,19 @@ func (s *stepRun) run(ctx context.Context) error {
 		return err
 	case apply.ok:
 		s.tally.count(applied, "")
-		return s.checkSuccess(ctx, s.edited, nil)
+		if err := s.checkSuccess(ctx, s.edited, nil); err != nil {
+			return err
+		}
+		return s.checkRevert(ctx)
 	case in.wasSent():
 		s.tally.count(interrupted, string(in.Signal))
 		s.killed = in.Signal == Kill
 	case s.Load == LiveAfterPlan && apply.failedOnlyBy(refusesTraffic),
-		s.Load == Live && apply.failedOnlyBy(refusesDelete):
-		s.tally.count(refusedLate, apply.firstError().Summary)
+		s.Load == Live && apply.failedOnlyBy(refusesDelete),
+		s.live.Load() && apply.failedOnlyBy(refusesByName):
+		if err := s.checkLateRefusal(ctx, apply.firstError(), firstTry); err != nil {
+			return err
+		}
 	default:
 		s.tally.count(failed, "")
 		s.violate("A1", "the apply failed: "+apply.firstError().Summary, apply.firstError().String())
@@ -134,22 +151,30 @@ func (s *stepRun) apply(ctx context.Context, in *interrupter, arg string) (resul
 		in.progress()
 	})
 	defer s.setWriteHook(nil)
+	var watcher sync.WaitGroup
+	done := make(chan struct{})
+	watcher.Go(func() { s.watchConsumers(ctx, done) })
+	defer watcher.Wait()
+	defer close(done)
 	return s.workspace.run(ctx, in, "apply", arg)
 }
 
-func (s *stepRun) checkRefusal(ctx context.Context, refusal diagnostic, before string) error {
-	s.tally.count(refused, refusal.Summary)
-	if s.MustApply {
-		s.violate("A1", "the plan refused an edit that must apply: "+refusal.Summary, refusal.String())
+// checkLateRefusal judges a refusal in the apply, and checks that consumers go on after it.
+func (s *stepRun) checkLateRefusal(ctx context.Context, refusal diagnostic, firstTry bool) error {
+	cause := s.causeOf(refusal)
+	s.t.Logf("refused in the apply: %s\n%s", s.Step, refusal)
+	if firstTry {
+		s.tally.count(refusedLate, cause.Name)
 	}
-	after, err := s.broker.Snapshot(ctx)
+	if cause.Needless {
+		s.violate("A5", "a refusal has no hazard: "+cause.Name, refusal.String())
+	}
+	planned, err := s.workspace.planned(ctx, s.edited, editPlan)
 	if err != nil {
 		return err
 	}
-	if after != before {
-		s.violate("A3", "a refused plan changed the broker", "before:\n"+before+"\nafter:\n"+after)
-	}
-	return s.checkMessages(ctx, s.old, s.old)
+	s.awaitConsumers(ctx, afterApply, s.broker.Routes(planned))
+	return s.stopLoad()
 }
 
 // recover applies the old or the new configuration after an interruption or a failure.
@@ -171,10 +196,10 @@ func (s *stepRun) recover(ctx context.Context) error {
 		return err
 	}
 	apply, err := s.apply(ctx, nil, "-auto-approve")
-	if err == nil && !apply.ok && !apply.started {
+	if err == nil && !apply.ok && (!apply.started || apply.failedOnlyBy(refusesByName)) {
 		// A backlog that arose meanwhile is a legal reason to refuse, so the queues are drained for a second attempt.
 		s.tally.count(recoveryRefused, apply.firstError().Summary)
-		if err := errors.Join(s.stopLoad(), s.drain(ctx, func() bool { return true }, s.old, planned)); err != nil {
+		if err := s.stopAndDrain(ctx, s.old, planned); err != nil {
 			return err
 		}
 		apply, err = s.apply(ctx, nil, "-auto-approve")
@@ -212,6 +237,9 @@ func (s *stepRun) checkSuccess(ctx context.Context, target Estate, planned *Depl
 	if planned != nil && s.Interruption.Revert {
 		next = *planned
 	}
+	if !s.killed {
+		s.awaitConsumers(ctx, afterApply, s.broker.Routes(next))
+	}
 	if err := errors.Join(s.stopLoad(), s.broker.Deployed(ctx, s.current)); err != nil {
 		return err
 	}
@@ -234,6 +262,8 @@ func (s *stepRun) checkConverged(ctx context.Context) error {
 		s.violate("A4", "the next plan fails: "+plan.firstError().Summary, plan.firstError().String())
 	case len(plan.changed) > 0:
 		s.violate("A4", "the next plan is not empty", s.workspace.show(ctx, checkPlan))
+	default:
+		s.checkWarnings(plan)
 	}
 	leftovers, err := s.broker.Leftovers(ctx, s.current)
 	kept := slices.DeleteFunc(slices.Clone(plan.warnings), func(w diagnostic) bool {
@@ -253,7 +283,7 @@ func (s *stepRun) checkConverged(ctx context.Context) error {
 	}
 	ok, output, err := s.workspace.verify(ctx, s.current)
 	if err == nil && !ok {
-		s.violate("A4", "verify fails", output)
+		s.violate("A4", verifyFails, output)
 	}
 	return err
 }

@@ -13,11 +13,15 @@ import (
 type outcome string
 
 const (
+	tried           outcome = "edits"
+	advised         outcome = "pieces of advice followed"
+	dropped         outcome = "refused edits dropped"
+	reverted        outcome = "reverts planned"
 	applied         outcome = "applied"
 	interrupted     outcome = "interrupted"
 	failed          outcome = "failed in the apply"
-	refused         outcome = "refused"
-	refusedLate     outcome = "refused in the apply, because traffic started after the plan"
+	refused         outcome = "refused in the plan"
+	refusedLate     outcome = "refused in the apply, because of traffic that the plan could not see"
 	unchanged       outcome = "planned no change"
 	recoveryRefused outcome = "recoveries refused until the queues were drained"
 	pending         outcome = "old objects kept for their remaining users"
@@ -68,12 +72,19 @@ func (t *tally) total(outcomes ...outcome) (n int) {
 func (t *tally) report() string {
 	var b strings.Builder
 	for _, o := range []outcome{
-		applied, interrupted, failed, refused, refusedLate, unchanged, recoveryRefused, pending, estateRefused, abandoned, violated,
+		tried, refused, refusedLate, advised, dropped, applied, interrupted, failed, unchanged, reverted, recoveryRefused,
+		pending, estateRefused, abandoned, violated,
 	} {
-		fmt.Fprintf(&b, "%5d %s\n", t.total(o), o)
+		share := func(n int) string {
+			if o != refused && o != refusedLate {
+				return fmt.Sprintf("%5d", n)
+			}
+			return fmt.Sprintf("%5d (%.1f%%)", n, 100*float64(n)/float64(max(1, t.total(tried))))
+		}
+		fmt.Fprintf(&b, "%s %s\n", share(t.total(o)), o)
 		for _, reason := range slices.Sorted(maps.Keys(t.reasons[o])) {
 			if reason != "" {
-				fmt.Fprintf(&b, "      %5d %s\n", t.reasons[o][reason], reason)
+				fmt.Fprintf(&b, "      %s %s\n", share(t.reasons[o][reason]), reason)
 			}
 		}
 	}

@@ -3,11 +3,9 @@ package kafka
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -16,7 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/progress"
 	search "github.com/redeliver/terraform-provider-redeliver/internal/provider/applysearch"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	library "github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
 )
 
 // broker is the part of the shared cluster whose names start with a prefix.
@@ -105,7 +106,11 @@ func (b *broker) Routes(d search.Deployment) (routes []search.Route) {
 			names = append(names, q.Kafka.Topic)
 		}
 		for _, name := range slices.DeleteFunc(names, func(name string) bool { return name == "" }) {
-			routes = append(routes, b.to(name+" for "+address, name, address))
+			route := b.to(name+" for "+address, name, address)
+			if name == m.WorkQueue.Kafka.Topic {
+				route.Consumer = name + "/" + m.WorkQueue.Kafka.Group
+			}
+			routes = append(routes, route)
 		}
 		// The name has no topic: a running consumer cannot change it, so the old one must work throughout.
 		for _, attribute := range []string{"dead_letter_queue", "parked_queue"} {
@@ -119,51 +124,29 @@ func (b *broker) Routes(d search.Deployment) (routes []search.Route) {
 	return routes
 }
 
-func report(r *kgo.Record, address string, found search.Found) {
+// Consume reads the topics with the library. Dead letters pile up meanwhile.
+func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.Found) error {
+	return search.RunApplications(ctx, d, d.Addresses(topic), found, func(a search.Application) (redeliver.Runner, error) {
+		return library.Open(ctx, library.Config{
+			Brokers: strings.Split(b.cluster.Address(), ","), Manifest: a.Manifest, Consumer: a.Config,
+			Handler: redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+				if id, own := strings.CutPrefix(m.RoutingKey, a.Address+" "); own {
+					return a.Handle(id, m)
+				}
+				return redeliver.Ack()
+			}),
+		})
+	})
+}
+
+// report skips the records that the group's commit lists as settled.
+func report(r *kgo.Record, commit kadm.OffsetResponse, address string, found search.Found) {
+	if state, ours := progress.Decode(commit.At, commit.Metadata); ours && state.Count(r.Offset, r.Offset+1) == 0 {
+		return
+	}
 	if id, own := strings.CutPrefix(string(r.Key), address+" "); own {
 		found(id, address)
 	}
-}
-
-// Consume runs one member in each group of the topics. No one reads the dead letters meanwhile.
-func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.Found) error {
-	groups := map[queue][]string{}
-	for _, q := range queuesOf(d) {
-		if member := (queue{group: q.group, address: q.address}); search.TypeOf(q.address) == topic {
-			groups[member] = append(groups[member], q.topic)
-		}
-	}
-	var members sync.WaitGroup
-	errs := make(chan error, len(groups))
-	for q, topics := range groups {
-		members.Go(func() { errs <- b.member(ctx, q, topics, found) })
-	}
-	members.Wait()
-	var err error
-	for range groups {
-		err = errors.Join(err, <-errs)
-	}
-	return err
-}
-
-func (b *broker) member(ctx context.Context, q queue, topics []string, found search.Found) error {
-	finish := context.WithoutCancel(ctx)
-	client, err := b.cluster.Dial(finish, kgo.ConsumerGroup(q.group), kgo.ConsumeTopics(topics...),
-		kgo.DisableAutoCommit(), kgo.FetchMaxWait(100*time.Millisecond), kgo.SessionTimeout(10*time.Second))
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	for ctx.Err() == nil {
-		records := client.PollFetches(ctx).Records()
-		if len(records) == 0 || client.CommitRecords(finish, records...) != nil {
-			continue
-		}
-		for _, r := range records {
-			report(r, q.address, found)
-		}
-	}
-	return nil
 }
 
 // ends lists the end offsets of the scenario's Kafka topics.
@@ -217,7 +200,7 @@ func (b *broker) take(ctx context.Context, q queue, ends map[int32]kadm.ListedOf
 		if err := fetches.Err(); err != nil {
 			return err
 		}
-		fetches.EachRecord(func(r *kgo.Record) { left--; report(r, q.address, found) })
+		fetches.EachRecord(func(r *kgo.Record) { left--; report(r, committed[q.topic][r.Partition], q.address, found) })
 	}
 	return b.adm.CommitAllOffsets(ctx, q.group, done)
 }

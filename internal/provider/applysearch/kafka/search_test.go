@@ -32,6 +32,13 @@ func TestApply(t *testing.T) {
 			deadLetterQueue + ".allow_message_loss": "it opts out of the promises",
 			parkedQueue + ".allow_message_loss":     "it opts out of the promises",
 		},
+		Causes: []search.Cause{
+			{Name: "fewer partitions or other replicas", Pattern: `cannot remove any|replication factor`},
+			{Name: "dead letters would stay behind", Pattern: `would leave them behind`},
+			{Name: "new consumers would not read a topic in use", Pattern: `new manifest would not read`},
+			{Name: "the order of messages", Pattern: `break the order`},
+		},
+		Warnings: []string{"is retired", "each other's retries"},
 		// Partitions only grow, each convention has its own default, and only an import takes a topic back.
 		Irreversible: func(changes []search.Change) bool {
 			return slices.ContainsFunc(changes, func(c search.Change) bool {

@@ -1,15 +1,14 @@
 package nats_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -18,7 +17,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
 	search "github.com/redeliver/terraform-provider-redeliver/internal/provider/applysearch"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	library "github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
 )
 
 // theirStreams are another team's. Its consumer "theirs" reads the first.
@@ -33,6 +33,8 @@ type broker struct {
 	*proxy
 	conn *nats.Conn
 	js   jetstream.JetStream
+	// direct is the URL that bypasses the proxy.
+	direct string
 }
 
 func open(t *testing.T, e search.Estate) search.Broker {
@@ -61,7 +63,7 @@ func open(t *testing.T, e search.Estate) search.Broker {
 	if _, err := js.CreateConsumer(t.Context(), "log", jetstream.ConsumerConfig{Durable: "theirs"}); err != nil {
 		t.Fatal(err)
 	}
-	return &broker{proxy: newProxy(t, strings.Split(server.URL(), ",")[0]), conn: conn.Conn, js: js}
+	return &broker{proxy: newProxy(t, strings.Split(server.URL(), ",")[0]), conn: conn.Conn, js: js, direct: server.URL()}
 }
 
 func (*broker) Config() string                                    { return "" }
@@ -85,6 +87,10 @@ func queuesOf(deployments ...search.Deployment) (queues []queue) {
 
 func (b *broker) Routes(d search.Deployment) (routes []search.Route) {
 	for _, q := range queuesOf(d) {
+		consumer := ""
+		if search.TypeOf(q.address) == topicType {
+			consumer = q.stream + "/" + q.consumer
+		}
 		patterns := search.Value[[]string](d, q.address, "subjects")
 		if patterns == nil {
 			patterns = []string{q.stream}
@@ -101,6 +107,7 @@ func (b *broker) Routes(d search.Deployment) (routes []search.Route) {
 					Name: subject, To: q.address, Send: func(ctx context.Context, id string) error {
 						return b.send(ctx, subject, id)
 					},
+					Consumer: consumer,
 					// Another team's stream keeps confirming a subject that leaves the filter.
 					EndsWithConfiguration: d.Text(q.address, "existing_stream") != "",
 				})
@@ -121,8 +128,8 @@ func (b *broker) send(ctx context.Context, subject, id string) error {
 	return err
 }
 
-// pull handles a queue's ready messages. If fails is set, it retries a quarter of them once.
-func (b *broker) pull(q queue, fails bool, found search.Found) error {
+// pull handles a queue's ready messages.
+func (b *broker) pull(q queue, found search.Found) error {
 	inbox, err := b.conn.SubscribeSync(b.conn.NewInbox())
 	if err != nil {
 		return err
@@ -137,31 +144,32 @@ func (b *broker) pull(q queue, fails bool, found search.Found) error {
 		if err != nil || m.Reply == "" {
 			return nil // the consumer is empty, missing or being deleted
 		}
-		id, answer := m.Header.Get(idHeader), "+ACK"
-		if meta, err := m.Metadata(); err == nil && fails && meta.NumDelivered == 1 &&
-			crc32.ChecksumIEEE([]byte(id))%4 == 0 {
-			answer = `-NAK {"delay":200000000}`
-		} else {
-			found(id, q.address)
-		}
-		_, _ = b.conn.Request(m.Reply, []byte(answer), 2*time.Second) // a lost ack shows as a duplicate
+		found(m.Header.Get(idHeader), q.address)
+		_, _ = b.conn.Request(m.Reply, []byte("+ACK"), 2*time.Second) // a lost ack shows as a duplicate
 	}
 }
 
 // Consume reads only the topics, so dead letters pile up.
 func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.Found) error {
-	queues := queuesOf(d)
-	errs := make([]error, len(queues))
-	var group sync.WaitGroup
-	for i, q := range queues {
-		group.Go(func() {
-			for search.TypeOf(q.address) == topicType && errs[i] == nil && sleep.For(ctx, 20*time.Millisecond) == nil {
-				errs[i] = b.pull(q, true, found)
-			}
+	acks, err := b.conn.SubscribeSync("$JS.ACK.>")
+	if err = errors.Join(err, b.conn.Flush()); err != nil {
+		return err
+	}
+	open := func(a search.Application) (redeliver.Runner, error) {
+		return library.Open(ctx, library.Config{
+			URL: b.direct, Manifest: a.Manifest, Consumer: a.Config,
+			Handler: redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+				return a.Handle(fmt.Sprint(m.Headers[idHeader]), m)
+			}),
 		})
 	}
-	group.Wait()
-	return errors.Join(errs...)
+	err = errors.Join(search.RunApplications(ctx, d, d.Addresses(topicType), found, open), b.conn.Flush())
+	for m, end := acks.NextMsg(0); end == nil; m, end = acks.NextMsg(0) {
+		if bytes.HasPrefix(m.Data, []byte("-NAK ")) { // A nak without a delay ends the wait.
+			err = errors.Join(err, b.conn.Publish(m.Subject, []byte("-NAK")))
+		}
+	}
+	return errors.Join(err, acks.Unsubscribe())
 }
 
 func (b *broker) Drain(
@@ -175,7 +183,7 @@ func (b *broker) Drain(
 			return false, err
 		}
 		pending = pending || consumer.CachedInfo().NumAckPending > 0
-		if err := b.pull(q, false, found); err != nil {
+		if err := b.pull(q, found); err != nil {
 			return false, err
 		}
 	}

@@ -16,6 +16,13 @@ func TestMain(m *testing.M) { search.Main(m) }
 func TestApply(t *testing.T) {
 	search.Test(t, search.Driver{
 		Name: "nats", Estate: drawEstate, Generators: generators(), Cases: cases(), Open: open, MaxProgress: 12,
+		Causes: []search.Cause{
+			{Name: "running or waiting messages", Pattern: `in progress or waiting`, Busy: true, Needless: true},
+			{Name: "unacked messages leave the filter", Pattern: `removes from its filter`},
+			{Name: "a change that NATS cannot make", Pattern: `NATS cannot|cannot move`},
+			{Name: "more replicas than servers", Pattern: `cannot have \d replicas`},
+		},
+		Warnings: []string{"can lose messages"},
 		Exempt: map[string]string{
 			"*.delete_non_empty": "it opts out of the promises",
 			"*.timeouts":         "a short one is an interruption, which the search makes anyway",

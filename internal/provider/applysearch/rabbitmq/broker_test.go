@@ -81,6 +81,9 @@ func open(t *testing.T, node *brokertest.Broker, e search.Estate) *broker {
 			t.Fatalf("creating a policy: %d %s", status, answer)
 		}
 	}
+	if kind := e.Setup[hostPolicy]; kind != "" {
+		b.addHostPolicy(t, kind)
+	}
 	target, err := url.Parse(node.ManagementURL())
 	if err != nil {
 		t.Fatal(err)
@@ -109,6 +112,19 @@ func open(t *testing.T, node *brokertest.Broker, e search.Estate) *broker {
 	})
 	t.Cleanup(b.proxy.Close)
 	return b
+}
+
+func (b *broker) addHostPolicy(t *testing.T, kind string) {
+	overflow := `, "overflow": "reject-publish"`
+	if kind == "operator-policies" && strings.HasPrefix(b.node.Version(), "3.") {
+		overflow = "" // RabbitMQ 3.10 refuses the key.
+	}
+	policy := json.RawMessage(`{"pattern": ".*", "apply-to": "queues", "priority": -1,
+		"definition": {"max-length": 8000000` + overflow + `}}`)
+	status, answer := brokertest.Request(t, b.node, http.MethodPut, "/api/"+kind+"/"+b.vhosts[0]+"/host", policy)
+	if status > 299 {
+		t.Fatalf("creating the host's policy: %d %s", status, answer)
+	}
 }
 
 // close deletes the vhosts, so that a long search does not slow the node down. Users go with the node.

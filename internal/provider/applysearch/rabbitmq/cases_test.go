@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	search "github.com/redeliver/terraform-provider-redeliver/internal/provider/applysearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
 
 const (
@@ -37,6 +38,27 @@ func cases() map[string]search.Scenario {
 	maps.Copy(all, counterexamples())
 	maps.Copy(all, routeCases())
 	maps.Copy(all, policyCases())
+	maps.Copy(all, ordinaryCases())
+	return all
+}
+
+// ordinaryCases add a length limit on a busy or hosted broker.
+func ordinaryCases() map[string]search.Scenario {
+	limit := change(orders, "extra_arguments", `{ "x-max-length" = 100000 }`)
+	migrating := plainTopic().set(orders, "on_argument_change", `"migrate"`)
+	all := map[string]search.Scenario{
+		"limit a busy topic with a waiting retry and revert": scenario(plainTopic(),
+			mustApply(search.Live, limit), mustApply(search.Live, change(orders, "extra_arguments", ""))),
+		"limit a topic that gets messages by name": scenario(migrating.with(publishesByName, "true"),
+			mayRefuse(search.Live, limit)),
+		"limit a topic under a host's policy": scenario(migrating.with(hostPolicy, "operator-policies"),
+			mustApply(search.Live, limit)),
+		"limit a sequenced topic": scenario(plainTopic().set(orders, "sequenced", "true"), mayRefuse(search.Live, limit)),
+	}
+	if testtier.IsFull() {
+		all["limit a topic whose foreign consumer keeps a message"] = scenario(migrating.with(foreignConsumers, "true"),
+			mustApply(search.Live, limit))
+	}
 	return all
 }
 
@@ -56,9 +78,6 @@ func queueCases() map[string]search.Scenario {
 		"change a shared dead-letter queue and one of its topics": scenario(shared,
 			mustApply(search.Empty, change(sharedDLQ, "extra_arguments", `{ "x-max-length" = 100000 }`),
 				change(orders, "extra_arguments", withTTL))),
-		"raise max_retries while consumers keep up": scenario(plainTopic(),
-			mustApply(search.LiveAfterPlan, moreRetries),
-			mayRefuse(search.Live, change(orders, "retry.max_retries", ""))),
 		"Ctrl-C keeps another team's binding": scenario(withPartner,
 			interrupted(mustApply(search.Empty, moreRetries), search.Interrupt, 2, false)),
 		"Ctrl-C and a revert keep another team's binding": scenario(withPartner,

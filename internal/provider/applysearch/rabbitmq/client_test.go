@@ -5,12 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 
 	search "github.com/redeliver/terraform-provider-redeliver/internal/provider/applysearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	library "github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
 const (
@@ -18,6 +23,8 @@ const (
 	failing = "failing"
 	// resubscribeInterval is how often a consumer tries a queue that does not exist.
 	resubscribeInterval = 50 * time.Millisecond
+	// foreignWait is how long the plain consumer keeps a waiting message. It exceeds the longest legal pause.
+	foreignWait = 90 * time.Second
 	// drainLimit ends one pass over a queue whose counted messages do not come.
 	drainLimit = 5 * time.Second
 )
@@ -99,13 +106,31 @@ func settle(delivery amqp091.Delivery, place string, found search.Found) (reject
 	return false, nil
 }
 
-// Consume also consumes the dead-letter and parked queues, so that none has a backlog.
+// application opens the library's consumer.
+func (b *broker) application(ctx context.Context, vhost string, a search.Application) (redeliver.Runner, error) {
+	return library.Open(ctx, library.Config{
+		URL: b.node.AMQPURL(vhost), Manifest: a.Manifest, Consumer: a.Config,
+		Handler: redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+			if m.Type == failing && m.Headers["x-death"] == nil {
+				return redeliver.Reject(errors.New(failing))
+			}
+			return a.Handle(m.ID, m)
+		}),
+	})
+}
+
+// Consume uses the library if retries wait in the consumer, and otherwise a plain client. It also consumes the
+// dead-letter and parked queues, so that none has a backlog.
 func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.Found) error {
 	var consumers sync.WaitGroup
 	owners := queueOwners(d)
 	problems := make(chan error, len(owners)+1)
+	inPlace := slices.DeleteFunc(d.Addresses(topicType), func(address string) bool {
+		return d.Manifests()[address].Retry.Strategy != topology.InPlace || search.Value[bool](d, address, "sequenced") ||
+			b.setup[foreignConsumers] != ""
+	})
 	for queue, address := range owners {
-		if search.TypeOf(address) == ladderType {
+		if search.TypeOf(address) == ladderType || slices.Contains(inPlace, address) {
 			continue
 		}
 		consumers.Go(func() {
@@ -121,8 +146,11 @@ func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.
 			}
 		})
 	}
+	err := search.RunApplications(ctx, d, inPlace, found, func(a search.Application) (redeliver.Runner, error) {
+		return b.application(ctx, d.Text(a.Address, "vhost"), a)
+	})
 	consumers.Wait()
-	problems <- nil
+	problems <- err
 	return <-problems
 }
 
@@ -132,16 +160,24 @@ func (b *broker) subscribe(ctx context.Context, queue located, place string, fou
 	if err != nil {
 		return err
 	}
-	if err := channel.Qos(16, 0, false); err != nil {
+	if err := channel.Qos(64, 0, false); err != nil {
 		return err
 	}
 	deliveries, err := channel.ConsumeWithContext(ctx, queue.name, "", false, false, false, false, nil)
 	if err != nil {
 		return nil //nolint:nilerr // The queue is missing, and the caller tries again.
 	}
+	var handlers sync.WaitGroup
 	for delivery := range deliveries {
-		_, _ = settle(delivery, place, found) // The broker requeues a message whose channel has closed.
+		handlers.Go(func() {
+			if search.Waits(delivery.MessageId) && b.setup[foreignConsumers] != "" {
+				_ = sleep.For(ctx, foreignWait)
+			}
+			_ = sleep.For(ctx, search.HandlerTime)
+			_, _ = settle(delivery, place, found) // The broker requeues a message whose channel has closed.
+		})
 	}
+	handlers.Wait()
 	return nil
 }
 

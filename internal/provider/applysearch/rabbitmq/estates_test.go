@@ -49,6 +49,12 @@ const (
 	partnerRetries = "partner_retries"
 	// partnerPolicy adds another team's policy on the queue "orders".
 	partnerPolicy = "partner_policy"
+	// publishesByName adds publishers that use the default exchange.
+	publishesByName = "publishes_by_name"
+	// hostPolicy is "policies" or "operator-policies". It limits the length of every queue, as Amazon MQ does.
+	hostPolicy = "host_policy"
+	// foreignConsumers replaces the library with a client that does not release a waiting message for a migration.
+	foreignConsumers = "foreign_consumers"
 )
 
 const (
@@ -207,6 +213,17 @@ func drawEstate(t *rapid.T) search.Estate {
 	}
 	if e.Resources[orders]["sequence_shards"] == "" {
 		e.drawSurroundings(t)
+	}
+	if search.Chance(t, 20) {
+		e.Setup[publishesByName] = "true"
+	}
+	if e.Resources[managedVHost] == nil && search.Chance(t, 30) {
+		e.Setup[hostPolicy] = search.Pick(t, "policies", "operator-policies")
+		for _, attributes := range e.Resources {
+			if attributes["settings_via"] != "" && e.Setup[hostPolicy] == "policies" {
+				attributes["merge_policy"] = "true"
+			}
+		}
 	}
 	return e.Estate
 }

@@ -84,7 +84,11 @@ func (r *routeTable) route(purpose string, exchange located, key, to, messageTyp
 			})
 		},
 	}
-	if exchange.name == "" {
+	if purpose == "publish" && search.TypeOf(to) == topicType {
+		for _, q := range r.Manifests()[to].WorkQueues() {
+			route.Consumer += q.Name + " "
+		}
+	} else if exchange.name == "" {
 		// Nothing can receive a message for a queue's name while that queue is recreated.
 		route.ExceptWhileChanging = r.owners[located{exchange.vhost, key}]
 	}
@@ -113,7 +117,9 @@ func (r *routeTable) addTopic(address string, m topology.Manifest) {
 	for _, binding := range m.Bindings {
 		r.add("publish", located{m.VHost, binding.Exchange}, binding.RoutingKey, address)
 	}
-	r.add("publish", located{m.VHost, ""}, m.WorkQueue.Name, address)
+	if r.setup[publishesByName] != "" {
+		r.add("publish", located{m.VHost, ""}, m.WorkQueue.Name, address)
+	}
 
 	loops := m.Retry.Strategy == topology.DeadLetterLoop
 	for i, q := range m.HoldQueues {

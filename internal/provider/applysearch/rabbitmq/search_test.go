@@ -35,6 +35,20 @@ func TestApply(t *testing.T) {
 		Loads:               []search.Load{search.Empty, search.Full, search.Live, search.LiveAfterPlan},
 		MaxProgress:         24,
 		DuplicatesAfterKill: 256,
+		Causes: []search.Cause{
+			{Name: "a host's harmless policy", Pattern: `keeps its messages in.*policy "host"`, Needless: true},
+			{Name: "running or waiting messages", Pattern: `holds.*on_argument_change`, Busy: true, Needless: true},
+			{Name: "a backlog without on_argument_change", Pattern: `holds.*on_argument_change`},
+			{Name: "messages that arrive by name", Pattern: `through the default exchange`},
+			{Name: "the order of messages", Pattern: `message order|lose their order`},
+			{Name: "no AMQP endpoint", Pattern: `needs AMQP`},
+			{Name: "another policy on the queue", Pattern: `applies only one policy`},
+		},
+		Warnings: []string{
+			"is pending", "Retries in place on a classic queue", "Nothing is parked", "The convention's library",
+			"The queue looks like another topic's", "Dead-lettered or parked messages can be dropped",
+			"No retry waits in a hold queue", "will get duplicates", "default queue type is not classic",
+		},
 	})
 }
 

@@ -18,6 +18,8 @@ import (
 	search "github.com/redeliver/terraform-provider-redeliver/internal/provider/applysearch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	library "github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
 )
 
 // Another team owns these streams, and reads them with its group.
@@ -27,14 +29,17 @@ const theirGroup = "theirs"
 
 // broker is a server of the scenario's own. The provider reaches it through a proxy that reports writes.
 type broker struct {
-	client  *redis.Client
-	url     string
-	written atomic.Pointer[func()]
+	client *redis.Client
+	url    string
+	// direct is the URL that bypasses the proxy.
+	direct    string
+	consuming atomic.Bool
+	written   atomic.Pointer[func()]
 }
 
 func open(t *testing.T, _ search.Estate) search.Broker {
 	server := redistest.New(t, redistest.Options{})
-	b := &broker{client: server.Client()}
+	b := &broker{client: server.Client(), direct: server.URL()}
 	t.Cleanup(func() { _ = b.client.Close() })
 	for _, stream := range theirStreams {
 		if err := b.client.XGroupCreateMkStream(t.Context(), stream, theirGroup, "0").Err(); err != nil {
@@ -120,7 +125,8 @@ func queuesOf(deployments ...search.Deployment) (queues []queue) {
 // add is a route into a stream. Every group receives the entry, so it names the one that reports it.
 func (b *broker) add(name string, q queue) search.Route {
 	return search.Route{Name: name, To: q.address, Send: func(ctx context.Context, id string) error {
-		return b.client.Do(ctx, "xadd", q.Stream, "nomkstream", "*", "id", id, "for", q.address).Err()
+		return b.client.Do(ctx, "xadd", q.Stream, "nomkstream", "*", "id", id, "for", q.address,
+			"payload", "", "data", "").Err()
 	}}
 }
 
@@ -131,11 +137,14 @@ func (b *broker) Routes(d search.Deployment) (routes []search.Route) {
 	for _, address := range d.Addresses(topic) {
 		work := currentQueue(d, address)
 		publish := b.add("publish to "+work.Stream+" for "+address, work)
+		publish.Consumer = work.Stream + "/" + work.Group
 		routes = append(routes, publish, search.Route{
 			Name: "retry in " + work.Stream + " for " + address, To: address,
 			Send: func(ctx context.Context, id string) error {
 				err := publish.Send(ctx, id)
-				b.client.Do(ctx, "xreadgroup", "group", work.Group, "redeliver-waiting-0", "streams", work.Stream, ">")
+				if !b.consuming.Load() { // The read would take healthy messages too.
+					b.client.Do(ctx, "xreadgroup", "group", work.Group, "redeliver-waiting-0", "streams", work.Stream, ">")
+				}
 				return err
 			},
 		})
@@ -151,15 +160,11 @@ func (b *broker) Routes(d search.Deployment) (routes []search.Route) {
 	return routes
 }
 
-// take acks a queue's new entries, and its pending ones too if asked.
-func (b *broker) take(ctx context.Context, q queue, pending bool, found search.Found) error {
-	var messages []redis.XMessage
-	var err error
-	if pending {
-		messages, _, err = b.client.XAutoClaim(ctx, &redis.XAutoClaimArgs{
-			Stream: q.Stream, Group: q.Group, Consumer: "plain", Start: "0", Count: 100_000,
-		}).Result()
-	}
+// take acks a queue's new and pending entries.
+func (b *broker) take(ctx context.Context, q queue, found search.Found) error {
+	messages, _, err := b.client.XAutoClaim(ctx, &redis.XAutoClaimArgs{
+		Stream: q.Stream, Group: q.Group, Consumer: "plain", Start: "0", Count: 100_000,
+	}).Result()
 	read, readErr := b.client.XReadGroup(ctx, &redis.XReadGroupArgs{
 		Group: q.Group, Consumer: "plain", Streams: []string{q.Stream, ">"}, Block: -1,
 	}).Result()
@@ -180,18 +185,36 @@ func (b *broker) take(ctx context.Context, q queue, pending bool, found search.F
 	return nil
 }
 
+// Consume reads the topics with the library, and the other queues with a plain client.
 func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.Found) (err error) {
-	for round := 0; err == nil && sleep.For(ctx, 50*time.Millisecond) == nil; round++ {
+	b.consuming.Store(true)
+	defer b.consuming.Store(false)
+	open := func(a search.Application) (redeliver.Runner, error) {
+		return library.Open(ctx, library.Config{
+			URL: b.direct, Manifest: a.Manifest, Consumer: a.Config,
+			Handler: redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+				if m.Headers["for"] != a.Address {
+					return redeliver.Ack()
+				}
+				return a.Handle(fmt.Sprint(m.Headers["id"]), m)
+			}),
+		})
+	}
+	ended := make(chan error)
+	go func() { ended <- search.RunApplications(ctx, d, d.Addresses(topic), found, open) }()
+	for err == nil && sleep.For(ctx, 50*time.Millisecond) == nil {
 		for _, q := range queuesOf(d) {
-			err = errors.Join(err, b.take(context.WithoutCancel(ctx), q, round%4 == 0, found))
+			if search.TypeOf(q.address) != topic {
+				err = errors.Join(err, b.take(context.WithoutCancel(ctx), q, found))
+			}
 		}
 	}
-	return err
+	return errors.Join(err, <-ended)
 }
 
 func (b *broker) Drain(ctx context.Context, deployments []search.Deployment, found search.Found) (_ bool, err error) {
 	for _, q := range queuesOf(deployments...) {
-		err = errors.Join(err, b.take(ctx, q, true, found))
+		err = errors.Join(err, b.take(ctx, q, found))
 	}
 	return false, err
 }

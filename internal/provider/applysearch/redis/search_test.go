@@ -24,8 +24,9 @@ func TestMain(m *testing.M) { search.Main(m) }
 func TestApply(t *testing.T) {
 	search.Test(t, search.Driver{
 		Name: "redis", Estate: drawEstate, Generators: generators(), Cases: cases(), Open: open, MaxProgress: 3,
-		Loads:  []search.Load{search.Empty, search.Full, search.Live, search.LiveAfterPlan},
-		Exempt: map[string]string{"*.delete_non_empty": "it opts out of the promises"},
+		Loads:    []search.Load{search.Empty, search.Full, search.Live, search.LiveAfterPlan},
+		Warnings: []string{"is retired", "redis-shared-group"},
+		Exempt:   map[string]string{"*.delete_non_empty": "it opts out of the promises"},
 	})
 }
 

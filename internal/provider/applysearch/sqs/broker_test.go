@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -33,6 +34,7 @@ type broker struct {
 	client           *sqs.Client
 	prefix, endpoint string
 	written          atomic.Pointer[func()]
+	handlers         sync.WaitGroup
 }
 
 var writes = regexp.MustCompile(`\.(Create|Delete|Set|Tag|Untag)Queue`)
@@ -109,7 +111,9 @@ func (b *broker) Routes(d search.Deployment) (routes []search.Route) {
 	owners := ownersOf(d)
 	for _, address := range d.Addresses(topic) {
 		work, dead := queueOf(d, address), d.Text(address, "dead_letter_queue")
-		routes = append(routes, search.Route{Name: "publish to " + work, To: address, Send: b.sender(work, "")})
+		routes = append(routes, search.Route{
+			Name: "publish to " + work, To: address, Consumer: work, Send: b.sender(work, ""),
+		})
 		if dead != "" && d.Text(address, "dead_letter_via") != "send" { // which takes 50 receives
 			routes = append(routes, search.Route{
 				Name: "redrive of " + address, To: owners[dead], Send: b.sender(work, failing), EndsWithConfiguration: true,
@@ -153,6 +157,8 @@ var manyReceives = regexp.MustCompile(`"maxReceiveCount":\s*"?\d\d`)
 func (b *broker) take(
 	ctx context.Context, queue, owner string, final bool, found search.Found,
 ) (pending bool, err error) {
+	stopped := ctx.Done()
+	ctx = context.WithoutCancel(ctx)
 	live, err := b.attributes(ctx, queue)
 	if live == nil {
 		return false, err
@@ -163,7 +169,7 @@ func (b *broker) take(
 	}
 	url := aws.String(b.service.QueueURL(queue))
 	out, err := b.client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{
-		QueueUrl: url, MaxNumberOfMessages: 10, VisibilityTimeout: 60,
+		QueueUrl: url, MaxNumberOfMessages: 10, VisibilityTimeout: 600,
 	})
 	if err != nil {
 		return false, unlessMissing(err)
@@ -176,8 +182,17 @@ func (b *broker) take(
 				QueueUrl: url, ReceiptHandle: m.ReceiptHandle,
 			})
 		} else {
-			_, err = b.client.DeleteMessage(ctx, &sqs.DeleteMessageInput{QueueUrl: url, ReceiptHandle: m.ReceiptHandle})
-			found(id, owner)
+			b.handlers.Go(func() {
+				if !final && search.Waits(id) {
+					<-stopped
+				} else if !final {
+					time.Sleep(search.HandlerTime)
+				}
+				in := &sqs.DeleteMessageInput{QueueUrl: url, ReceiptHandle: m.ReceiptHandle}
+				if _, err := b.client.DeleteMessage(ctx, in); err == nil {
+					found(id, owner)
+				}
+			})
 		}
 		if err != nil {
 			return false, unlessMissing(err)
@@ -199,14 +214,17 @@ func (b *broker) takeAll(
 	return pending, nil
 }
 
+// Consume does without the library, because only the holder of a receipt can end the wait of a retry.
 func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.Found) (err error) {
+	defer b.handlers.Wait()
 	for err == nil && sleep.For(ctx, 100*time.Millisecond) == nil {
-		_, err = b.takeAll(context.WithoutCancel(ctx), ownersOf(d), false, found)
+		_, err = b.takeAll(ctx, ownersOf(d), false, found)
 	}
 	return err
 }
 
 func (b *broker) Drain(ctx context.Context, deployments []search.Deployment, found search.Found) (bool, error) {
+	defer b.handlers.Wait()
 	return b.takeAll(ctx, ownersOf(deployments...), true, found)
 }
 

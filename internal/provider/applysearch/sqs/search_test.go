@@ -28,6 +28,14 @@ func TestApply(t *testing.T) {
 		// filled since the plan.
 		Loads:  []search.Load{search.Empty, search.Full, search.Live, search.Live},
 		Exempt: map[string]string{"*.delete_non_empty": "it opts out of the promises"},
+		Causes: []search.Cause{
+			{Name: "a shorter retention that no message has reached", Pattern: `retention is lowered`, Needless: true},
+			{Name: "the dead-letter queue excludes a source", Pattern: `does not allow queue`},
+		},
+		Warnings: []string{
+			"is retired", "looks like another topic's", "few_receives", "out of order", "shove declares",
+			"A dead letter may be deleted", "accepts smaller messages",
+		},
 	})
 }
 
