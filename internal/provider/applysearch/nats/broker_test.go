@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
 	search "github.com/redeliver/terraform-provider-redeliver/internal/provider/applysearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	library "github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
 )
@@ -163,7 +164,18 @@ func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.
 			}),
 		})
 	}
-	err = errors.Join(search.RunApplications(ctx, d, d.Addresses(topicType), found, open), b.conn.Flush())
+	// The library refuses some extra settings, so a plain client reads those topics.
+	isPlain := func(address string) bool { return d.Resources[address]["extra_consumer_settings"] != "" }
+	others, ended := slices.DeleteFunc(d.Addresses(topicType), isPlain), make(chan error)
+	go func() { ended <- search.RunApplications(ctx, d, others, found, open) }()
+	for err == nil && sleep.For(ctx, search.HandlerTime) == nil {
+		for _, q := range queuesOf(d) {
+			if isPlain(q.address) {
+				err = errors.Join(err, b.pull(q, found))
+			}
+		}
+	}
+	err = errors.Join(err, <-ended, b.conn.Flush())
 	for m, end := acks.NextMsg(0); end == nil; m, end = acks.NextMsg(0) {
 		if bytes.HasPrefix(m.Data, []byte("-NAK ")) { // A nak without a delay ends the wait.
 			err = errors.Join(err, b.conn.Publish(m.Subject, []byte("-NAK")))

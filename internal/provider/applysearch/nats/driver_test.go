@@ -22,7 +22,9 @@ func TestApply(t *testing.T) {
 			{Name: "a change that NATS cannot make", Pattern: `NATS cannot|cannot move`},
 			{Name: "more replicas than servers", Pattern: `cannot have \d replicas`},
 		},
-		Warnings: []string{"can lose messages"},
+		Warnings: []string{
+			"nats-no-persistence", "nats-consumer-expires", "nats-max-deliver", "nats-backoff", "nats-fewer-replicas",
+		},
 		Exempt: map[string]string{
 			"*.delete_non_empty": "it opts out of the promises",
 			"*.timeouts":         "a short one is an interruption, which the search makes anyway",

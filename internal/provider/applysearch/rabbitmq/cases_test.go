@@ -49,7 +49,8 @@ func ordinaryCases() map[string]search.Scenario {
 	all := map[string]search.Scenario{
 		"limit a busy topic with a waiting retry and revert": scenario(plainTopic(),
 			mustApply(search.Live, limit), mustApply(search.Live, change(orders, "extra_arguments", ""))),
-		"limit a topic that gets messages by name": scenario(migrating.with(publishesByName, "true"),
+		"limit a topic that gets messages by name": scenario(
+			plainTopic().ladder("orders").set(orders, "on_argument_change", `"migrate"`).with(publishesByName, "true"),
 			mayRefuse(search.Live, limit)),
 		"limit a topic under a host's policy": scenario(migrating.with(hostPolicy, "operator-policies"),
 			mustApply(search.Live, limit)),

@@ -29,11 +29,12 @@ func TestApply(t *testing.T) {
 		Loads:  []search.Load{search.Empty, search.Full, search.Live, search.Live},
 		Exempt: map[string]string{"*.delete_non_empty": "it opts out of the promises"},
 		Causes: []search.Cause{
-			{Name: "a shorter retention that no message has reached", Pattern: `retention is lowered`, Needless: true},
+			{Name: "running or waiting messages", Pattern: `\(redeliver_sqs_topic.*in flight`, Busy: true, Needless: true},
+			{Name: "a shorter retention with a backlog", Pattern: `retention is lowered`},
 			{Name: "the dead-letter queue excludes a source", Pattern: `does not allow queue`},
 		},
 		Warnings: []string{
-			"is retired", "looks like another topic's", "few_receives", "out of order", "shove declares",
+			"is retired", "looks like another topic's", "out of order", "shove declares",
 			"A dead letter may be deleted", "accepts smaller messages",
 		},
 	})
@@ -140,6 +141,9 @@ func cases() map[string]search.Scenario {
 			step(kill, set(dead, "name", named("failed"))),
 			step(revert, set(dead, "name", ""), set(dead, "fifo", "true"), set(orders, "fifo", "true")),
 			step(finish, set(orders, "convention", `"shove"`)),
+		}},
+		"a shorter retention while a retry waits": {Estate: baseEstate(), Steps: []search.Step{
+			step(finish, set(orders, "retention", `"1d"`)),
 		}},
 		"a FIFO dead-letter queue has a shorter retention": {Estate: baseEstate().With(
 			set(dead, "fifo", "true"), set(dead, "retention", `"1d"`), set(orders, "fifo", "true"),
