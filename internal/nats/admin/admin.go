@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -21,6 +22,8 @@ type Change struct {
 	Replace bool
 	// AcceptLoss lets Write delete a stream that has messages.
 	AcceptLoss bool
+	// FormerWait is how long the retries of a message can take under From.
+	FormerWait time.Duration
 	// Owner is noted on what an update creates, for [FindStream] and [FindConsumer].
 	Owner string
 }

@@ -25,6 +25,8 @@ type Report struct {
 	Repeats []string
 	// Notes are other effects on consumers.
 	Notes []string
+	// Use describes the clients of a queue that the change removes; "" if it has none.
+	Use string
 }
 
 type checker struct {
@@ -67,6 +69,9 @@ func (c *checker) checkFrom(ctx context.Context) error {
 		return err
 	}
 	c.old = live
+	if c.To == nil {
+		c.checkUse(live)
+	}
 	deletes := c.To == nil || c.Replace
 	switch {
 	case deletes && !c.From.Existing:
@@ -106,6 +111,18 @@ func (c *checker) checkFrom(ctx context.Context) error {
 				"To start again, use -replace.", c.To.Consumer)
 	}
 	return c.checkSubjects(ctx, live)
+}
+
+// recently is how long after its last message a stream counts as having publishers.
+const recently = 5 * time.Minute
+
+func (c *checker) checkUse(live liveQueue) {
+	switch state := live.stream.State; {
+	case live.consumer != nil && live.consumer.NumWaiting > 0:
+		c.Use = fmt.Sprintf("Clients are pulling from consumer %q.", live.consumer.Name)
+	case !c.From.Existing && state.LastSeq > 0 && time.Since(state.LastTime) < recently:
+		c.Use = "It received a message in the last " + topology.FormatDuration(recently) + "."
+	}
 }
 
 func (c *checker) checkStreamDelete(ctx context.Context, live liveQueue) error {
@@ -191,7 +208,12 @@ func (c *checker) checkLimits(live liveQueue) {
 			age, next, now := time.Since(state.FirstTime), natstopology.DurationOf(want, d.Key), natstopology.DurationOf(stream.Settings(), d.Key)
 			lowered := now == 0 || next < now
 			if lowered && live.consumer != nil {
-				add(&c.Losses, live.unacked() > 0, "Stream %q has %s in progress or waiting for a retry. NATS does not tell when a retry is due, "+
+				list := &c.Notes // only a delay that a handler chose can be too long
+				if c.FormerWait > topology.WaitsUntil(next)-age {
+					list = &c.Losses
+				}
+				add(list, live.unacked() > 0, "Stream %q has %s in progress or waiting for a retry. "+
+					"NATS does not tell when a retry is due, "+
 					"and deletes one that waits beyond max_age = %q.", c.To.Stream, messages(live.unacked()), d.Want)
 			}
 			add(&c.Losses, lowered && age > topology.WaitsUntil(next),

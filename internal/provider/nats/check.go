@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -44,6 +46,8 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	}
 	if e.Exists {
 		c.From = e.State.shared().stored(ctx)
+		life := e.State.wanted(ctx, &diag.Diagnostics{}).retry.LongestLife(0, 0)
+		c.FormerWait = time.Duration(min(life, math.MaxInt64/2))
 	} else if !e.Applying {
 		c.From = streams.Replaced(ctx, rt.Run, e.Private, c.To, ownedKey)
 		c.Replace = c.From != nil
@@ -111,6 +115,7 @@ func (rt *runtime) explain(c change, report admin.Report, diags *diag.Diagnostic
 	if len(report.Notes) > 0 {
 		diags.AddWarning(fmt.Sprintf("The change affects the consumer of stream %q", c.stream()), strings.Join(report.Notes, "\n"))
 	}
+	streams.WarnOfUse(c.stream(), report.Use, diags)
 	rt.ReportLosses(c.stream(), report.Losses, c.AcceptLoss, c.planned, diags)
 }
 
@@ -139,6 +144,9 @@ func (rt *runtime) audit(ctx context.Context, conn *api.Conn, c change, diags *d
 			findings = append(findings,
 				natstopology.AuditReplicas(c.To.Stream, settings, name, rt.settingsOf(ctx, conn, name))...)
 		}
+	}
+	if c.unchanged && !c.To.Existing { // the plan that set max_age has warned of it
+		findings = slices.DeleteFunc(findings, func(f topology.Finding) bool { return f.Rule == natstopology.RuleMaxAge })
 	}
 	c.model.WarnOfFindings(ctx, findings, diags)
 	return nil

@@ -68,6 +68,16 @@ func TestDocumentedPermissions(t *testing.T) {
 	w.Apply("-destroy").Omits("not checked")
 }
 
+func TestPlanAsAReader(t *testing.T) {
+	w := full(t)
+	w.Configure(dlq(), orders()).Apply()
+	url, err := w.server.SetUser(t.Context(), "reader", `{subscribe: ["_INBOX.>"], publish: ["$JS.API.INFO",
+		"$JS.API.STREAM.NAMES", "$JS.API.STREAM.LIST", "$JS.API.*.INFO.>", "$JS.API.CONSUMER.LIST.*"]}`)
+	w.Must(err)
+	w.Provider = `nats = { url = "` + url + `" }`
+	w.Configure(dlq("max_messages = 9"), orders("max_ack_pending = 9"), topic("new")).Run(true, "plan").Omits("Warning")
+}
+
 // TestUnusedBrokersAreNotContacted is not parallel, because it sets the environment.
 func TestUnusedBrokersAreNotContacted(t *testing.T) {
 	testtier.Full(t)

@@ -68,8 +68,33 @@ func TestMaxAgeBelowTheOldestMessage(t *testing.T) {
 	w.Configure(topic("a", `max_age = "1s"`)).PlanFails().Says(`NATS deletes it at max_age = "1s"`)
 	w.Configure(topic("a", `max_age = "1d"`)).Apply()
 	w.holds(map[string]uint64{"a": 1})
+}
+
+func TestMaxAgeWithAWaitingRetry(t *testing.T) {
+	w := quick(t)
+	retrying := func(delay string, lines ...string) string {
+		return block("topic", "a", append(lines, `name = "a"`, "allow_message_loss = true",
+			`retry = { max_retries = 1, delays = ["`+delay+`"] }`)...)
+	}
+	w.Configure(retrying("2h")).Apply()
+	w.publish("a")
 	w.Must(w.next("a", "a-consumer").NakWithDelay(2 * time.Hour))
-	w.Configure(topic("a", `max_age = "1h"`)).PlanFails().Says("does not tell when a retry is due")
+	w.Configure(retrying("1m", `max_age = "1h"`)).PlanFails().Says("does not tell when a retry is due")
+	w.Configure(retrying("2h", `max_age = "1d"`)).Apply().Says("nats-max-age")
+	w.PlanIsEmpty().Omits("Warning")
+}
+
+func TestRemovingATopicInUseWarns(t *testing.T) {
+	w := quick(t)
+	w.Configure(topic("idle"), topic("fed"), topic("read")).Apply()
+	w.publish("fed")
+	w.Must(w.next("fed", "fed-consumer").DoubleAck(t.Context()))
+	consumer, err := w.js.Consumer(t.Context(), "read", "read-consumer")
+	w.Must(err)
+	running, err := consumer.Consume(func(jetstream.Msg) {})
+	w.Must(err)
+	defer running.Stop()
+	w.Configure().Run(true, "plan").Says(`"fed" is in use`, `"read" is in use`).Omits(`"idle" is in use`)
 }
 
 func TestNewConsumerAtTheEndHasAGap(t *testing.T) {

@@ -48,6 +48,19 @@ func TestDocumentedPermissions(t *testing.T) {
 	w.Apply("-destroy").Omits("Warning")
 }
 
+func TestPlanAsAReader(t *testing.T) {
+	w := full(t)
+	w.Configure(topic("a", `group = "old"`), topic("b", `group = "old"`)).Apply()
+	w.publish("a", "b")
+	w.receives("a", "old", 1)
+	w.receives("b", "old", 1)
+	_, err := w.server.SetUser(t.Context(), "reader", "~* +@read +@connection")
+	w.Must(err)
+	w.Provider = fmt.Sprintf(`redis = { url = "redis://%s", username = "reader", password = %q }`,
+		w.server.Address(), w.server.Password())
+	w.Configure(topic("a"), topic("b"), dlq()).Run(true, "plan").Says("takes over the 1 pending").Omits("not checked")
+}
+
 // TestUnusedBrokersAreNotContacted is not parallel, because it sets the environment.
 func TestUnusedBrokersAreNotContacted(t *testing.T) {
 	testtier.Full(t)

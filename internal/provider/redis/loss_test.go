@@ -85,3 +85,11 @@ func TestDestroyWarnsOfTheWrongDatabase(t *testing.T) {
 	w.Provider = fmt.Sprintf(`redis = { url = "%s/1" }`, w.server.URL())
 	w.Configure(topic("a")).Run(true, "plan", "-destroy").Says(`Stream "a" is already gone`, "check the server and the database")
 }
+
+func TestRemovingATopicInUseWarns(t *testing.T) {
+	w := quick(t)
+	w.Configure(topic("idle"), topic("busy", `group = "g"`)).Apply()
+	w.publish("busy")
+	w.handles("busy", "g", 1)
+	w.Configure().Run(true, "plan").Says(`"busy" is in use`).Omits(`"idle" is in use`)
+}

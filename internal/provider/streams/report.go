@@ -71,7 +71,18 @@ func WarnOfDrift(queue string, lines []string, diags *diag.Diagnostics) {
 	}
 }
 
-func (w Words) warnUnchecked(err error, diags *diag.Diagnostics) {
-	diags.AddWarning(fmt.Sprintf("The plan was not checked against %s", w.Broker),
-		tfutil.Sentence(err)+" Apply still refuses to take over a "+w.Store+" or to lose messages.")
+// WarnOfUse warns that a queue is deleted while clients use it. use is a sentence, or "" if none does.
+func WarnOfUse(stream, use string, diags *diag.Diagnostics) {
+	if use != "" {
+		diags.AddWarning(fmt.Sprintf("Stream %q is in use", stream), use+" This plan deletes the queue, so stop its "+
+			"publishers and consumers first. If only the resource's address changed, add a moved block.")
+	}
+}
+
+// warnUnchecked warns once in a run.
+func (r *Run) warnUnchecked(err error, diags *diag.Diagnostics) {
+	r.unchecked.Do(func() {
+		diags.AddWarning(fmt.Sprintf("The plan was not checked against %s", r.Broker),
+			tfutil.Sentence(err)+" Apply still refuses to take over a "+r.Store+" or to lose messages.")
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/provider/schema"
@@ -77,6 +78,8 @@ type Run struct {
 	// Unknown says that the provider's configuration depends on a resource that is not applied yet.
 	Unknown bool
 	Claims  tfutil.Claims
+
+	unchecked sync.Once
 }
 
 // NewRun starts a run with the provider's attribute for the broker.

@@ -3,13 +3,16 @@ package admin
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
 )
 
 // Change turns one queue into another. From is nil if it creates a queue, and To if it deletes one.
@@ -40,6 +43,8 @@ type Report struct {
 	NoStream bool
 	// NothingToDelete says that the change deletes a queue whose stream is missing.
 	NothingToDelete bool
+	// Use describes the clients of a queue that the change deletes; "" if it has none.
+	Use string
 	// OtherGroups read the stream that the change deletes.
 	OtherGroups []string
 	// Conflicts always forbid the change, Losses do unless they are accepted, and Notes do not.
@@ -81,6 +86,7 @@ func (r *Report) checkDelete(ctx context.Context, conn *api.Conn, c Change) erro
 		r.NothingToDelete = err == nil
 		return err
 	}
+	r.checkUse(ctx, conn, *c.From)
 	if !c.From.Existing {
 		for _, g := range key.Groups {
 			if g.Name != c.From.Group {
@@ -93,6 +99,16 @@ func (r *Report) checkDelete(ctx context.Context, conn *api.Conn, c Change) erro
 		}
 	}
 	return r.checkBacklog(ctx, conn, key, c.From.Group)
+}
+
+// checkUse finds running consumers. Publishers without any leave a backlog.
+func (r *Report) checkUse(ctx context.Context, conn *api.Conn, q topology.RedisQueue) {
+	consumers := conn.XInfoConsumers(ctx, q.Stream, q.Group).Val() // a user who may not list them gets no warning
+	if slices.ContainsFunc(consumers, func(c redis.XInfoConsumer) bool {
+		return c.Idle < time.Minute && !strings.HasPrefix(c.Name, redistopology.WaitingPrefix)
+	}) {
+		r.Use = fmt.Sprintf("Consumers have read from group %q in the last minute.", q.Group)
+	}
 }
 
 // checkBacklog counts unread entries itself: a stream's length includes acked ones, and a group's lag can be unknown.
@@ -182,7 +198,9 @@ func (r *Report) checkRename(
 		return nil
 	}
 	allowed, err := conn.Eval(ctx, "return ("+mayMovePending+") and 1 or 0", []string{stream}).Bool()
-	if err != nil {
+	if api.IsDenied(err) { // a user who only plans; the write checks its own permissions
+		allowed = true
+	} else if err != nil {
 		return fmt.Errorf("checking the permissions on stream %q: %w", stream, err)
 	}
 	moves := fmt.Sprintf("Group %q takes over the %d pending entries of group %q", to, old.Pending, old.Name)

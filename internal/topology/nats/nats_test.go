@@ -148,3 +148,13 @@ func TestWildcardFilterGrantsNoAPI(t *testing.T) {
 		t.Errorf("got %+v, %v", g, err)
 	}
 }
+
+func TestExtraSettingsMayRepeatComputedValues(t *testing.T) {
+	t.Parallel()
+	repeated := manifest(t, orders(func(s *nats.Spec) {
+		s.Extra = topology.JetStreamSettings{"ack_policy": "explicit", "max_deliver": "-1", "mem_storage": "false"}
+	}))
+	if !bytes.Equal(repeated.Encode(), manifest(t, orders()).Encode()) {
+		t.Errorf("the manifest changed: %s", repeated.Encode())
+	}
+}

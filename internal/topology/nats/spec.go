@@ -152,10 +152,20 @@ func (s Spec) Queue() topology.JetStreamQueue {
 		out.ConsumerSettings[AckWait] = durationText(backOff[0]) // the server does this
 	}
 	for name, value := range s.Extra {
+		if restates(out.ConsumerSettings, name, value) {
+			continue
+		}
 		kind := Consumer[name].kind
 		out.ConsumerSettings[name] = kind.read(kind.write(value))
 	}
 	return out
+}
+
+// restates reports whether an extra setting has the value that the consumer has without it.
+func restates(computed topology.JetStreamSettings, name, value string) bool {
+	unset := map[kind]string{flag: "false", limit: "-1"}
+	s, known := Consumer[name]
+	return known && value != "" && value == cmp.Or(computed[name], unset[s.kind])
 }
 
 func (o StreamOptions) settings(subjects []string) topology.JetStreamSettings {

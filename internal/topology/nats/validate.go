@@ -100,7 +100,12 @@ func (s Spec) validateStream() error {
 func (s Spec) validateExtra() error {
 	const attribute = "extra_consumer_settings"
 	settings := s.Queue().ConsumerSettings
+	plain := s
+	plain.Extra = nil
 	for _, name := range slices.Sorted(maps.Keys(s.Extra)) {
+		if restates(plain.Queue().ConsumerSettings, name, s.Extra[name]) {
+			continue
+		}
 		if !slices.Contains(ExtraSettings(), name) {
 			return fmt.Errorf("%s cannot set %q: use %s", attribute, name, topology.QuotedList(ExtraSettings()))
 		}
