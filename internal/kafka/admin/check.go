@@ -32,6 +32,8 @@ type Report struct {
 	Running int
 	// Repeats say which records may be handled twice, and Notes give other effects.
 	Repeats, Notes []string
+	// Unchecked says why Kafka did not validate a request: the user who plans may not send it.
+	Unchecked error
 	// Retired describes each Kafka topic that stays retired.
 	Retired map[string]string
 	// Live has the Kafka topics of the change that exist.
@@ -276,7 +278,7 @@ func (c *checker) checkConfigs(ctx context.Context, q topology.KafkaQueue, live 
 }
 
 // checkLargeRecords finds unread records that were accepted under a higher size limit. Queues that follow the lower
-// one could not take their copies.
+// one could not take their copies. Running consumers always have some, and lose none, so they only get a note.
 func (c *checker) checkLargeRecords(ctx context.Context, t kafkatopology.Topic) error {
 	s, _ := c.From.source(t.Name)
 	if c.FailureQueue || s.Group == "" {
@@ -284,7 +286,11 @@ func (c *checker) checkLargeRecords(ctx context.Context, t kafkatopology.Topic) 
 	}
 	err := c.readGroups(ctx)
 	if text := c.unread(t, c.cluster.Groups[s.Group], t.End); text != "" {
-		say(&c.Losses, "%s They may be too large to dead-letter under the lower limit.", text)
+		lines := &c.Losses
+		if c.cluster.Groups[s.Group].Consumes(t.Name) {
+			lines = &c.Notes
+		}
+		say(lines, "%s They may be too large to dead-letter under the lower limit.", text)
 	}
 	return err
 }
@@ -332,16 +338,20 @@ func (c *checker) checkRetention(ctx context.Context, t kafkatopology.Topic, ret
 	return nil
 }
 
-// validate has Kafka check the requests. That finds invalid configs, policies, quotas and missing permissions.
+// validate has Kafka check the requests. That finds invalid configs, policies, quotas and missing permissions. An
+// apply repeats it if a later request could fail after an earlier one, because another user may have planned.
 func (c *checker) validate(ctx context.Context) error {
-	if c.Applying {
+	if c.Applying && len(c.requests()) < 2 {
 		return nil
 	}
 	for _, w := range c.requests() {
 		err := w.send(ctx, kadm.NewClient(c.client), true)
-		if refusal, ok := errors.AsType[*kerr.Error](err); ok && !refusal.Retriable {
+		switch refusal, ok := errors.AsType[*kerr.Error](err); {
+		case api.IsDenied(err) && !c.Applying:
+			c.Unchecked = err
+		case ok && !refusal.Retriable && !api.IsDenied(err):
 			say(&c.Conflicts, "Kafka refused %s.", strings.TrimSuffix(err.Error(), "."))
-		} else if err != nil {
+		case err != nil:
 			return err
 		}
 	}

@@ -27,10 +27,14 @@ func (rt *runtime) Check(ctx context.Context, client *kgo.Client, e edit, diags,
 	if !c.checkable() {
 		return nil
 	}
-	_, err := rt.check(ctx, client, c, diags, found)
+	report, err := rt.check(ctx, client, c, diags, found)
 	if api.IsDenied(err) { // the apply would fail in the same way
 		tfutil.AddError(found, "Could not check the plan against Kafka", err)
 		return nil
+	}
+	if err == nil && report.Unchecked != nil {
+		return fmt.Errorf("the new settings were not validated, because this user may not write them. To apply as "+
+			"this user, add the ACL for %w", report.Unchecked)
 	}
 	return err
 }

@@ -29,7 +29,8 @@ func TestDocumentedPermissions(t *testing.T) {
 	user := w.cluster.User(t, prefixed(kafkatest.GroupACL(w.prefix, kadm.OpDescribe)),
 		prefixed(kafkatest.TopicACL(w.prefix, kadm.OpDescribe, kadm.OpDescribeConfigs)))
 	w.connect(kafkatest.SASL, login(user.Mechanism, user.Username, user.Password))
-	w.with(dlq(), topic()).PlanFails().Says("allow the user Create")
+	w.with(dlq(), topic()).Run(true, "plan").Says("was not checked", "allow the user Create").Omits("similar warning")
+	w.Run(false, "apply", "-auto-approve").Says("allow the user Create")
 
 	w.Must(w.cluster.Allow(t.Context(), user.Username,
 		prefixed(kafkatest.TopicACL(w.prefix, kadm.OpCreate, kadm.OpDelete, kadm.OpAlter, kadm.OpAlterConfigs))))
@@ -38,7 +39,9 @@ func TestDocumentedPermissions(t *testing.T) {
 	w.with(dlq(), topic(`retention = "1d"`, "partitions = 7")).Apply().Omits("not checked")
 	w.State().Omits(user.Password, "127.0.0.1")
 
-	w.with(dlq(), topic(`retention = "1d"`, "partitions = 7", `group_id = "@-2"`)).PlanFails().Says("allow the user Read")
+	w.with(dlq(), topic(`retention = "2d"`, "partitions = 7", `group_id = "@-2"`)).
+		Run(false, "apply", "-auto-approve").Says("was not checked", "allow the user Read")
+	w.hasConfigs("@", "retention.ms=86400000")
 	w.Must(w.cluster.Allow(t.Context(), user.Username,
 		prefixed(kafkatest.TopicACL(w.prefix, kadm.OpRead)), prefixed(kafkatest.GroupACL(w.prefix, kadm.OpRead))))
 	w.Apply()

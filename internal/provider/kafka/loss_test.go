@@ -146,6 +146,8 @@ func TestSizeChanges(t *testing.T) {
 	w.with(lone("partitions = 3", "sequenced = true")).PlanFails().Says("break the order of its keys")
 	w.with(lone("partitions = 2", "sequenced = true", "max_message_bytes = 1000")).PlanFails().
 		Says("too large to dead-letter")
+	w.join("@-consumer", []string{"@"})
+	w.Run(true, "plan").Says("too large to dead-letter")
 }
 
 func TestRenameStrandsNothing(t *testing.T) {

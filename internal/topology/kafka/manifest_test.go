@@ -69,3 +69,15 @@ func TestValidate(t *testing.T) {
 		}
 	}
 }
+
+func TestExtraConfigsMayRepeatComputedValues(t *testing.T) {
+	t.Parallel()
+	s := spec("", "", "", time.Second)
+	s.ExtraConfigs = s.Queue().Configs
+	if err := s.Validate(); err != nil {
+		t.Error(err)
+	}
+	if s.Retention = time.Hour; s.Validate() == nil {
+		t.Error("retention.ms may contradict retention")
+	}
+}

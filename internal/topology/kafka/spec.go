@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -66,7 +65,9 @@ func (o TopicOptions) queue(id Identity, topic, group string, retention time.Dur
 		limit += HeaderBytes
 	}
 	q.Configs[MaxMessageBytes] = strconv.Itoa(limit)
-	maps.Copy(q.Configs, o.ExtraConfigs)
+	for key, value := range o.ExtraConfigs {
+		q.Configs[key] = cmp.Or(q.Configs[key], value)
+	}
 	return q
 }
 

@@ -66,7 +66,8 @@ func (id Identity) validate() error {
 	return ValidateGroup(id.Group())
 }
 
-func (o TopicOptions) validate() error {
+// validate takes the Kafka topics that have the options. An extra config may repeat what they have anyway.
+func (o TopicOptions) validate(queues ...topology.KafkaQueue) error {
 	switch {
 	case o.Partitions < 0 || o.ReplicationFactor < 0 || o.MaxMessageBytes < 0:
 		return errors.New("partitions, replication_factor and max_message_bytes must be positive")
@@ -80,7 +81,9 @@ func (o TopicOptions) validate() error {
 		{MaxMessageBytes, "set max_message_bytes instead"},
 		{KeyPartitions, "set the attribute of that name instead"},
 	} {
-		if _, set := o.ExtraConfigs[owned[0]]; set {
+		value, set := o.ExtraConfigs[owned[0]]
+		differs := func(q topology.KafkaQueue) bool { return q.Configs[owned[0]] != value }
+		if set && (owned[0] == KeyPartitions || slices.ContainsFunc(queues, differs)) {
 			return fmt.Errorf("extra_configs must not set %q: %s", owned[0], owned[1])
 		}
 	}
@@ -89,7 +92,7 @@ func (o TopicOptions) validate() error {
 
 // Validate refuses a topic that Kafka cannot carry, or that would lose messages.
 func (s Spec) Validate() error {
-	if err := cmp.Or(s.Identity.validate(), s.TopicOptions.validate()); err != nil {
+	if err := cmp.Or(s.Identity.validate(), s.TopicOptions.validate(s.Queue())); err != nil {
 		return err
 	}
 	if s.Existing && (s.Partitions != 0 || s.Retention != 0 || len(s.ExtraConfigs) > 0) {
@@ -161,7 +164,7 @@ func CheckRetention(topic string, retention time.Duration, r topology.ManifestRe
 
 // Validate refuses a ladder that Kafka or the convention cannot have.
 func (l Ladder) Validate() error {
-	err := cmp.Or(l.Identity.validate(), l.TopicOptions.validate(), l.Convention.ValidateTiers(l.Delays))
+	err := cmp.Or(l.Identity.validate(), l.TopicOptions.validate(l.Queues()...), l.Convention.ValidateTiers(l.Delays))
 	switch {
 	case err != nil:
 		return err
@@ -184,7 +187,7 @@ func (l Ladder) Validate() error {
 
 // Validate refuses a dead-letter or parked queue that Kafka or the convention cannot have.
 func (q FailureQueue) Validate() error {
-	if err := cmp.Or(q.Identity.validate(), q.TopicOptions.validate()); err != nil {
+	if err := cmp.Or(q.Identity.validate(), q.TopicOptions.validate(q.Queue())); err != nil {
 		return err
 	}
 	if q.Role == topology.RoleParked && !q.Convention.HasParkedQueue() {
