@@ -3,6 +3,7 @@ resource "redeliver_sqs_dead_letter_queue" "this" {
   fifo             = var.fifo
   kms_key          = var.kms_key
   tags             = var.tags
+  adopt_existing   = var.adopt_existing
   delete_non_empty = var.delete_non_empty
 }
 
@@ -13,6 +14,7 @@ resource "redeliver_sqs_parked_queue" "this" {
   fifo             = var.fifo
   kms_key          = var.kms_key
   tags             = var.tags
+  adopt_existing   = var.adopt_existing
   delete_non_empty = var.delete_non_empty
 }
 
@@ -35,5 +37,6 @@ resource "redeliver_sqs_topic" "this" {
   park                = var.parked_queue ? "publish" : null
 
   acknowledge_warnings = var.acknowledge_warnings
+  adopt_existing       = var.adopt_existing
   delete_non_empty     = var.delete_non_empty
 }

@@ -72,6 +72,12 @@ variable "acknowledge_warnings" {
   default     = null
 }
 
+variable "adopt_existing" {
+  description = "Whether queues that already exist are adopted with their messages. Defaults to false."
+  type        = bool
+  default     = null
+}
+
 variable "delete_non_empty" {
   description = "Whether queues are deleted even if they hold messages. Those messages are lost."
   type        = bool

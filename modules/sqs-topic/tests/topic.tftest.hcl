@@ -9,6 +9,8 @@ run "fifo_and_the_key_apply_to_every_queue" {
     fifo         = true
     parked_queue = true
     kms_key      = "alias/orders"
+
+    adopt_existing = true
   }
 
   assert {
@@ -24,7 +26,7 @@ run "fifo_and_the_key_apply_to_every_queue" {
   assert {
     condition = alltrue([
       for queue in [redeliver_sqs_topic.this, redeliver_sqs_dead_letter_queue.this, redeliver_sqs_parked_queue.this[0]] :
-      queue.attributes.KmsMasterKeyId == "alias/orders" && !queue.delete_non_empty
+      queue.attributes.KmsMasterKeyId == "alias/orders" && queue.adopt_existing && !queue.delete_non_empty
     ])
     error_message = "Every queue must use the key and keep its messages."
   }
