@@ -28,7 +28,7 @@ func TestSQSRefusals(t *testing.T) {
 	}
 }
 
-// TestSQSStandingWarnings are shown until they are acknowledged.
+// TestSQSStandingWarnings are shown when the retries change, unless they are acknowledged.
 func TestSQSStandingWarnings(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
@@ -40,6 +40,9 @@ func TestSQSStandingWarnings(t *testing.T) {
 	// With room for crashes it is said once.
 	c := b.commandLine(b.config(sqsOrders("")))
 	expect(t, c.apply(), "Every receive counts as a retry", "Defer")
+	expectNot(t, c.plan(), "Every receive counts")
+	c.configure(b.config(few))
+	expect(t, c.apply(), "Every receive counts as a retry")
 	expectNot(t, c.plan(), "Every receive counts")
 }
 

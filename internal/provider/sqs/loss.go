@@ -87,11 +87,16 @@ func (rt *runtime) depth(ctx context.Context, name string, diags *diag.Diagnosti
 	return live.Depth()
 }
 
-// checkRetention refuses a shorter retention while the queue has messages, and warns if their loss is accepted.
+// checkRetention refuses a shorter retention while the queue has a backlog, and warns if it has other messages.
 func (p *planning) checkRetention(queue sqsadmin.Queue, live sqsadmin.LiveQueue) {
 	accepted, summary := queue.DeleteNonEmpty, fmt.Sprintf("Queue %q would lose messages", queue.Name)
 	queue.DeleteNonEmpty = false
 	switch err := queue.CheckRetention(live); {
+	case err == nil && live.Depth().Total() > 0 && queue.Attributes.Retention() < live.Attributes.Retention():
+		p.resp.Diagnostics.AddAttributeWarning(path.Root("retention"),
+			fmt.Sprintf("Queue %q gets a shorter retention", queue.Name), fmt.Sprintf("It holds %s. Its consumers keep up, "+
+				"and its retries end in time. SQS deletes a message that is older than the new retention all the same, for "+
+				"example after an outage. CloudWatch shows the age as ApproximateAgeOfOldestMessage.", live.Depth()))
 	case err == nil:
 	case accepted:
 		p.resp.Diagnostics.AddAttributeWarning(path.Root("retention"), summary, fmt.Sprintf(

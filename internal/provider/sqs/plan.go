@@ -33,6 +33,8 @@ type planning struct {
 	replacing bool
 	// reroutes says that an existing topic gets another work, dead-letter or parked queue.
 	reroutes bool
+	// former is the state of an existing topic.
+	former *sqstopology.Spec
 	// resourceType is for the import block in a diagnostic.
 	resourceType string
 }
@@ -112,6 +114,7 @@ func (p *planning) planAttributes(ctx context.Context, name string, attributes s
 	if p.place.client != nil && !p.rt.Applying.Load() {
 		p.checkWrite(ctx, sqsadmin.Queue{
 			Address: p.place.address(name), Attributes: attributes, DeleteNonEmpty: p.plan.DeleteNonEmpty.ValueBool(),
+			Former: p.former,
 		})
 	}
 	if p.plan.AccessPolicy.IsUnknown() {
@@ -148,6 +151,9 @@ func (p *planning) checkWrite(ctx context.Context, queue sqsadmin.Queue) {
 		read = p.place.client.KnownAttributes
 	}
 	live, err := read(ctx, queue.Address)
+	if err == nil && owned && p.former != nil && live.Depth().InFlight > 0 {
+		live, err = p.place.client.Recount(ctx, queue, live)
+	}
 	switch {
 	case err != nil:
 		p.rt.warnUnchecked(diags, err)

@@ -76,13 +76,13 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		if attributes = setManifest(plan, spec, &resp.Diagnostics); attributes == nil {
 			return
 		}
-		plan.warn(ctx, spec, state == nil, &resp.Diagnostics)
+		plan.warn(ctx, spec, state, &resp.Diagnostics)
 	}
+	p.former = state.former(ctx, p.place)
 	p.planAttributes(ctx, name.ValueString(), attributes)
 	if state != nil {
 		p.claimRedriveTarget(ctx)
-		was, _ := state.spec(ctx, p.place, &diag.Diagnostics{})
-		configured, _ := was.Attributes()
+		configured, _ := p.former.Attributes()
 		p.explainDrift(ctx, attributes, configured)
 		if !p.renames() || plan.DeleteNonEmpty.ValueBool() { // a retired queue has advice of its own
 			tfutil.WarnOfRedeploy(ctx, req.Private, sqstopology.Broker, state.Manifest, plan.Manifest, &resp.Diagnostics)
@@ -107,10 +107,22 @@ func setManifest(m *topicModel, spec sqstopology.Spec, diags *diag.Diagnostics) 
 	return attributes
 }
 
-// warn adds the topic's standing warnings that are not acknowledged.
-func (m *topicModel) warn(ctx context.Context, spec sqstopology.Spec, creating bool, diags *diag.Diagnostics) {
+// former returns the topic of a state, or nil without a state.
+func (m *topicModel) former(ctx context.Context, place location) *sqstopology.Spec {
+	if m == nil {
+		return nil
+	}
+	spec, _ := m.spec(ctx, place, &diag.Diagnostics{})
+	return &spec
+}
+
+// warn adds the topic's warnings that are not acknowledged. state is nil in a create.
+func (m *topicModel) warn(ctx context.Context, spec sqstopology.Spec, state *topicModel, diags *diag.Diagnostics) {
 	acknowledged := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
-	for _, w := range spec.Warnings(creating) {
+	if state != nil && state.Retry.Equal(m.Retry) { // these explain a sound retry policy, so once is enough
+		acknowledged = append(acknowledged, sqstopology.WarnFewReceives, sqstopology.WarnInFlight)
+	}
+	for _, w := range spec.Warnings(state == nil) {
 		if !slices.Contains(acknowledged, w.ID) {
 			diags.AddWarning(w.Summary, fmt.Sprintf("%s To accept this, set acknowledge_warnings = [%q].", w.Detail, w.ID))
 		}
@@ -129,7 +141,9 @@ func (m *topicModel) warn(ctx context.Context, spec sqstopology.Spec, creating b
 }
 
 // apply creates or updates the topic. It reports whether plan is the new state.
-func (r *topicResource) apply(ctx context.Context, w write, plan *topicModel, diags *diag.Diagnostics) (save bool) {
+func (r *topicResource) apply(
+	ctx context.Context, w write, state, plan *topicModel, diags *diag.Diagnostics,
+) (save bool) {
 	place, err := r.rt.beginWrite(ctx, &plan.queueModel)
 	if r.rt.addFailure(diags, "Could not apply the topic", err); err != nil {
 		return false
@@ -144,6 +158,7 @@ func (r *topicResource) apply(ctx context.Context, w write, plan *topicModel, di
 	}
 	w.place, w.plan, w.noun, w.resourceType = place, &plan.queueModel, "topic", topicTypeName
 	w.queue = plan.setComputed(ctx, place.address(spec.WorkQueueName()), attributes)
+	w.queue.Former = state.former(ctx, place)
 	plan.ID = types.StringValue(r.importID(plan))
 	err = r.rt.awaitFailureQueues(ctx, w, spec)
 	r.rt.addFailure(diags, "Could not apply the topic", err)
@@ -154,7 +169,7 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan topicModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
-	if !resp.Diagnostics.HasError() && r.apply(ctx, write{}, &plan, &resp.Diagnostics) {
+	if !resp.Diagnostics.HasError() && r.apply(ctx, write{}, nil, &plan, &resp.Diagnostics) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
 }
@@ -216,7 +231,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	w := write{before: &state.queueModel, private: req.Private}
-	if !resp.Diagnostics.HasError() && r.apply(ctx, w, &plan, &resp.Diagnostics) {
+	if !resp.Diagnostics.HasError() && r.apply(ctx, w, &state, &plan, &resp.Diagnostics) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
 }

@@ -28,17 +28,26 @@ type Queue struct {
 	Tags map[string]string
 	// DeleteNonEmpty lowers the retention of a queue that holds messages.
 	DeleteNonEmpty bool
+	// Former is the topic that the queue's consumers run with; nil if the queue is new or has another role.
+	Former *sqstopology.Spec
 }
 
-// CheckRetention refuses a shorter retention while the queue holds messages: SQS deletes those that are older.
+// CheckRetention refuses a shorter retention if the queue may hold older messages, which SQS would delete.
 func (q Queue) CheckRetention(live LiveQueue) error {
 	had, wanted := live.Attributes.Retention(), q.Attributes.Retention()
-	if q.DeleteNonEmpty || wanted >= had || live.Depth().Total() == 0 {
+	if q.DeleteNonEmpty || wanted >= had || !q.mayHoldOlder(live.Depth(), wanted) {
 		return nil
 	}
 	return fmt.Errorf("%s holds %s, and SQS silently deletes older messages if its retention is lowered from %s to %s. "+
 		"Drain it first, set retention = %[3]q, or set delete_non_empty = true to lose the messages",
 		object(q.ARN), live.Depth(), topology.FormatDuration(had), topology.FormatDuration(wanted))
+}
+
+// mayHoldOlder estimates the age of the oldest message, which SQS does not tell. If a topic's consumers have at least
+// half of its messages, they keep up, and the messages are as old as their retries take.
+func (q Queue) mayHoldOlder(depth Depth, retention time.Duration) bool {
+	keepsUp := q.Former != nil && depth.Visible <= depth.InFlight
+	return depth.Total() > 0 && (!keepsUp || !q.Former.RetriesEndWithin(retention))
 }
 
 // errTaken: a queue of the name is there.
@@ -119,17 +128,24 @@ func tail(url string) string {
 // retentionTries is how often an update counts the messages again before it refuses a shorter retention.
 const retentionTries = 40
 
+// Recount reads a queue again while [Queue.CheckRetention] refuses it, because consumers may catch up in a moment.
+func (c *Client) Recount(ctx context.Context, q Queue, live LiveQueue) (_ LiveQueue, err error) {
+	for try := 0; try < retentionTries && q.CheckRetention(live) != nil && sleep.For(ctx, c.pace.first) == nil; try++ {
+		if live, err = c.KnownQueue(ctx, q.Address); err != nil {
+			break
+		}
+	}
+	return live, err
+}
+
 // Update sets what differs from what the queue is to be, and waits until it can be seen.
 func (c *Client) Update(ctx context.Context, q Queue) error {
 	live, err := c.KnownQueue(ctx, q.Address)
 	if err != nil {
 		return err
 	}
-	// The plan saw the queue empty. If its consumers keep up, it is empty again soon, and then holds no old message.
-	for try := 0; try < retentionTries && q.CheckRetention(live) != nil && sleep.For(ctx, c.pace.first) == nil; try++ {
-		if live, err = c.KnownQueue(ctx, q.Address); err != nil {
-			return err
-		}
+	if live, err = c.Recount(ctx, q, live); err != nil {
+		return err
 	}
 	if err := q.CheckRetention(live); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
@@ -176,5 +177,26 @@ func TestIgnoredTags(t *testing.T) {
 	}
 	if got := s.inputs["UntagQueue"]; len(got) != 1 || !reflect.DeepEqual(got[0]["TagKeys"], []any{"old"}) {
 		t.Errorf("removed: %v", got)
+	}
+}
+
+func TestShorterRetentionOfABusyQueue(t *testing.T) {
+	t.Parallel()
+	retrying := func(delay time.Duration) Queue {
+		return Queue{Former: &sqstopology.Spec{Retry: topology.RetryPolicy{MaxRetries: 3, Delays: []time.Duration{delay}}}}
+	}
+	for name, c := range map[string]struct {
+		queue   Queue
+		depth   Depth
+		refused bool
+	}{
+		"consumers keep up": {retrying(time.Minute), Depth{Visible: 1, InFlight: 3}, false},
+		"a backlog":         {retrying(time.Minute), Depth{Visible: 100, InFlight: 3}, true},
+		"long retries":      {retrying(10 * time.Hour), Depth{InFlight: 3}, true},
+		"dead letters":      {Queue{}, Depth{InFlight: 3}, true},
+	} {
+		if got := c.queue.mayHoldOlder(c.depth, topology.Day); got != c.refused {
+			t.Errorf("%s: refused is %t", name, got)
+		}
 	}
 }

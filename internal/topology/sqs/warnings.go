@@ -101,6 +101,11 @@ func (s Spec) Warnings(creating bool) []Warning {
 	return out
 }
 
+// RetriesEndWithin reports whether a message that always fails leaves the queue before this retention ends.
+func (s Spec) RetriesEndWithin(retention time.Duration) bool {
+	return s.longestLife() <= float64(topology.WaitsUntil(retention))
+}
+
 // rate is how many messages a second fill a queue whose messages wait so long, in nanoseconds.
 func rate(ns float64) string {
 	perSecond := MaxInFlight / (ns / float64(time.Second))
