@@ -17,6 +17,8 @@ type Cause struct {
 	Busy bool
 	// Needless says that the search's estates and loads never have the hazard.
 	Needless bool
+	// Fix, if set, is advice that names no value, such as another name. The search only plans it.
+	Fix func(Target) []Change
 }
 
 // maxAdvice is how many refusals in a row a step follows.
@@ -77,7 +79,7 @@ func (s *stepRun) follow(ctx context.Context, refusal diagnostic) (next result, 
 		err = errors.Join(err, failure)
 		s.tally.count(advised, advice)
 		if slices.ContainsFunc(plan.errors, func(d diagnostic) bool {
-			same := d.Address == refusal.Address && d.Summary == refusal.Summary && s.causeOf(d) == cause
+			same := d.Address == refusal.Address && d.Summary == refusal.Summary && s.causeOf(d).Name == cause.Name
 			return same && strings.HasSuffix(d.Detail, lastWords(refusal.Detail)) || d.Summary == "Unsupported argument"
 		}) {
 			s.violate("A5", "the advice does not work: "+advice+", for "+cause.Name, refusal.String())
@@ -86,6 +88,9 @@ func (s *stepRun) follow(ctx context.Context, refusal diagnostic) (next result, 
 		return plan, true
 	}
 	base, followed := s.edited, false
+	if cause.Fix != nil {
+		try("the described edit", base.With(cause.Fix(Target{Estate: base, Address: refusal.Address})...), checkPlan)
+	}
 	for _, match := range advisesSetting.FindAllStringSubmatch(refusal.Detail, -1) {
 		attribute, elsewhere := match[2], match[1]+match[4] != ""
 		edited := base

@@ -41,6 +41,9 @@ func TestApply(t *testing.T) {
 			{Name: "a backlog without on_argument_change", Pattern: `holds.*on_argument_change`},
 			{Name: "messages that arrive by name", Pattern: `through the default exchange`},
 			{Name: "the order of messages", Pattern: `message order|lose their order`},
+			{Name: "an exchange in use", Pattern: `cannot change an exchange`, Fix: func(at search.Target) []search.Change {
+				return []search.Change{change(at.Address, "name", `"successor"`)}
+			}},
 			{Name: "no AMQP endpoint", Pattern: `needs AMQP`},
 			{Name: "another policy on the queue", Pattern: `applies only one policy`},
 		},
