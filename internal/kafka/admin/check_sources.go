@@ -44,8 +44,13 @@ func (c *checker) checkOldSource(ctx context.Context, s Source) error {
 	case c.Deletes() && slices.Contains(c.Left(), s.Topic): // checkLeft has reported it
 	case c.Applying && c.FailureQueue: // dead letters keep arriving, and the retired topic keeps them
 	case s.Group == "":
-		for _, g := range c.readers(s.Topic) {
-			c.refuseStranding(s, c.inUse(t, g, false))
+		// A ladder does not know its topic's former groups. They have no consumers, and their successor has passed them.
+		readers := c.readers(s.Topic)
+		for _, g := range readers {
+			ahead := func(other kafkatopology.Group) bool { return unsettled(other, t, t.End) < unsettled(g, t, t.End) }
+			if c.FailureQueue || g.Members > 0 || !slices.ContainsFunc(readers, ahead) {
+				c.refuseStranding(s, c.inUse(t, g, false))
+			}
 		}
 	default:
 		c.refuseStranding(s, c.inUse(t, c.cluster.Groups[s.Group], s.Fed))

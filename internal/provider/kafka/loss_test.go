@@ -267,3 +267,13 @@ func TestTwoSpringGroupsOnOneLadderWarn(t *testing.T) {
 	w.with(ladder, reader("a")).Apply()
 	w.with(ladder, reader("a"), reader("b")).Apply().Says("each other's")
 }
+
+func TestAFormerGroupDoesNotKeepATier(t *testing.T) {
+	w := quick(t)
+	w.with(ladder(`["5s", "1m"]`)).Apply()
+	w.publish("@-hold-5s", 2, 0)
+	w.commit("@-former", "@-hold-5s", 1, "")
+	w.with(ladder(`["1m"]`)).PlanFails().Says("would not read its retries")
+	w.commit("@-current", "@-hold-5s", 2, "")
+	w.Apply().Says("is retired")
+}
