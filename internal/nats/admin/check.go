@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -94,7 +95,11 @@ func (c *checker) checkFrom(ctx context.Context) error {
 		if differences, c.replacesConsumer, err = live.compareConsumer(ctx, c.conn, *c.To); err != nil {
 			return err
 		}
+		defaults := natstopology.Spec{}.Queue().ConsumerSettings
 		for _, d := range differences {
+			add(&c.Repeats, slices.Contains(natstopology.RefusedSettings(), d.Key) && d.Want != defaults[d.Key],
+				"Consumers that use the redeliver library refuse %s = %s. They stop, and their messages in progress are "+
+					"delivered again.", d.Key, d.Want)
 			add(&c.Repeats, d.Key == natstopology.Stranded,
 				"Stream %q has messages that reached max_deliver (%s = %s). They are delivered again.",
 				c.To.Stream, d.Key, d.Live)

@@ -167,3 +167,10 @@ func TestDeadLetterQueueInUseStays(t *testing.T) {
 	w.Configure("removed {\nfrom = redeliver_nats_topic.orders\nlifecycle { destroy = false }\n}", dlq(`name = "failed"`)).Apply()
 	w.Configure().Run(true, "plan").Says(`Stream "failed" may still be in use`)
 }
+
+func TestASettingThatStopsTheLibraryWarns(t *testing.T) {
+	w := full(t)
+	w.Configure(topic("a")).Apply()
+	w.Configure(topic("a", `extra_consumer_settings = { max_deliver = "9" }`)).Apply().Says("library refuse max_deliver")
+	w.Configure(topic("a")).Apply().Omits("library refuse")
+}

@@ -104,6 +104,9 @@ func (rt *runtime) checkStep(ctx context.Context, conn *api.Conn, c change, diag
 	if len(report.Notes) > 0 {
 		diags.AddWarning(fmt.Sprintf("The change affects the group of stream %q", c.To.Stream), strings.Join(report.Notes, "\n"))
 	}
+	if report.Repeats != "" {
+		diags.AddWarning(fmt.Sprintf("Messages of stream %q may be delivered twice", stream), report.Repeats)
+	}
 	streams.WarnOfUse(stream, report.Use, diags)
 	rt.ReportLosses(stream, report.Losses, c.AcceptLoss, c.planned, diags)
 	return nil

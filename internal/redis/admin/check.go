@@ -49,6 +49,8 @@ type Report struct {
 	OtherGroups []string
 	// Conflicts always forbid the change, Losses do unless they are accepted, and Notes do not.
 	Conflicts, Losses, Notes []string
+	// Repeats says which messages may be handled twice; "" if none.
+	Repeats string
 }
 
 // Check reads what a change would do. It changes nothing.
@@ -194,6 +196,8 @@ func (r *Report) checkUpdate(ctx context.Context, conn *api.Conn, key api.Key, c
 func (r *Report) checkRename(
 	ctx context.Context, conn *api.Conn, stream string, old redis.XInfoGroup, to string,
 ) error {
+	r.Repeats = fmt.Sprintf("Consumers of group %q stop at the apply. Group %q receives the messages that their "+
+		"handlers are working on again.", old.Name, to)
 	if old.Pending == 0 {
 		return nil
 	}
@@ -205,7 +209,7 @@ func (r *Report) checkRename(
 	}
 	moves := fmt.Sprintf("Group %q takes over the %d pending entries of group %q", to, old.Pending, old.Name)
 	if allowed {
-		r.Notes = append(r.Notes, moves+". Those that a handler is working on are delivered again.")
+		r.Notes = append(r.Notes, moves+".")
 	} else {
 		r.Conflicts = append(r.Conflicts, moves+". Allow Terraform's user +xpending +xclaim, or drain the group first.")
 	}

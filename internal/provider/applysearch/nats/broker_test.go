@@ -90,7 +90,7 @@ func (b *broker) Routes(d search.Deployment) (routes []search.Route) {
 	for _, q := range queuesOf(d) {
 		consumer := ""
 		if search.TypeOf(q.address) == topicType {
-			consumer = q.stream + "/" + q.consumer
+			consumer = fmt.Sprint(q, needsPlainClient(d, q.address))
 		}
 		patterns := search.Value[[]string](d, q.address, "subjects")
 		if patterns == nil {
@@ -150,6 +150,12 @@ func (b *broker) pull(q queue, found search.Found) error {
 	}
 }
 
+// needsPlainClient reports whether a topic has a setting that the library refuses.
+func needsPlainClient(d search.Deployment, address string) bool {
+	extra := d.Resources[address]["extra_consumer_settings"]
+	return strings.Contains(extra, "max_deliver") || strings.Contains(extra, "backoff")
+}
+
 // Consume reads only the topics, so dead letters pile up.
 func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.Found) error {
 	acks, err := b.conn.SubscribeSync("$JS.ACK.>")
@@ -164,8 +170,7 @@ func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.
 			}),
 		})
 	}
-	// The library refuses some extra settings, so a plain client reads those topics.
-	isPlain := func(address string) bool { return d.Resources[address]["extra_consumer_settings"] != "" }
+	isPlain := func(address string) bool { return needsPlainClient(d, address) }
 	others, ended := slices.DeleteFunc(d.Addresses(topicType), isPlain), make(chan error)
 	go func() { ended <- search.RunApplications(ctx, d, others, found, open) }()
 	for err == nil && sleep.For(ctx, search.HandlerTime) == nil {
