@@ -51,7 +51,7 @@ func lifecycle(w *workspace, replicas string) {
 	for w.info("orders").State.Msgs > 0 { // the server deletes an acked message after it confirms the ack
 		time.Sleep(10 * time.Millisecond)
 	}
-	w.Apply("-destroy").Says("3 destroyed").Omits("Warning")
+	w.Apply("-destroy").Says("3 destroyed", `"orders" is in use`).Omits("still be in use", "not checked")
 	w.holds(nil)
 }
 

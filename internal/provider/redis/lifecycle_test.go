@@ -30,7 +30,7 @@ func TestLifecycle(t *testing.T) {
 		w.PlanIsEmpty().Omits("Warning")
 		w.PlanFails("-destroy").Says("0 unread, and 2 in progress", "delete_non_empty").Omits("other groups")
 		w.do("XACK orders redeliver " + strings.Join(pending, " "))
-		w.Apply("-destroy").Says("5 destroyed").Omits("Warning")
+		w.Apply("-destroy").Says("5 destroyed", `"orders" is in use`).Omits("still be in use", "not checked")
 		w.holds(map[string]int64{"log": 2})
 		w.hasGroups("log")
 	})

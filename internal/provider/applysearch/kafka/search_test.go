@@ -38,7 +38,8 @@ func TestApply(t *testing.T) {
 			{Name: "new consumers would not read a topic in use", Pattern: `new manifest would not read`},
 			{Name: "the order of messages", Pattern: `break the order`},
 		},
-		Warnings: []string{"is retired", "each other's retries"},
+		// The revert of a killed update leaves a config that no state has recorded.
+		Warnings: []string{"is retired", "kafka-unmanaged-config", "each other's retries"},
 		// Partitions only grow, each convention has its own default, and only an import takes a topic back.
 		Irreversible: func(changes []search.Change) bool {
 			return slices.ContainsFunc(changes, func(c search.Change) bool {
