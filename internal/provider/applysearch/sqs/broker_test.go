@@ -152,8 +152,8 @@ func unlessMissing(err error) error {
 // manyReceives matches the redrive policy of dead_letter_via = "send", whose consumers do not wait for SQS.
 var manyReceives = regexp.MustCompile(`"maxReceiveCount":\s*"?\d\d`)
 
-// take receives once. It releases failing messages of a topic, so that SQS redrives them, and deletes the others. In
-// the end, it also deletes those that no redrive policy will move.
+// take receives once. It releases failing messages of a topic, so that SQS redrives them, and deletes the others. It
+// also deletes those that no redrive policy will move, because they would crowd out the others.
 func (b *broker) take(
 	ctx context.Context, queue, owner string, final bool, found search.Found,
 ) (pending bool, err error) {
@@ -177,7 +177,7 @@ func (b *broker) take(
 	slow := manyReceives.MatchString(live["RedrivePolicy"])
 	for _, m := range out.Messages {
 		id, fails := strings.CutPrefix(*m.Body, failing)
-		if fails && search.TypeOf(owner) == topic && (!final || live["RedrivePolicy"] != "") && !slow {
+		if fails && search.TypeOf(owner) == topic && live["RedrivePolicy"] != "" && !slow {
 			_, err = b.client.ChangeMessageVisibility(ctx, &sqs.ChangeMessageVisibilityInput{
 				QueueUrl: url, ReceiptHandle: m.ReceiptHandle,
 			})
@@ -217,7 +217,7 @@ func (b *broker) takeAll(
 // Consume does without the library, because only the holder of a receipt can end the wait of a retry.
 func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.Found) (err error) {
 	defer b.handlers.Wait()
-	for err == nil && sleep.For(ctx, 100*time.Millisecond) == nil {
+	for err == nil && sleep.For(ctx, 50*time.Millisecond) == nil {
 		_, err = b.takeAll(ctx, ownersOf(d), false, found)
 	}
 	return err
