@@ -12,12 +12,16 @@ import (
 
 	// go test repeats a cached result unless what the test links has changed: these are the packages that are compared.
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/dedupe"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/dedupe/redisstore"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverotel"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/sqslambda"
 )
 
 const library = "github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -43,8 +47,11 @@ func (r release) checkAPI(t *testing.T, program string) {
 		args = append(args, "-write")
 	}
 	args = append(args, r.fixture("api"), library, library+"/rabbitmq", library+"/sqs", library+"/redelivertest", library+"/redeliverotel")
-	if r != ca66f50 {
+	if r.since(b90bff2) {
 		args = append(args, library+"/nats", library+"/redis")
+	}
+	if r.since(r0bee47da) {
+		args = append(args, library+"/kafka", library+"/sqslambda", library+"/dedupe", library+"/dedupe/redisstore")
 	}
 	out, err := exec.CommandContext(t.Context(), program, args...).Output()
 	for change := range strings.Lines(string(out)) {

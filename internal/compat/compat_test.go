@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 )
 
@@ -11,22 +12,37 @@ import (
 type release string
 
 const (
-	ca66f50 release = "ca66f50"
-	b90bff2 release = "b90bff2"
-	latest          = b90bff2
+	ca66f50   release = "ca66f50"
+	b90bff2   release = "b90bff2"
+	r0bee47da release = "0bee47da"
+	latest            = r0bee47da
 )
+
+// releases are in order, oldest first.
+var releases = []release{ca66f50, b90bff2, r0bee47da}
 
 var update = flag.Bool("update", false, "rewrite the files of the latest release with this code")
 
 // eachRelease runs a parallel subtest for every release.
 func eachRelease(t *testing.T, test func(*testing.T, release)) {
 	t.Helper()
-	for _, r := range []release{ca66f50, b90bff2} {
+	eachSince(t, ca66f50, test)
+}
+
+// eachSince runs a parallel subtest for a release and every later one.
+func eachSince(t *testing.T, first release, test func(*testing.T, release)) {
+	t.Helper()
+	for _, r := range releases[slices.Index(releases, first):] {
 		t.Run(string(r), func(t *testing.T) {
 			t.Parallel()
 			test(t, r)
 		})
 	}
+}
+
+// since reports whether the release is first or a later one.
+func (r release) since(first release) bool {
+	return slices.Index(releases, r) >= slices.Index(releases, first)
 }
 
 // updating reports whether this run rewrites the release's files.

@@ -9,11 +9,12 @@
 //	flags_test.go    the commands and flags of redeliver
 //	headers_test.go  what consumers wrote into the headers of messages
 //	messages_test.go exported dead letters, and retries that wait in Redis
+//	kafka_test.go    the records, commits and dead-letter cursors that are stored in Kafka
 //	manifest_test.go the manifests of applications
 //	state_test.go    Terraform states and manifests: the same configuration plans nothing
 //
 // The tests know few names of internal packages, so that those can change. Only main.tf and definitions.json are
-// written by hand. To add a release, make it the constant latest, add those files, and write the others with its code:
-// go test ./internal/compat -update, in the environment of scripts/test.sh. Then repeat that with
+// written by hand. To add a release, append it to releases, make it the constant latest, add those files, and write the
+// others with its code: go test ./internal/compat -update, in the environment of scripts/test.sh. Then repeat that with
 // -run TestOfflineOutput, which reads the manifests.
 package compat

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
@@ -90,9 +91,9 @@ func (r release) exportDeadLetters(t *testing.T, broker string, env []string, op
 	write(t, r.fixture(broker, "dead-letters.jsonl"), out)
 }
 
-// checkWaitingRetry has a consumer resume a second retry that a consumer of b90bff2 left waiting. On NATS the server
+// checkWaitingRetry has a consumer resume a second retry that the release left waiting. On NATS the server
 // keeps a waiting retry, in no format of ours.
-func checkWaitingRetry(t *testing.T, server *redistest.Server) {
+func (r release) checkWaitingRetry(t *testing.T, server *redistest.Server) {
 	t.Helper()
 	const horizon = 30 * 24 * time.Hour
 	client := server.Client()
@@ -108,9 +109,9 @@ func checkWaitingRetry(t *testing.T, server *redistest.Server) {
 			t.Fatal(err)
 		}
 	}
-	msg := consume(t, openRedis(server.URL()), b90bff2.manifest("redis", "mails"), 1, redeliver.Ack())[0]
+	msg := consume(t, openRedis(server.URL()), r.manifest("redis", "mails"), 1, redeliver.Ack())[0]
 	if early := time.Until(due); msg.RetryCount != 2 || early > 0 {
-		b90bff2.broken(t, "their second retry is handled as retry %d, %v before it is due", msg.RetryCount, early)
+		r.broken(t, "their second retry is handled as retry %d, %v before it is due", msg.RetryCount, early)
 	}
 }
 
@@ -189,6 +190,12 @@ func openNATS(url string) opener {
 func openRedis(url string) opener {
 	return newOpener(redis.Open, redis.OpenPublisher, func(m redeliver.Manifest, h redeliver.Handler) redis.Config {
 		return redis.Config{URL: url, Manifest: m, Handler: h}
+	})
+}
+
+func openKafka(brokers []string) opener {
+	return newOpener(kafka.Open, kafka.OpenPublisher, func(m redeliver.Manifest, h redeliver.Handler) kafka.Config {
+		return kafka.Config{Brokers: brokers, Manifest: m, Handler: h}
 	})
 }
 

@@ -39,9 +39,17 @@ func TestOfflineOutput(t *testing.T) {
 		{"verify", "--no-such-flag"},
 		{"verify", "no-such-file.json"},
 	})
-	r = b90bff2
+	eachSince(t, b90bff2, checkOfflineOutput)
+}
+
+func checkOfflineOutput(t *testing.T, r release) {
+	t.Helper()
+	brokers := []string{"rabbitmq", "sqs", "nats", "redis"}
+	if r.since(r0bee47da) {
+		brokers = append(brokers, "kafka")
+	}
 	commands := [][]string{{"version"}, {"audit", "--definitions", r.fixture("definitions.json")}}
-	for _, broker := range []string{"rabbitmq", "sqs", "nats", "redis"} {
+	for _, broker := range brokers {
 		topic := r.manifest(broker, "payments")
 		commands = append(commands, [][]string{
 			{"manifest", "show", topic},

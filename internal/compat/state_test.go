@@ -38,19 +38,29 @@ func TestStateOnRabbitMQ(t *testing.T) {
 
 func TestStateOfAccessAndCustomTopology(t *testing.T) {
 	t.Parallel()
-	const vhost = "compat-b90bff2" // the configuration creates it, and a user of the same name
+	eachSince(t, b90bff2, checkRabbitMQ)
+}
+
+func checkRabbitMQ(t *testing.T, r release) {
+	t.Helper()
+	vhost := "compat-" + string(r) // the configuration creates it, and a user of the same name
 	broker := brokertest.Shared(t)
 	t.Cleanup(func() {
 		brokertest.Request(t, broker, http.MethodDelete, "/api/vhosts/"+vhost, nil)
 		brokertest.Request(t, broker, http.MethodDelete, "/api/users/"+vhost, nil)
 	})
 	env := rabbitMQEnv(broker)
-	b90bff2.checkState(t, "rabbitmq", env)
-	b90bff2.checkCommands(t, "rabbitmq", env, []string{"--vhost", vhost}, openRabbitMQ(broker.AMQPURL(vhost)))
+	r.checkState(t, "rabbitmq", env)
+	r.checkCommands(t, "rabbitmq", env, []string{"--vhost", vhost}, openRabbitMQ(broker.AMQPURL(vhost)))
 }
 
 func TestStateOnNATS(t *testing.T) {
 	t.Parallel()
+	eachSince(t, b90bff2, checkNATS)
+}
+
+func checkNATS(t *testing.T, r release) {
+	t.Helper()
 	server := natstest.New(t, natstest.Options{})
 	_, js := server.Connect(t)
 	events := jetstream.StreamConfig{Name: "EVENTS", Subjects: []string{"events.>"}}
@@ -58,12 +68,17 @@ func TestStateOnNATS(t *testing.T) {
 		t.Fatal(err)
 	}
 	env := []string{"REDELIVER_NATS_URL=" + server.URL()}
-	b90bff2.checkState(t, "nats", env)
-	b90bff2.checkCommands(t, "nats", env, []string{"--nats"}, openNATS(server.URL()))
+	r.checkState(t, "nats", env)
+	r.checkCommands(t, "nats", env, []string{"--nats"}, openNATS(server.URL()))
 }
 
 func TestStateOnRedis(t *testing.T) {
 	t.Parallel()
+	eachSince(t, b90bff2, checkRedis)
+}
+
+func checkRedis(t *testing.T, r release) {
+	t.Helper()
 	server := redistest.New(t, redistest.Options{})
 	client := server.Client()
 	defer client.Close()
@@ -71,9 +86,9 @@ func TestStateOnRedis(t *testing.T) {
 		t.Fatal(err)
 	}
 	env := []string{"REDELIVER_REDIS_URL=" + server.URL()}
-	b90bff2.checkState(t, "redis", env)
-	b90bff2.checkCommands(t, "redis", env, []string{"--redis"}, openRedis(server.URL()))
-	checkWaitingRetry(t, server)
+	r.checkState(t, "redis", env)
+	r.checkCommands(t, "redis", env, []string{"--redis"}, openRedis(server.URL()))
+	r.checkWaitingRetry(t, server)
 }
 
 func TestStateOfShards(t *testing.T) {
@@ -99,8 +114,9 @@ func TestStateOnSQS(t *testing.T) {
 	}
 	eachRelease(t, func(t *testing.T, r release) {
 		r.checkState(t, "sqs", env)
-		if r == b90bff2 {
-			r.checkCommands(t, "sqs", env, []string{"--sqs", "--name-prefix", "payments"}, openSQS())
+		if r.since(b90bff2) {
+			prefix := load(t, r.manifest("sqs", "payments")).Topic()
+			r.checkCommands(t, "sqs", env, []string{"--sqs", "--name-prefix", prefix}, openSQS())
 		}
 	})
 }
