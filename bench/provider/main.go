@@ -3,12 +3,15 @@
 //
 //	make bench-provider
 //	make bench-provider BENCHFLAGS='-plan-only -topics 1000'
+//	make bench-provider BENCHFLAGS='-pause-only -retry-delay 20s'
 //	bin/withbroker -- bin/bench-provider -provider bin/terraform-provider-redeliver -topics 50
 //
 // Between the provider and the broker is a proxy that counts requests and remembers them. What an apply wrote is then
 // sent to another vhost, through the same proxy, by as many senders as terraform has walkers, which is the bare time. What terraform itself
 // takes for a configuration of this size is measured with a provider that has the same schemas, leaves the same states and
 // does nothing (idle.go). So the time of an apply is set against the sum of the two.
+//
+// It also measures how long consumers pause while an apply migrates a busy queue (pause.go).
 package main
 
 import (
@@ -21,6 +24,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"syscall"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
 )
@@ -37,6 +41,10 @@ type options struct {
 	alone bool
 	// planOnly measures only the plan without changes.
 	planOnly bool
+	// pauseOnly measures only the consumers' pause during a migration.
+	pauseOnly bool
+	// retryDelay is how long one message waits during that migration.
+	retryDelay time.Duration
 }
 
 func main() {
@@ -56,6 +64,8 @@ func main() {
 	flags.BoolVar(&o.keep, "no-destroy", false, "measure no destroy, the longest of the three")
 	flags.BoolVar(&o.alone, "without-amqp", false, "apply once more, and measure a destroy without amqp_endpoints")
 	flags.BoolVar(&o.planOnly, "plan-only", false, "measure only a plan without changes; bare requests create the topics")
+	flags.BoolVar(&o.pauseOnly, "pause-only", false, "measure only the consumers' pause during a migration")
+	flags.DurationVar(&o.retryDelay, "retry-delay", 2*time.Minute, "how long one message waits during the migration")
 	flags.StringVar(&o.output, "o", "", "write the results to this `file`, as JSON")
 	if err := flags.Parse(os.Args[1:]); err != nil {
 		os.Exit(exitUsage)
@@ -64,8 +74,8 @@ func main() {
 		fmt.Fprintln(os.Stderr, "bench-provider: -provider names the provider's program; -topics and -parallelism are at least 1")
 		os.Exit(exitUsage)
 	}
-	if o.planOnly && o.output != "" {
-		fmt.Fprintln(os.Stderr, "bench-provider: -plan-only writes no results: leave out -o (LONG=1)")
+	if (o.planOnly || o.pauseOnly) && o.output != "" {
+		fmt.Fprintln(os.Stderr, "bench-provider: -plan-only and -pause-only write no results: leave out -o (LONG=1)")
 		os.Exit(exitUsage)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -106,6 +116,13 @@ func run(ctx context.Context, o options, out, messages io.Writer) (err error) {
 	if o.planOnly {
 		return comparePlans(ctx, o, out, messages, b, dir, own, proxy)
 	}
+	pause, err := measurePause(ctx, o, b, filepath.Join(dir, "pause"), proxy)
+	if err != nil {
+		return fmt.Errorf("migrating a busy topic: %w", err)
+	}
+	if o.pauseOnly {
+		return writeFigures(o, out, pause, nil)
+	}
 	real, err := measure(ctx, o, messages, b, filepath.Join(dir, "real"), o.provider, states, proxy)
 	if err != nil {
 		return err
@@ -130,5 +147,5 @@ func run(ctx context.Context, o options, out, messages io.Writer) (err error) {
 	if bare.deletes, err = b.behind(proxy).sendWrites(ctx, o.parallelism, real.vhost, vhost, real.destroy, "bindings", "queues", "exchanges", "policies"); err != nil {
 		return fmt.Errorf("sending the same deletes bare: %w", err)
 	}
-	return report(o, out, b, real, idle, bare)
+	return report(o, out, b, real, idle, bare, pause)
 }

@@ -19,15 +19,8 @@ const (
 )
 
 // report prints the figures and writes them.
-func report(o options, out io.Writer, b *broker, real, idle *measured, bare bareTimes) error {
+func report(o options, out io.Writer, b *broker, real, idle *measured, bare bareTimes, pause []results.Figure) error {
 	resources := float64(o.topics * resourcesPerTopic)
-	figure := func(name string, value float64, unit string, baseline float64) results.Figure {
-		f := results.Figure{Name: name, Value: value, Unit: unit, Baseline: baseline}
-		if baseline > 0 { // else it was not measured
-			f.Ratio = value / baseline
-		}
-		return f
-	}
 	own, writes := idle.apply.took.Seconds(), bare.writes.Seconds()
 	goalApply := own + goalTimes*writes
 	figures := []results.Figure{
@@ -60,6 +53,11 @@ func report(o options, out io.Writer, b *broker, real, idle *measured, bare bare
 	}
 	fmt.Fprintf(out, "\nRabbitMQ %s: %d topics, %d resources, %d queues. The apply sent %d writes and %d reads; terraform's own time %.1f s, its writes bare %.1f s.\n\n",
 		b.version, o.topics, o.topics*resourcesPerTopic, o.topics*queuesPerTopic, applied[true], applied[false], own, writes)
+	return writeFigures(o, out, append(figures, pause...), goals)
+}
+
+// writeFigures prints a table of figures with their goals, and writes the results.
+func writeFigures(o options, out io.Writer, figures []results.Figure, goals map[string]string) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "figure\tvalue\tbaseline\tratio\tunit\tgoal")
 	for _, f := range figures {
@@ -69,6 +67,14 @@ func report(o options, out io.Writer, b *broker, real, idle *measured, bare bare
 		return err
 	}
 	return results.Write(o.output, figures)
+}
+
+func figure(name string, value float64, unit string, baseline float64) results.Figure {
+	f := results.Figure{Name: name, Value: value, Unit: unit, Baseline: baseline}
+	if baseline > 0 { // else it was not measured
+		f.Ratio = value / baseline
+	}
+	return f
 }
 
 func verdict(value, most float64, format string) string {

@@ -1,0 +1,222 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/redeliver/terraform-provider-redeliver/bench/results"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
+)
+
+// liveTopic is the README's topic with only one delay, so that the first retry is the long one.
+const liveTopic = `
+terraform {
+  required_providers {
+    redeliver = { source = "redeliver/redeliver" }
+  }
+}
+
+provider "redeliver" {
+  rabbitmq = { vhost = %q }
+}
+
+variable "arguments" {
+  type    = object({ x-max-length = number })
+  default = null
+}
+
+resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }
+
+resource "redeliver_rabbitmq_topic" "orders" {
+  name               = "orders"
+  dead_letter_queue  = redeliver_rabbitmq_dead_letter_queue.orders.name
+  dead_letter_via    = "publish"
+  retry              = { delays = ["%dms"], max_retries = 10 }
+  bindings           = [{ exchange = "amq.topic", routing_key = "order.*" }]
+  on_argument_change = "migrate"
+  extra_arguments    = var.arguments
+}
+
+output "manifest" { value = redeliver_rabbitmq_topic.orders.manifest }
+`
+
+const (
+	handlerTime  = 200 * time.Millisecond
+	publishEvery = time.Second / 15
+	// warmUp lets the broker's statistics show the traffic before the plan.
+	warmUp = 10 * time.Second
+	// failingID is the message that always fails.
+	failingID = "failing"
+)
+
+// measurePause adds a length limit to a busy topic while one message waits for its retry.
+func measurePause(
+	ctx context.Context, o options, b *broker, dir string, through *proxy,
+) (_ []results.Figure, err error) {
+	vhost := vhostPrefix + "pause"
+	if err := b.makeVHost(ctx, vhost); err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, b.deleteVHost(ctx, vhost)) }()
+	t, err := newTerraform(o, b, dir, o.provider, vhost, through)
+	if err != nil {
+		return nil, err
+	}
+	manifest, err := t.create(ctx, fmt.Appendf(nil, liveTopic, vhost, o.retryDelay.Milliseconds()))
+	if err != nil {
+		return nil, err
+	}
+	address, err := url.Parse(b.amqp + "/" + vhost)
+	if err != nil {
+		return nil, err
+	}
+	address.User = b.user
+	var apply phase
+	load := &traffic{published: map[string]time.Time{}}
+	err = load.during(ctx, address.String(), manifest, func(ctx context.Context) (err error) {
+		apply, err = t.run(ctx, "apply", "-auto-approve", "-var=arguments={ x-max-length = 100000 }")
+		return err
+	})
+	delay := o.retryDelay.Seconds()
+	return []results.Figure{
+		figure("migration_pause", load.gap.Seconds(), "s without a healthy message; baseline: the retry's delay", delay),
+		figure("migration_latency", load.latency.Seconds(), "s from publish to handler; baseline: the retry's delay", delay),
+		figure("migration_wall", apply.took.Seconds(), "s; baseline: the retry's delay", delay),
+	}, err
+}
+
+// create applies a configuration, and returns its output "manifest".
+func (t *terraform) create(ctx context.Context, configuration []byte) (redeliver.Manifest, error) {
+	if err := os.WriteFile(filepath.Join(t.dir, "main.tf"), configuration, 0o600); err != nil {
+		return redeliver.Manifest{}, fmt.Errorf("writing the configuration: %w", err)
+	}
+	if _, err := t.run(ctx, "apply", "-auto-approve"); err != nil {
+		return redeliver.Manifest{}, err
+	}
+	output := exec.CommandContext(ctx, t.program, "output", "-raw", "manifest")
+	output.Dir, output.Env = t.dir, t.env
+	text, err := output.Output()
+	if err != nil {
+		return redeliver.Manifest{}, fmt.Errorf("reading the manifest: %w", err)
+	}
+	return redeliver.ParseManifest(text)
+}
+
+// traffic publishes and consumes healthy messages, and times the first handler call of each.
+type traffic struct {
+	mu sync.Mutex
+	// published has the messages that have not reached the handler, by id.
+	published map[string]time.Time
+	lastCall  time.Time
+	// gap is the longest time between two calls, and latency the longest from a publish to its call.
+	gap, latency time.Duration
+}
+
+// during runs edit under traffic, just after one message has failed. Every healthy message must reach the handler.
+func (l *traffic) during(
+	ctx context.Context, address string, manifest redeliver.Manifest, edit func(context.Context) error,
+) error {
+	cfg := rabbitmq.Config{URL: address, Manifest: manifest, Handler: redeliver.HandlerFunc(l.handle)}
+	cfg.Consumer.Logger = slog.New(slog.DiscardHandler)
+	publisher, err := rabbitmq.OpenPublisher(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	defer publisher.Close()
+	consumer, err := rabbitmq.Open(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	consuming, stop := context.WithCancel(ctx)
+	defer stop()
+	edited := make(chan struct{})
+	group.Go(func() error { return consumer.Run(consuming) })
+	group.Go(func() error {
+		defer stop()
+		if err := l.publish(ctx, publisher, edited); err != nil {
+			return err
+		}
+		return l.drain(ctx)
+	})
+	group.Go(func() error {
+		defer close(edited)
+		if err := sleep.For(ctx, warmUp); err != nil {
+			return err
+		}
+		if err := publisher.Publish(ctx, order(failingID)); err != nil {
+			return err
+		}
+		return edit(ctx)
+	})
+	return group.Wait()
+}
+
+func order(id string) redeliver.Outgoing {
+	return redeliver.Outgoing{ID: id, RoutingKey: "order.placed", Body: []byte("{}")}
+}
+
+func (l *traffic) publish(ctx context.Context, publisher redeliver.Publisher, until <-chan struct{}) error {
+	ticks := time.Tick(publishEvery)
+	for i := 0; ; i++ {
+		select {
+		case <-until:
+			return nil
+		case <-ticks:
+		}
+		id := strconv.Itoa(i)
+		l.mu.Lock()
+		l.published[id] = time.Now()
+		l.mu.Unlock()
+		if err := publisher.Publish(ctx, order(id)); err != nil {
+			return err
+		}
+	}
+}
+
+func (l *traffic) handle(_ context.Context, msg *redeliver.Message) redeliver.Outcome {
+	if msg.ID == failingID {
+		return redeliver.Retry(errors.New("not yet"))
+	}
+	l.mu.Lock()
+	if at, first := l.published[msg.ID]; first {
+		delete(l.published, msg.ID)
+		if !l.lastCall.IsZero() {
+			l.gap = max(l.gap, time.Since(l.lastCall))
+		}
+		l.latency, l.lastCall = max(l.latency, time.Since(at)), time.Now()
+	}
+	l.mu.Unlock()
+	time.Sleep(handlerTime)
+	return redeliver.Ack()
+}
+
+// drain waits until every published message has reached the handler.
+func (l *traffic) drain(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	defer cancel()
+	for {
+		l.mu.Lock()
+		left := len(l.published)
+		l.mu.Unlock()
+		if left == 0 {
+			return nil
+		}
+		if err := sleep.For(ctx, publishEvery); err != nil {
+			return fmt.Errorf("%d confirmed messages did not reach the handler: %w", left, err)
+		}
+	}
+}
