@@ -43,7 +43,11 @@ type amqpDepth struct {
 	messages, consumers int
 }
 
-const closeTimeout = 2 * time.Second
+const (
+	closeTimeout = 2 * time.Second
+	// getTimeout is how long a queue without a leader may block the vhost's connection.
+	getTimeout = 2 * time.Second
+)
 
 func newAMQPDepths(cfg Config, endpoints []*url.URL) *amqpDepths {
 	return &amqpDepths{cfg: cfg, endpoints: endpoints, dialTimeout: dialTimeout, vhosts: map[string]*amqpVHost{}}
@@ -154,6 +158,33 @@ func (a *amqpDepths) ask(ctx context.Context, v *amqpVHost, vhost string, queues
 		}
 	}
 	return out, nil
+}
+
+// get sends a basic.get if the vhost's connection is open, and requeues a message. A refusal is no answer.
+func (a *amqpDepths) get(ctx context.Context, vhost, queue string) (answered, empty bool) {
+	v := a.vhost(vhost)
+	if take(ctx, v.turn) != nil {
+		return false, false
+	}
+	defer release(v.turn, 1)
+	if v.conn == nil {
+		return false, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, getTimeout)
+	defer cancel()
+	raw := v.raw
+	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
+	defer stop()
+	channel, err := v.conn.Channel()
+	if err != nil {
+		return false, false
+	}
+	defer channel.Close()
+	message, found, err := channel.Get(queue, false)
+	if found {
+		_ = message.Nack(false, true) // otherwise closing the channel requeues it
+	}
+	return err == nil, err == nil && !found
 }
 
 func amqpAdvice(refusal *amqp091.Error) string {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -138,6 +139,7 @@ func (c *Client) Bind(ctx context.Context, vhost string, b rmqtopology.Binding) 
 func (c *Client) bind(ctx context.Context, vhost string, b rmqtopology.Binding) error {
 	x := c.newCall(ctx, opBind, bindingObject(b), vhost)
 	defer c.view.bound(vhost, b)
+	defer c.bindingList.outdated(vhost)
 	err := x.done(x.api().DeclareBinding(vhost, bindingInfo(b)))
 	if errors.Is(err, ErrNotFound) {
 		return fmt.Errorf("%w. Check the names in the binding. If Terraform manages the exchange, refer to its name attribute", err)
@@ -181,24 +183,33 @@ func checkBinding(vhost string, b rmqtopology.Binding) error {
 // Unbind removes the binding that has the same source, destination, routing key and arguments. One that is gone is
 // fine, and so is one whose exchange or queue is gone.
 func (c *Client) Unbind(ctx context.Context, vhost string, b rmqtopology.Binding) error {
-	_, err := c.unbind(ctx, vhost, b)
+	_, err := c.unbind(ctx, vhost, b, false)
 	return err
 }
 
-// unbind is Unbind that also reports whether the binding was there.
-func (c *Client) unbind(ctx context.Context, vhost string, b rmqtopology.Binding) (was bool, err error) {
+// plainKey matches routing keys that are also the properties key of a binding without arguments.
+var plainKey = regexp.MustCompile(`^\w[\w.-]*$`)
+
+// unbind is Unbind that also reports whether it may have removed the binding. If the binding is likely to exist, unbind
+// tries to delete it without reading it first.
+func (c *Client) unbind(ctx context.Context, vhost string, b rmqtopology.Binding, likely bool) (was bool, err error) {
 	unlock, err := c.exchanges.bind(ctx, vhost, bindingExchanges(b)...)
 	if err != nil {
 		return false, err
 	}
 	defer unlock()
 	defer c.view.bound(vhost, b)
+	x, info := c.newCall(ctx, opUnbind, bindingObject(b), vhost), bindingInfo(b)
+	if likely && len(b.Arguments) == 0 && plainKey.MatchString(b.RoutingKey) {
+		info.PropertiesKey = b.RoutingKey
+		if x.done(x.api().DeleteBinding(vhost, info)) == nil {
+			return true, nil
+		}
+	}
 	live, found, err := c.findBinding(ctx, vhost, b)
 	if err != nil || !found {
-		return false, err
+		return x.unconfirmed, err
 	}
-	x := c.newCall(ctx, opUnbind, bindingObject(b), vhost)
-	info := bindingInfo(b)
 	info.PropertiesKey = live.PropertiesKey
 	return true, gone(x.done(x.api().DeleteBinding(vhost, info)))
 }

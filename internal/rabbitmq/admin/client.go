@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
 // Client talks to one RabbitMQ cluster. Its methods may be called from several goroutines. Make one with [New], one
@@ -25,6 +26,8 @@ type Client struct {
 	current   atomic.Int64 // the endpoint that answered last
 	requests  atomic.Int64
 
+	bindingListFails atomic.Bool
+
 	exchanges    exchangeLocks
 	deleted      deletions
 	emptied      emptied
@@ -32,6 +35,8 @@ type Client struct {
 	counts       *sharedRead[map[string]counts]
 	queues       *sharedRead[[]LiveQueue]
 	exchangeList *sharedRead[[]LiveExchange]
+	bindingList  *sharedRead[map[string][]rmqtopology.Binding]
+	absent       absences
 	view         *View
 	vhostChecks  singleflight.Group
 	anyName      sync.Map // by vhost, a func() bool: whether the user may use any name
@@ -111,6 +116,7 @@ func New(cfg Config) (*Client, error) {
 	c.counts = newSharedRead(c.readCounts)
 	c.queues = newSharedRead(c.Queues)
 	c.exchangeList = newSharedRead(c.listExchanges)
+	c.bindingList = newSharedRead(c.bindingsByEnd)
 	c.view = newView(c)
 	return c, nil
 }

@@ -54,7 +54,7 @@
 // itself; there the gap is open only for messages that are taken and not acknowledged. Stop publishers before a queue
 // is deleted, and there is none. Whether other queues dead-letter to one that is deleted is looked at before that: a
 // queue that somebody else makes since then is not seen, nor, in a vhost so large that its list takes longer than 250
-// ms, one that was made up to 5 s before.
+// ms, one that was made up to 5 s before. After ten such checks in one run, a quicker list is reused for 1 s.
 //
 // From the removal of the own bindings on, what is published to their exchanges is not routed to the queue: until the
 // queue is deleted and made again, or the bindings are restored. Without AMQP that is 5 to 10 s, and a queue that

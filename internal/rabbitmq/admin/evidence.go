@@ -141,14 +141,17 @@ func (e *emptied) has(vhost, name string) bool {
 }
 
 // provenWithoutCount reports whether a queue without ready messages is known to be empty, so that no new count is needed.
-func (c *Client) provenWithoutCount(ctx context.Context, vhost string, d depth, own amqpDepth) (bool, error) {
+// read has the queues that the same proof has just read.
+func (c *Client) provenWithoutCount(
+	ctx context.Context, vhost string, d depth, own amqpDepth, read map[string]depth,
+) (bool, error) {
 	if !d.Exists || d.exact {
 		return true, nil
 	}
 	if !own.exists || own.consumers > 0 {
 		return false, nil
 	}
-	hides, err := c.hides(ctx, vhost, d)
+	hides, err := c.hides(ctx, vhost, d, read)
 	return !hides, err
 }
 
@@ -171,7 +174,8 @@ func (v *View) Unprovable(ctx context.Context, vhost string, queues []string) (n
 			return nil, "", err
 		}
 		own, asked := exact[name]
-		proven, err := v.c.provenWithoutCount(ctx, vhost, depth{Depth: Depth{Queue: name, Exists: own.exists || !asked}, live: live}, own)
+		d := depth{Depth: Depth{Queue: name, Exists: own.exists || !asked}, live: live}
+		proven, err := v.c.provenWithoutCount(ctx, vhost, d, own, nil)
 		if err != nil {
 			return nil, "", err
 		}
@@ -185,13 +189,10 @@ func (v *View) Unprovable(ctx context.Context, vhost string, queues []string) (n
 // hides reports whether a quorum queue may hold messages although none is ready and no consumer has any: those that wait to
 // be delivered again (4.3), and those that are to be dead-lettered at least once and find no target. The total alone has
 // them. A queue that was empty when this run deleted its target has none from before.
-func (c *Client) hides(ctx context.Context, vhost string, d depth) (bool, error) {
-	live := d.live
-	if live.Name == "" {
-		var err error
-		if live, err = c.Queue(ctx, vhost, d.Queue); err != nil {
-			return false, gone(err)
-		}
+func (c *Client) hides(ctx context.Context, vhost string, d depth, read map[string]depth) (bool, error) {
+	live, err := c.queueUnlessRead(ctx, vhost, d.Queue, d.live)
+	if err != nil {
+		return false, gone(err)
 	}
 	policies, err := c.view.Policies(ctx, vhost)
 	if err != nil {
@@ -209,12 +210,21 @@ func (c *Client) hides(ctx context.Context, vhost string, d depth) (bool, error)
 	if c.emptied.has(vhost, d.Queue) {
 		return false, nil
 	}
-	arrive, err := c.deadLettersArrive(ctx, vhost, live, policies)
+	arrive, err := c.deadLettersArrive(ctx, vhost, live, policies, read)
 	return !arrive, err
 }
 
+func (c *Client) queueUnlessRead(ctx context.Context, vhost, name string, read LiveQueue) (LiveQueue, error) {
+	if read.Name != "" {
+		return read, nil
+	}
+	return c.Queue(ctx, vhost, name)
+}
+
 // deadLettersArrive reports whether what a queue dead-letters surely finds a queue that takes it.
-func (c *Client) deadLettersArrive(ctx context.Context, vhost string, q LiveQueue, policies []rmqtopology.Policy) (bool, error) {
+func (c *Client) deadLettersArrive(
+	ctx context.Context, vhost string, q LiveQueue, policies []rmqtopology.Policy, read map[string]depth,
+) (bool, error) {
 	ways, err := deadLetterRoutes(ctx, fresh{c}, vhost, []LiveQueue{q})
 	route, dead := ways[q.Name]
 	switch {
@@ -232,7 +242,7 @@ func (c *Client) deadLettersArrive(ctx context.Context, vhost string, q LiveQueu
 		}
 	}
 	for _, name := range targets {
-		target, err := c.Queue(ctx, vhost, name)
+		target, err := c.queueUnlessRead(ctx, vhost, name, read[name].live)
 		if gone(err) != nil {
 			return false, err
 		}

@@ -64,6 +64,22 @@ func (c *Client) DeleteHalfDeclared(ctx context.Context, vhost, queue string) (d
 	return true, c.DeleteQueue(ctx, vhost, queue)
 }
 
+// leaderHasNone reports whether a quorum queue's leader confirms that no message is ready. It prefers the open AMQP
+// connection, because the management API opens a connection for each basic.get.
+func (c *Client) leaderHasNone(ctx context.Context, vhost, queue string) (bool, error) {
+	link := c.amqp
+	if link == nil {
+		link, _ = c.findAMQP(ctx) // the management API can answer too
+	}
+	if link != nil {
+		if answered, empty := link.get(ctx, vhost, queue); answered {
+			return empty, nil
+		}
+	}
+	_, empty, err := c.askLeader(ctx, vhost, queue)
+	return empty, err
+}
+
 // askLeader sends a basic.get to a quorum queue that seems empty. No other request fails without a leader. A message
 // that has just arrived is requeued. A refusal counts as an answer, but only the leader's own, such as for a single
 // active consumer, confirms that the queue is empty. RabbitMQ checks permissions without the leader.

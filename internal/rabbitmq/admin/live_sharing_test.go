@@ -10,6 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
@@ -80,4 +84,75 @@ func TestLiveSafeDeletesOnOneExchange(t *testing.T) {
 	t.Parallel()
 	c, _, vhost := live(t, nil)
 	deleteTogether(t, c, vhost, 12, 1)
+}
+
+func TestLiveSafeDeleteRequests(t *testing.T) {
+	t.Parallel()
+	c, _, vhost := live(t, nil)
+	makeExchange(t, c, vhost, "e", "direct")
+	var requests int64
+	for _, queue := range []string{"first", "second"} { // the first also finds AMQP and reads the policies
+		makeQueue(t, c, vhost, queue, rmqtopology.Quorum, nil)
+		own := bindingTo("e", queue, "order.paid-v_2")
+		bind(t, c, vhost, own)
+		before := c.Requests()
+		request := SafeDelete{VHost: vhost, Queues: []string{queue}, OwnBindings: []rmqtopology.Binding{own}}
+		_, err := c.SafeDelete(t.Context(), request)
+		must(t, err)
+		requests = c.Requests() - before
+	}
+	if requests > 6 {
+		t.Errorf("%d requests, want two lists, the queue, its bindings and two deletes", requests)
+	}
+}
+
+func TestLiveUnbindWithoutReading(t *testing.T) {
+	t.Parallel()
+	c, _, vhost := live(t, nil)
+	makeQueue(t, c, vhost, "q", rmqtopology.Classic, nil)
+	own, other := bindingTo("amq.direct", "q", "k"), bindingTo("amq.direct", "q", "k")
+	other.Arguments = topology.Arguments{"team": "other"}
+	bind(t, c, vhost, own, other)
+	for _, want := range []bool{true, false} {
+		if was, err := c.unbind(t.Context(), vhost, own, true); was != want || err != nil {
+			t.Errorf("removed: %t, %v; want %t", was, err, want)
+		}
+	}
+	wantBindings(t, c, vhost, "q", other)
+}
+
+func TestLiveReusedListsShowOwnWrites(t *testing.T) {
+	t.Parallel()
+	c, _, vhost := live(t, nil)
+	want := func(sources int) {
+		t.Helper()
+		for range 3 * bulkAfter {
+			if by, err := c.PointingAt(t.Context(), vhost, "dlq"); len(by) != sources || err != nil {
+				t.Fatalf("%q, %v; want %d queues", by, err, sources)
+			}
+		}
+	}
+	makeQueue(t, c, vhost, "dlq", rmqtopology.Classic, nil)
+	makeQueue(t, c, vhost, "q", rmqtopology.Classic, deadLettersTo("amq.direct", "k"))
+	want(0)
+	bind(t, c, vhost, bindingTo("amq.direct", "dlq", "k"))
+	want(1)
+	_, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}})
+	must(t, err)
+	want(0)
+	makeQueue(t, c, vhost, "q", rmqtopology.Classic, deadLettersTo("amq.direct", "k"))
+	want(1)
+}
+
+func TestLiveLeaderKeepsALateMessage(t *testing.T) {
+	t.Parallel()
+	c, b, vhost := live(t, nil)
+	makeQueue(t, c, vhost, "q", rmqtopology.Quorum, nil)
+	_, err := c.exactDepths(t.Context(), vhost, []string{"q"}) // opens the connection
+	must(t, err)
+	brokertest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
+	if empty, err := c.leaderHasNone(t.Context(), vhost, "q"); empty || err != nil {
+		t.Errorf("empty: %t, %v", empty, err)
+	}
+	brokertest.WaitFor(t, func() (bool, string) { return brokertest.Depth(t, b, vhost, "q") == 1, "it is not requeued" })
 }

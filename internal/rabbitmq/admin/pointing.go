@@ -22,7 +22,7 @@ const (
 // else its policy. It errs on the safe side: a message that keeps its key may have any key, and an alternate exchange
 // may always be taken.
 //
-// In a vhost whose lists take long to read they may be some seconds old: see [sharedRead.recent].
+// Lists that are slow or often needed may be some seconds old: see [sharedRead.recent].
 func (c *Client) PointingAt(ctx context.Context, vhost, queue string) ([]string, error) {
 	at := &recent{Client: c}
 	by, err := pointingAt(ctx, at, vhost, queue)
@@ -39,6 +39,9 @@ func (c *Client) PointingAt(ctx context.Context, vhost, queue string) ([]string,
 func (c *Client) still(ctx context.Context, vhost string, queues []string) ([]string, error) {
 	var left []string
 	for _, name := range queues {
+		if c.absent.has(vhost, queueObject(name)) {
+			continue
+		}
 		switch _, err := c.Queue(ctx, vhost, name); {
 		case err == nil:
 			left = append(left, name)
@@ -58,8 +61,7 @@ func (v *View) PointingAt(ctx context.Context, vhost, queue string) ([]string, e
 type reader interface {
 	Queues(ctx context.Context, vhost string) ([]LiveQueue, error)
 	exchanges(ctx context.Context, vhost string) ([]LiveExchange, error)
-	QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtopology.Binding, error)
-	ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []rmqtopology.Binding, err error)
+	bindingsAt(ctx context.Context, vhost, end, name string) ([]rmqtopology.Binding, error)
 	Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error)
 	cachedPolicies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error)
 }
@@ -72,7 +74,7 @@ func (v *View) cachedPolicies(ctx context.Context, vhost string) ([]rmqtopology.
 	return v.Policies(ctx, vhost)
 }
 
-// recent is a reader whose lists may be some seconds old, if it takes long to read them. aged says that one was.
+// recent is a reader whose lists may be some seconds old. aged says that one was.
 type recent struct {
 	*Client
 	aged bool
@@ -88,6 +90,18 @@ func (r *recent) exchanges(ctx context.Context, vhost string) ([]LiveExchange, e
 	all, aged, err := r.exchangeList.recent(ctx, vhost)
 	r.aged = r.aged || aged
 	return all, err
+}
+
+// bindingsAt uses the vhost's list only if other lists are being reused. That list can fail: see [checkBinding].
+func (r *recent) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmqtopology.Binding, error) {
+	if r.aged && !r.bindingListFails.Load() {
+		all, _, err := r.bindingList.recent(ctx, vhost)
+		if err == nil {
+			return all[bindingEnd(end, name)], nil
+		}
+		r.bindingListFails.Store(true)
+	}
+	return r.Client.bindingsAt(ctx, vhost, end, name)
 }
 
 // fresh is a reader that asks the broker each time.
@@ -153,7 +167,7 @@ func pointingAt(ctx context.Context, at reader, vhost, queue string) ([]string, 
 }
 
 func boundWithKey(ctx context.Context, at reader, vhost, queue, key string) (bool, error) {
-	bindings, err := at.QueueBindings(ctx, vhost, queue)
+	bindings, err := at.bindingsAt(ctx, vhost, toQueue, queue)
 	return slices.ContainsFunc(bindings, func(b rmqtopology.Binding) bool { return b.RoutingKey == key }), err
 }
 
@@ -189,7 +203,7 @@ func deadLetterRoutes(ctx context.Context, at reader, vhost string, queues []Liv
 
 // inboundRouting reads the part of a vhost that leads to one queue, walking back from it.
 func inboundRouting(ctx context.Context, at reader, vhost, queue string) (*routes.Map, error) {
-	bindings, err := at.QueueBindings(ctx, vhost, queue)
+	bindings, err := at.bindingsAt(ctx, vhost, toQueue, queue)
 	if err != nil || len(bindings) == 0 {
 		return routes.New(routes.VHost{}), err
 	}
@@ -226,7 +240,7 @@ func inboundRouting(ctx context.Context, at reader, vhost, queue string) (*route
 			continue
 		}
 		delete(byName, e.Name)
-		_, incoming, err := at.ExchangeBindings(ctx, vhost, e.Name)
+		incoming, err := at.bindingsAt(ctx, vhost, toExchange, e.Name)
 		if err != nil {
 			return nil, err
 		}

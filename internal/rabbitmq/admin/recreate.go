@@ -47,3 +47,16 @@ func (c *Client) awaitConsumersGone(ctx context.Context, vhost, name string) err
 	}
 	return nil
 }
+
+// absences are the objects that this client has deleted and not declared since. Each counts only for as long as a
+// reused list may still have it.
+type absences struct{ since sync.Map }
+
+func (a *absences) note(vhost, object string)   { a.since.Store([2]string{vhost, object}, time.Now()) }
+func (a *absences) forget(vhost, object string) { a.since.Delete([2]string{vhost, object}) }
+
+func (a *absences) has(vhost, object string) bool {
+	stored, _ := a.since.Load([2]string{vhost, object})
+	since, ok := stored.(time.Time)
+	return ok && time.Since(since) < agedMax
+}

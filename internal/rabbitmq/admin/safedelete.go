@@ -53,7 +53,7 @@ func (c *Client) SafeDelete(ctx context.Context, req SafeDelete) (SafeDeleteResu
 		return d.result, err
 	}
 	depths, err := d.check(ctx)
-	if err == nil && (depths == nil || len(req.OwnBindings) > 0) {
+	if err == nil && len(req.OwnBindings) > 0 {
 		depths, err = d.detach(ctx)
 	}
 	if err == nil && req.Watch != nil {
@@ -104,10 +104,20 @@ func (d *deletion) check(ctx context.Context) (map[string]depth, error) {
 			}
 		}
 	}
-	if _, err := d.exactDepths(ctx); err != nil {
+	if len(d.req.OwnBindings) == 0 {
+		return d.prove(ctx)
+	}
+	exact, err := d.exactDepths(ctx)
+	if err != nil {
 		return nil, err
 	}
-	list, err := d.c.counts.notBefore(ctx, d.req.VHost, time.Now())
+	// These counts only spare a queue that will be refused the loss of its bindings. The proof reads its own.
+	var list map[string]counts
+	if exact == nil || slices.ContainsFunc(d.involved(), func(name string) bool { return exact[name].consumers > 0 }) {
+		list, err = d.c.counts.notBefore(ctx, d.req.VHost, time.Now())
+	} else {
+		list, _, err = d.c.counts.recent(ctx, d.req.VHost)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +131,7 @@ func (d *deletion) check(ctx context.Context) (map[string]depth, error) {
 // detach removes the own bindings, and then proves that all queues are empty.
 func (d *deletion) detach(ctx context.Context) (map[string]depth, error) {
 	for _, b := range d.req.OwnBindings {
-		was, err := d.c.unbind(ctx, d.req.VHost, b)
+		was, err := d.c.unbind(ctx, d.req.VHost, b, true)
 		if was {
 			// With an error it may be gone all the same.
 			d.removed = append(d.removed, b)
@@ -148,11 +158,12 @@ func (d *deletion) prove(ctx context.Context) (map[string]depth, error) {
 	if err := d.notEmpty(ctx, depths, holds); err != nil {
 		return nil, err
 	}
+	read := byName(depths)
 	var open []string
 	for _, depth := range depths {
-		shown, err := d.c.provenWithoutCount(ctx, d.req.VHost, depth, exact[depth.Queue])
+		shown, err := d.c.provenWithoutCount(ctx, d.req.VHost, depth, exact[depth.Queue], read)
 		if err == nil && shown && depth.Exists && depth.kind == rmqtopology.Quorum {
-			_, shown, err = d.c.askLeader(ctx, d.req.VHost, depth.Queue) // without a leader, AMQP counts 0
+			shown, err = d.c.leaderHasNone(ctx, d.req.VHost, depth.Queue) // without a leader, AMQP counts 0
 		}
 		if err != nil {
 			return nil, err
@@ -162,7 +173,7 @@ func (d *deletion) prove(ctx context.Context) (map[string]depth, error) {
 		}
 	}
 	if len(open) == 0 {
-		return byName(depths), nil
+		return read, nil
 	}
 	counted, err := d.c.watchCounts(ctx, d.req.VHost, open, d.req.Watch)
 	if err != nil {
@@ -246,6 +257,7 @@ func (d *deletion) delete(ctx context.Context, depths map[string]depth) error {
 		if err := gone(d.c.deleteQueue(ctx, d.req.VHost, name, ifEmpty)); err != nil {
 			return d.refusedNow(ctx, name, ifEmpty, err)
 		}
+		d.c.absent.note(d.req.VHost, queueObject(name))
 		d.result.Deleted = append(d.result.Deleted, name)
 		d.result.Bindings = append(d.result.Bindings, bindings...)
 	}

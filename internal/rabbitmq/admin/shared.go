@@ -18,6 +18,9 @@ const (
 	agedAfter = 250 * time.Millisecond
 	agedTimes = 5
 	agedMax   = 5 * time.Second
+	// After bulkAfter calls of [sharedRead.recent] the run deletes in bulk, and even a quick read is kept for bulkAge.
+	bulkAfter = 10
+	bulkAge   = time.Second
 )
 
 // sharedRead lets callers of one run share reads that are costly: one read serves everybody who wants one that starts at
@@ -30,9 +33,11 @@ type sharedRead[T any] struct {
 	planned map[string][]*plannedRead[T]
 	busy    map[string]chan struct{}
 	last    map[string]agedRead[T]
+	// asked counts the calls of recent.
+	asked int
 }
 
-// agedRead is what a read gave that took long.
+// agedRead is a result that is kept for [sharedRead.recent].
 type agedRead[T any] struct {
 	value T
 	until time.Time // when it is too old
@@ -55,10 +60,11 @@ func newSharedRead[T any](read func(ctx context.Context, vhost string) (T, error
 	return &sharedRead[T]{read: read, planned: map[string][]*plannedRead[T]{}, busy: map[string]chan struct{}{}, last: map[string]agedRead[T]{}}
 }
 
-// recent returns what a read gave a moment ago, if reads take long, and what one gives that starts now otherwise. aged says
-// which.
+// recent returns what a read gave a moment ago, if reads take long or are frequent. Otherwise it starts a read.
+// aged says which.
 func (s *sharedRead[T]) recent(ctx context.Context, vhost string) (value T, aged bool, err error) {
 	s.mu.Lock()
+	s.asked++
 	last, ok := s.last[vhost]
 	s.mu.Unlock()
 	now := time.Now()
@@ -81,8 +87,8 @@ func (s *sharedRead[T]) outdated(vhost string) {
 
 // keep remembers what a read gave, for recent. s.mu is held.
 func (s *sharedRead[T]) keep(vhost string, r *plannedRead[T], now time.Time) {
-	if took := now.Sub(r.started); r.err == nil && !r.outdated && took >= agedAfter {
-		s.last[vhost] = agedRead[T]{value: r.value, until: r.started.Add(min(agedTimes*took, agedMax))}
+	if took := now.Sub(r.started); r.err == nil && !r.outdated && (took >= agedAfter || s.asked > bulkAfter) {
+		s.last[vhost] = agedRead[T]{value: r.value, until: r.started.Add(min(max(agedTimes*took, bulkAge), agedMax))}
 	}
 }
 

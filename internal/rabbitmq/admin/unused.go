@@ -22,10 +22,16 @@ func (c *Client) DeleteExchangeIfUnused(ctx context.Context, vhost, name string)
 		return false, nil, err
 	}
 	defer unlock()
+	if c.absent.has(vhost, exchangeObject(name)) { // every resource of a topic tries to delete its exchange
+		return true, nil, nil
+	}
 	if usedBy, err = c.exchangeUsers(ctx, vhost, name); err != nil || len(usedBy) > 0 {
 		return false, usedBy, err
 	}
 	err = gone(c.deleteExchange(ctx, vhost, name, true))
+	if err == nil {
+		c.absent.note(vhost, exchangeObject(name))
+	}
 	var refused *Error
 	if errors.As(err, &refused) && refused.Status == http.StatusBadRequest {
 		// Somebody bound to it just now.
@@ -40,10 +46,10 @@ func (c *Client) DeleteExchangeIfUnused(ctx context.Context, vhost, name string)
 func (c *Client) exchangeUsers(ctx context.Context, vhost, name string) ([]string, error) {
 	at := &recent{Client: c}
 	users, queues, err := c.usersIn(ctx, at, vhost, name)
-	if err != nil || !at.aged || len(users) > len(queues) {
+	if err != nil || !at.aged {
 		return users, err
 	}
-	if left, err := c.still(ctx, vhost, queues); err != nil || len(left) == 0 {
+	if left, err := c.still(ctx, vhost, queues); err != nil || len(left) == 0 && len(users) == len(queues) {
 		return nil, err
 	}
 	users, _, err = c.usersIn(ctx, fresh{c}, vhost, name)
@@ -53,15 +59,14 @@ func (c *Client) exchangeUsers(ctx context.Context, vhost, name string) ([]strin
 // usersIn says in words what uses an exchange, and which queues are among that. The cheap questions come first, and the
 // first answer ends it.
 func (c *Client) usersIn(ctx context.Context, at reader, vhost, name string) (users, queues []string, err error) {
-	from, to, err := at.ExchangeBindings(ctx, vhost, name)
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, b := range slices.Concat(from, to) {
-		users = append(users, bindingObject(b))
-	}
-	if len(users) > 0 {
-		return users, nil, nil
+	for _, end := range []string{fromExchange, toExchange} {
+		bindings, err := c.exchangeBindings(ctx, vhost, name, end)
+		for _, b := range bindings {
+			users = append(users, bindingObject(b))
+		}
+		if err != nil || len(users) > 0 {
+			return users, nil, err
+		}
 	}
 	all, err := at.Queues(ctx, vhost)
 	if err != nil {

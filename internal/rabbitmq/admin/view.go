@@ -85,12 +85,13 @@ func (v *View) ofVHost(vhost string) *vhostView {
 				return indexed(all, func(e LiveExchange) string { return e.Name }), v.oneByOne(ctx, err)
 			}),
 		bindings: newReadCache(bindingsAlone,
-			func(ctx context.Context, end string) ([]rmqtopology.Binding, error) {
-				return c.bindingsAt(ctx, vhost, end)
+			func(ctx context.Context, key string) ([]rmqtopology.Binding, error) {
+				end, name, _ := strings.Cut(key, "\x00")
+				return c.bindingsAt(ctx, vhost, end, name)
 			},
 			func(ctx context.Context) (map[string][]rmqtopology.Binding, error) {
-				all, err := c.listBindings(ctx, vhost)
-				return byEnd(all), v.oneByOne(ctx, err)
+				all, err := c.bindingsByEnd(ctx, vhost)
+				return all, v.oneByOne(ctx, err)
 			}),
 		policies:  newReadCache(never, func(ctx context.Context, _ string) ([]rmqtopology.Policy, error) { return c.Policies(ctx, vhost) }, nil),
 		consumers: newReadCache(never, func(ctx context.Context, _ string) (map[string][]Consumer, error) { return c.listConsumers(ctx, vhost) }, nil),
@@ -220,12 +221,16 @@ func (v *View) Depths(ctx context.Context, vhost string, queues []string) ([]Dep
 // bindingEnd names what bindings have in common: where they lead to, or start.
 func bindingEnd(end, name string) string { return end + "\x00" + name }
 
-func (c *Client) bindingsAt(ctx context.Context, vhost, at string) ([]rmqtopology.Binding, error) {
-	end, name, _ := strings.Cut(at, "\x00")
+func (c *Client) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmqtopology.Binding, error) {
 	if end == toQueue {
 		return c.QueueBindings(ctx, vhost, name)
 	}
 	return c.exchangeBindings(ctx, vhost, name, end)
+}
+
+func (c *Client) bindingsByEnd(ctx context.Context, vhost string) (map[string][]rmqtopology.Binding, error) {
+	all, err := c.listBindings(ctx, vhost)
+	return byEnd(all), err
 }
 
 // byEnd are bindings by both of their ends.
@@ -250,6 +255,7 @@ func endsOf(b rmqtopology.Binding) []string {
 func (v *View) declaredQueue(vhost, name string) {
 	v.vhosts.get(vhost).queues.wrote(name)
 	v.c.queues.outdated(vhost)
+	v.c.absent.forget(vhost, queueObject(name))
 }
 
 func (v *View) deletedQueue(vhost, name string) {
@@ -261,6 +267,7 @@ func (v *View) deletedQueue(vhost, name string) {
 func (v *View) declaredExchange(vhost, name string) {
 	v.vhosts.get(vhost).exchanges.wrote(name)
 	v.c.exchangeList.outdated(vhost)
+	v.c.absent.forget(vhost, exchangeObject(name))
 }
 
 func (v *View) deletedExchange(vhost, name string) {
