@@ -110,7 +110,8 @@ func (k kafkaTopic) checkStored(t *testing.T) {
 		k.broken(t, "their dead-letter queue has only %+v, but it is read as\n%s", want, out)
 	}
 	handled := k.consumeUntil(t, 0, func(*redeliver.Message) redeliver.Outcome { return redeliver.Ack() })
-	if msg := handled[0]; len(handled) != 1 || msg.ID != "waiting" || msg.RetryCount != 2 || msg.Headers["tenant"] != "eu" {
+	msg := handled[0]
+	if len(handled) != 1 || msg.ID != "waiting" || msg.RetryCount != 2 || msg.Headers["tenant"] != "eu" {
 		k.broken(t, "only their second retry is unsettled, but the consumer handles %+v", handled)
 	}
 }
