@@ -35,7 +35,8 @@ func TestLiveSafeDeleteKeepsAQueueWithoutALeader(t *testing.T) {
 			brokertest.Publish(t, b, vhost, "", "recovering", amqp091.Publishing{}, amqp091.Publishing{})
 			restart := brokertest.StopQueue(t, b, vhost, "recovering")
 
-			result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"recovering"}})
+			request := SafeDelete{VHost: vhost, Queues: []string{"recovering"}, NotPointedAt: true} // tries both proofs
+			result, err := c.SafeDelete(t.Context(), request)
 			_ = wantRefused(t, result, err, "recovering")
 			restart()
 			if n := brokertest.Depth(t, b, vhost, "recovering"); n != 2 {

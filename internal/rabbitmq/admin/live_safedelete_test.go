@@ -230,7 +230,7 @@ func TestLiveSafeDeleteWaitingToBeDeadLettered(t *testing.T) {
 			d := depths[0]
 			return d.Total == 1 && d.Ready == 0 && d.Unacknowledged == 0, fmt.Sprintf("%+v", d)
 		})
-		result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}})
+		result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}, NotPointedAt: true})
 		_ = wantRefused(t, result, err, "q")
 		if !strings.Contains(err.Error(), "1 waiting to be dead-lettered") {
 			t.Error(err)

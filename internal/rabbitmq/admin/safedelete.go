@@ -150,6 +150,11 @@ func (d *deletion) prove(ctx context.Context) (map[string]depth, error) {
 	if err != nil {
 		return nil, err
 	}
+	if names := d.involved(); len(names) == 1 && d.req.NotPointedAt { // usually a dead-letter or parked queue
+		if proven, err := d.proveWithoutList(ctx, names[0], exact[names[0]]); proven != nil || err != nil {
+			return proven, err
+		}
+	}
 	depths, err := d.c.depths(ctx, d.req.VHost, d.involved(), time.Now(), 0)
 	if err != nil {
 		return nil, err
@@ -187,6 +192,23 @@ func (d *deletion) prove(ctx context.Context) (map[string]depth, error) {
 		return nil, err
 	}
 	return byName(slices.Concat(depths, counted)), nil
+}
+
+// proveWithoutList proves that a quorum queue is empty if no total could change that result. Otherwise it returns nil.
+func (d *deletion) proveWithoutList(ctx context.Context, name string, own amqpDepth) (map[string]depth, error) {
+	live, err := d.c.Queue(ctx, d.req.VHost, name)
+	if err != nil || live.Type != rmqtopology.Quorum {
+		return nil, gone(err)
+	}
+	worst := depth{Depth: Depth{Queue: name, Exists: true, Total: 1}, live: live}
+	shown, err := d.c.provenWithoutCount(ctx, d.req.VHost, worst, own, nil)
+	if err == nil && shown {
+		shown, err = d.c.leaderHasNone(ctx, d.req.VHost, name)
+	}
+	if err != nil || !shown {
+		return nil, err
+	}
+	return map[string]depth{name: {kind: live.Type}}, nil
 }
 
 func byName(depths []depth) map[string]depth {
