@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"errors"
-	"time"
 )
 
 var errMigrating = errors.New("the queue is being migrated")
