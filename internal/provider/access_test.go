@@ -3,6 +3,7 @@ package provider
 import (
 	"crypto/sha512"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"strconv"
@@ -109,6 +110,8 @@ resource "redeliver_rabbitmq_dead_letter_queue" "own" {
 	c.apply()
 	const foreign = "queues/%s-pay/foreign"
 	b.request("PUT", foreign, map[string]bool{"durable": true})
+	b.request("POST", "exchanges/%s-pay/amq.default/publish", json.RawMessage(
+		`{"routing_key": "foreign", "properties": {}, "payload": "kept", "payload_encoding": "string"}`))
 	expect(t, c.applyFails("-destroy"), "This plan destroys vhost", `still has the queue "foreign"`)
 	c.edit(b.payments(), b.payments()+"-2")
 	expect(t, c.planFails(), "This plan replaces vhost", `"foreign"`)
@@ -199,7 +202,8 @@ func TestProviderKeepsItsOwnAccess(t *testing.T) {
 	b.request("PUT", servicePermissions, allowAll)
 	b.provider = b.blockAt(b.broker.ManagementURL(), b.service(), servicePassword, "")
 	c := b.accessLine(userConfig)
-	expect(t, c.planFails(), "is not an administrator", `give it the tag "administrator"`)
+	expect(t, c.plan(), "Parts of the plan were not checked")
+	expect(t, c.applyFails(), "is not an administrator", `give it the tag "administrator"`)
 
 	b.request("PUT", serviceUser, map[string]string{"tags": "administrator", "password": servicePassword})
 	c.must("import", "redeliver_rabbitmq_user.service", b.service())

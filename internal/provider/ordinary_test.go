@@ -3,6 +3,7 @@ package provider
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -117,4 +118,27 @@ func TestPreviewVHostIsDestroyed(t *testing.T) {
 	c.apply()
 	c.apply("-destroy")
 	preview.mustBeGone("vhosts/%s")
+}
+
+func TestAlternateExchangeIsAddedByTheAdvisedPolicy(t *testing.T) {
+	b := setup(t)
+	const exchange = `
+resource "redeliver_rabbitmq_exchange" "events" {
+  name = "events"
+  type = "topic"
+  %s
+}
+`
+	config := b.provider + pair(`bindings = [
+    { exchange = redeliver_rabbitmq_exchange.events.name, routing_key = "known" },
+    { exchange = "amq.fanout", routing_key = "" },
+  ]`)
+	c := b.commandLine(config + fmt.Sprintf(exchange, ""))
+	c.apply()
+	c.configure(config + fmt.Sprintf(exchange, `extra_arguments = { "alternate-exchange" = "amq.fanout" }`))
+	policy := regexp.MustCompile(`(?s)resource "redeliver_rabbitmq_policy".*?\n  }`).FindString(c.planFails())
+	expect(t, policy, `"alternate-exchange" = "amq.fanout"`)
+	c.configure(config + fmt.Sprintf(exchange, "") + policy)
+	expectNot(t, c.apply(), "Warning")
+	b.mustExist("policies/%s/events-alternate")
 }

@@ -10,10 +10,12 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/routes"
 )
 
 // describePause says how long a step pauses the queue's consumers. It returns "" if there are none.
@@ -22,16 +24,18 @@ func (rt *Runtime) describePause(ctx context.Context, vhost string, s journal.St
 	if err != nil || s.Options.Discard || s.Role == topology.RoleHold {
 		return ""
 	}
-	if consumers, _ := client.ConsumerCount(ctx, vhost, s.From); consumers == 0 { // the checks report errors
+	live, _ := client.Queue(ctx, vhost, s.From) // the checks report errors
+	consumers, err := client.ConsumerCount(ctx, vhost, s.From)
+	if consumers == 0 && (err == nil || len(live.Subscribed) == 0) {
 		return ""
 	}
 	text := "\nConsumers pause for up to 20 seconds, plus the time to finish running handlers and to move a backlog."
-	waits := "apply repeats that pause, and lets messages flow in between. After a quarter of timeouts.update, it " +
-		"pauses them until the wait ends"
+	waits := "apply repeats that pause, and lets messages flow in between. After a quarter of timeouts.update " +
+		"(15 minutes by default), it pauses them until the wait ends. Stop such a consumer to finish sooner"
 	if s.Kind == journal.Move {
 		text, waits = "\nConsumers pause until they subscribe to the new queue.", "apply waits for it"
 	}
-	if live, _ := client.Queue(ctx, vhost, s.From); !migration.ConsumersRelease(live) {
+	if !migration.ConsumersRelease(live) {
 		text += " Some consumers are other clients or older releases. While one keeps a message unacknowledged, such as " +
 			"for a retry, " + waits + "."
 	}
@@ -66,27 +70,55 @@ func (rt *Runtime) policyAdvice(ctx context.Context, vhost string, s journal.Ste
 	if p == nil {
 		return ""
 	}
+	last := ""
+	if len(rmqtopology.Dropping(topology.Redeliver, p.Over(q.Arguments))) > 0 {
+		last = "    allow_message_loss = true # the queue drops messages at this limit\n"
+	}
+	return printPolicy(vhost, "limits_"+q.Name, *p, last)
+}
+
+// alternateAdvice prints the policy that gives an exchange its first alternate exchange. It returns "" for other edits.
+func (rt *Runtime) alternateAdvice(ctx context.Context, want rabbitmqadmin.LiveExchange) string {
+	const key = rmqtopology.ArgAlternateExchange
+	view, alternate := rt.RabbitMQ.Client.View(), want.Arguments[key]
+	want.Arguments = want.Arguments.Clone()
+	delete(want.Arguments, key)
+	live, err := view.Exchange(ctx, want.VHost, want.Name)
+	policies, listErr := view.Policies(ctx, want.VHost)
+	if err != nil || listErr != nil || differsFrom(live, want) {
+		return ""
+	}
+	p := rmqtopology.Policy{
+		Name: want.Name + "-alternate", Pattern: "^" + regexp.QuoteMeta(want.Name) + "$", ApplyTo: "exchanges",
+		Definition: topology.Arguments{},
+	}
+	if others := routes.New(routes.VHost{Policies: policies}).ExchangePolicies(want.Name); len(others) > 0 {
+		p.Definition, p.Priority = others[0].Definition.Clone(), others[0].Priority+1
+	}
+	p.Definition[key] = alternate
+	return printPolicy(want.VHost, "alternate_"+want.Name, p,
+		"    # If this configuration binds a queue to the alternate exchange, list that resource in depends_on.\n")
+}
+
+// printPolicy prints a policy's resource. last has its final lines.
+func printPolicy(vhost, label string, p rmqtopology.Policy, last string) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, `
-A policy makes this edit without recreating the queue. Revert the edit, and add or update this resource:
+A policy makes this edit without recreating anything. Revert the edit, and add or update this resource:
   resource "redeliver_rabbitmq_policy" %q {
     vhost    = %s
     name     = %s
     pattern  = %s
-    apply_to = "queues"
+    apply_to = %q
     priority = %d
     definition = {
-`, "limits_"+notInLabels.ReplaceAllString(q.Name, "_"), hclValue(vhost), hclValue(p.Name), hclValue(p.Pattern),
+`, notInLabels.ReplaceAllString(label, "_"), hclValue(vhost), hclValue(p.Name), hclValue(p.Pattern), p.ApplyTo,
 		p.Priority)
 	definition := p.Definition.Canonical()
 	for _, key := range slices.Sorted(maps.Keys(definition)) {
 		fmt.Fprintf(&text, "      %s = %s\n", hclValue(key), escapeTemplates.Replace(definition[key]))
 	}
-	text.WriteString("    }\n")
-	if len(rmqtopology.Dropping(topology.Redeliver, p.Over(q.Arguments))) > 0 {
-		text.WriteString("    allow_message_loss = true # the queue drops messages at this limit\n")
-	}
-	return text.String() + "  }"
+	return text.String() + "    }\n" + last + "  }"
 }
 
 var (

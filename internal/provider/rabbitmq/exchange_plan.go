@@ -103,7 +103,8 @@ func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel
 // refuseRecreate refuses to recreate an exchange that is in use.
 func (r *exchangeResource) refuseRecreate(ctx context.Context, want rabbitmqadmin.LiveExchange, diags *diag.Diagnostics) {
 	if users := r.users(ctx, want.VHost, want.Name, diags); len(users) > 0 {
-		diags.AddError(fmt.Sprintf("Exchange %q cannot be changed while it is used", want.Name), cannotRecreate(want, users)+".")
+		diags.AddError(fmt.Sprintf("Exchange %q cannot be changed while it is used", want.Name),
+			cannotRecreate(want, users)+"."+r.rt.alternateAdvice(ctx, want))
 	}
 }
 

@@ -178,8 +178,9 @@ func recreateExchange(ctx context.Context, admin *rabbitmqadmin.Client, want rab
 
 func cannotRecreate(want rabbitmqadmin.LiveExchange, users []rabbitmqadmin.ExchangeUser) string {
 	return fmt.Sprintf("RabbitMQ cannot change an exchange, and exchange %q in vhost %q would drop messages while it is "+
-		"recreated. It is used by:\n%s\nChange its name too: apply then builds the new exchange beside the old one. "+
-		"To accept the loss instead, set delete_in_use = true", want.Name, want.VHost, listUsers(users))
+		"recreated. It is used by:\n%s\nChange its name too: apply then builds the new exchange beside the old one, "+
+		"and publishers must use the new name. To accept the loss instead, set delete_in_use = true",
+		want.Name, want.VHost, listUsers(users))
 }
 
 func listUsers(users []rabbitmqadmin.ExchangeUser) string {

@@ -310,7 +310,8 @@ func (p planned) checkPolicies(ctx context.Context, rt *Runtime, view *rabbitmqa
 	if len(texts) > 0 && !acknowledged {
 		diags.AddWarning("A policy contradicts the configuration",
 			fmt.Sprintf("In vhost %q the effective settings differ from the configuration:\n%s\nExclude these queues from the policy, "+
-				"or set its values no lower than the configuration. If this is intended, set acknowledge_warnings = [%q].", p.vhost, strings.Join(texts, "\n"), warningPolicy))
+				"or set its values no lower than the configuration. If this is intended, or the policy is your host's, "+
+				"set acknowledge_warnings = [%q].", p.vhost, strings.Join(texts, "\n"), warningPolicy))
 	}
 	return nil
 }
