@@ -208,6 +208,9 @@ func (b *Broker) Send(msg redeliver.Message, route topology.Destination) error {
 func (b *Broker) publish(c consumer.Copy) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if q := b.queues[c.Target.Name]; q != nil && q.unbound {
+		return consumer.ErrNoQueue
+	}
 	reached := b.route(c.Target.Exchange, c.Target.RoutingKey)
 	if len(reached) == 0 {
 		return consumer.ErrNoQueue
@@ -303,6 +306,13 @@ func (b *Broker) Remove(queue string) error {
 		s.lose(&consumer.LostError{Reason: consumer.LostQueueDeleted})
 	}
 	return nil
+}
+
+// Unbind makes a queue unreachable for copies. It keeps its messages.
+func (b *Broker) Unbind(queue string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.queues[queue].unbound = true
 }
 
 // Restore makes a queue again that was removed.

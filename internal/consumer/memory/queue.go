@@ -37,6 +37,8 @@ type queue struct {
 	priorities uint8
 	// single: one consumer at a time is sent messages, the one that came first.
 	single bool
+	// unbound is true if no copy reaches the queue.
+	unbound bool
 }
 
 // model is what one kind of broker does with the messages of a queue. The broker's lock is held in all of it.

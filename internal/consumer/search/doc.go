@@ -5,6 +5,7 @@
 //	fleet.go     the instances of a scenario, and the faults that hit them
 //	ledger.go    the handler, and its record of each message
 //	judge.go     the promises
+//	progress.go  the promise that no worker idles, and its exceptions
 //	search.go    running many scenarios, and shrinking one that fails
 //	real.go      scenarios on a real broker
 //	proxy.go     the connections of an instance to a real broker

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -21,6 +22,11 @@ type Broker interface {
 	// Failed returns the dead letters that it has not returned before, or all of them.
 	Failed() ([]redeliver.Message, error)
 	Counts() Counts
+}
+
+// Editor is a [Broker] that can cause the fault [Edit].
+type Editor interface {
+	RemoveHoldQueues()
 }
 
 // Counts says what a broker counts as a delivery although no handler has failed. It is the table of exceptions.
@@ -72,6 +78,10 @@ type run struct {
 	// faults are the times at which sessions ended.
 	faults []time.Duration
 	faultCounts
+	// failing is when every message of some process was last seen to fail.
+	failing time.Duration
+	// edited is true once the hold queues are gone.
+	edited bool
 	// stopping counts the shutdowns in progress. They can still meet a new message.
 	stopping   int
 	violations map[string]string
@@ -91,6 +101,9 @@ type process struct {
 	killed bool
 
 	running int
+	// freeSince is since when it has had a free worker. draining is true during its shutdown.
+	freeSince time.Duration
+	draining  bool
 	// failures counts the failures since the last success, from failingSince to failed. moved is the last start or end.
 	failures                    int
 	failingSince, failed, moved time.Duration
@@ -102,14 +115,20 @@ func (r *run) now() time.Duration { return time.Since(r.start) }
 
 // supervise keeps an instance running.
 func (r *run) supervise(index int) {
+	if index > 0 {
+		sleep(r.stopped, r.ScaleAt)
+	}
 	for r.stopped.Err() == nil {
 		ctx, stop := context.WithCancel(r.stopped)
 		p := &process{run: r, stop: stop, dead: make(chan struct{})}
 		cfg := redeliver.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: r.onEvent}
+		if r.Topic.Sequenced && r.Version != "" {
+			cfg.Sequence = &redeliver.Sequence{Key: redeliver.KeyFromRoutingKey}
+		}
 		instance, err := r.broker.Open(ctx, cfg, p)
 		if err == nil {
 			r.mu.Lock()
-			p.instance, r.processes[index] = instance, p
+			p.instance, p.freeSince, r.processes[index] = instance, r.now(), p
 			r.mu.Unlock()
 			_ = instance.Run(ctx) // a handler that hangs is a DrainError
 			p.exit()
@@ -127,7 +146,7 @@ func (r *run) onEvent(e redeliver.Event) {
 	case e.Kind == redeliver.EventDisconnected:
 		r.faults, r.timeouts = append(r.faults, r.now()), r.timeouts+1
 	case e.Kind == redeliver.EventHandedBack && !errors.Is(e.Err, redeliver.ErrDraining) &&
-		!errors.Is(e.Err, redeliver.ErrLeaseLost):
+		!errors.Is(e.Err, redeliver.ErrLeaseLost) && r.now() >= topology.InPlaceBound(topology.DefaultConsumerTimeout):
 		r.byID[fmt.Sprint(e.Message.Headers[idHeader])].timeouts++
 	}
 }
@@ -171,6 +190,15 @@ func (r *run) live(index int) *process {
 
 // inject causes a fault.
 func (r *run) inject(f Fault) {
+	if f.Kind == Edit {
+		if editor, ok := r.broker.(Editor); ok && (r.Topic.Strategy == "republish" || r.Topic.Strategy == "hybrid") {
+			r.mu.Lock()
+			r.edited = true
+			r.mu.Unlock()
+			editor.RemoveHoldQueues()
+		}
+		return
+	}
 	if f.Kind == Outage {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -189,6 +217,7 @@ func (r *run) inject(f Fault) {
 		if r.faults = append(r.faults, r.now()); f.Kind == Deploy {
 			r.shutdowns++
 			r.stopping++
+			p.draining = true
 		} else {
 			r.losses++
 			p.failures, p.disconnected = 0, r.now()

@@ -43,7 +43,8 @@ func (r *run) noteWait(e *entry, now time.Duration) {
 func (r *run) judgeEarly(e early) {
 	margin := time.Second + e.Takes + r.slack/2
 	from, to := e.ended-redeliver.DefaultDrainTimeout-margin, e.at+redeliver.DefaultDrainTimeout+margin
-	if r.Version == "" && e.Kind != Defers || r.Topic.Strategy == "republish" { // the broker keeps the wait
+	inBroker := r.Version == "" && e.Kind != Defers || r.Topic.Strategy == "republish"
+	if inBroker && !r.edited && !r.Topic.Sequenced {
 		from, to = e.ended-margin, e.ended+margin
 	}
 	excuses := func(at time.Duration) bool {
@@ -58,7 +59,7 @@ func (r *run) judgeEarly(e early) {
 	}
 }
 
-// sample checks C5 and C6 for each instance.
+// sample checks C5 to C7 for each instance.
 func (r *run) sample() {
 	for index := range r.Instances {
 		r.mu.Lock()
@@ -76,6 +77,7 @@ func (r *run) sample() {
 		if !p.killed {
 			r.judgeHealth(p, health)
 			r.judgeBounds(messages-stats.Held, bytes)
+			r.judgeIdle(p)
 		}
 		r.mu.Unlock()
 	}
@@ -106,7 +108,7 @@ func (r *run) judgeBounds(active, bytes int) {
 		r.violate("C5", "a consumer has more than its bound of bodies", "%d MiB", bytes>>20)
 	}
 	slow := !slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.Kind != Healthy || b.Takes < slowHandler })
-	if slow && r.outageEnd == 0 && active > 2*redeliver.DefaultWorkers {
+	if slow && r.outageEnd == 0 && !r.Topic.Sequenced && active > 2*redeliver.DefaultWorkers {
 		r.violate("C2", "a consumer prefetches for slow handlers", "it has %d messages", active)
 	}
 }
@@ -133,6 +135,9 @@ func (r *run) judge() {
 func (r *run) judgeDeadLetter(e *entry) {
 	if e.rejected || e.fatal {
 		return
+	}
+	if r.mustSurviveOutage() {
+		r.violate("C2", "a short outage dead-lettered a message", "%s after %d calls", e.id, e.calls)
 	}
 	counts := r.broker.Counts()
 	// A shutdown that cannot finish a handler is a loss. The consumer timeout of a neighbour is one too.

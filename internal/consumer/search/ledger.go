@@ -1,9 +1,11 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -29,10 +31,14 @@ type entry struct {
 	timeouts int
 	// wait is the least time that must follow the last call.
 	wait time.Duration
+	// due is the latest time at which its next call is due. It is never while it runs, and after its last call.
+	due time.Duration
 	// before and after count the faults until it was published, and until it was seen to be dead-lettered.
 	before, after          faultCounts
 	acked, rejected, fatal bool
 }
+
+const never = time.Duration(math.MaxInt64)
 
 // call is a handler call that has ended.
 type call struct {
@@ -53,6 +59,9 @@ func (r *run) publish(b Burst) error {
 		e.before.shutdowns -= r.stopping
 		r.entries, r.byID[e.id] = append(r.entries, e), e
 		messages[i] = redeliver.Message{ID: e.id, Body: body, Headers: map[string]any{idHeader: e.id}}
+		if e.due = e.published; r.Topic.Sequenced {
+			messages[i].RoutingKey = cmp.Or(b.Key, e.id)
+		}
 	}
 	r.mu.Unlock()
 	return r.broker.Publish(messages...)
@@ -89,6 +98,9 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if p.running == redeliver.DefaultWorkers {
+		p.freeSince = r.now()
+	}
 	p.running--
 	p.moved, e.ended, e.wait = r.now(), r.now(), 0
 	e.ends = append(e.ends, e.ended)
@@ -96,6 +108,9 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 		return redeliver.Retry(interrupted)
 	}
 	outcome := r.outcome(e, m)
+	if e.wait > 0 && m.RetryCount < r.maxRetries() {
+		e.due = r.now() + r.longestDelay(e, outcome)
+	}
 	r.calls = append(r.calls, call{from: from, to: r.now(), first: from == e.started, acked: e.acked})
 	switch outcome.Kind() {
 	case redeliver.OutcomeAck:
@@ -129,7 +144,10 @@ func (p *process) begin(m *redeliver.Message) (*entry, time.Duration) {
 	if p.running++; p.running > redeliver.DefaultWorkers {
 		r.violate("C5", "more handlers ran than there are workers", "%d", p.running)
 	}
-	p.moved = now
+	if e.acked && r.isOrdinary() {
+		r.violate("C8", "an acked message was repeated", "%s", e.id)
+	}
+	p.moved, e.due = now, never
 	r.noteWait(e, now)
 	return e, now
 }

@@ -17,7 +17,8 @@ func reported() map[string]Scenario {
 		faults                []Fault
 		delays                []time.Duration
 		strategy              string
-		rabbitMQ              bool
+		rabbitMQ, sequenced   bool
+		scaleAt               time.Duration
 	}
 	deploys := func(n int, every time.Duration) (faults []Fault) {
 		for i := range n {
@@ -80,14 +81,48 @@ func reported() map[string]Scenario {
 			{N: 1000, Kind: Bad, Takes: 20 * ms}, {At: 4 * s, N: 1, Kind: Healthy, Takes: ms},
 		}},
 		"slow jobs in four instances": {instances: 4, bursts: []Burst{{N: 32, Kind: Healthy, Takes: m}}},
+		"a restart while a slow job waits": {faults: deploys(1, 130*s), bursts: []Burst{
+			{N: 1, Kind: Bad, Takes: 30 * s}, {At: 132 * s, N: 5, Kind: Healthy, Takes: ms},
+		}},
+		"a restart before a slow retry": {faults: deploys(1, 66*s), delays: []time.Duration{5 * s}, bursts: []Burst{
+			{N: 1, Kind: Bad, Takes: 30 * s}, {At: 75 * s, N: 5, Kind: Healthy, Takes: ms},
+		}},
+		"a deploy with 200 waiting retries": {faults: deploys(1, 3*s), bursts: []Burst{
+			{N: 200, Kind: Bad, Takes: ms}, {At: 4 * s, N: 5, Kind: Healthy, Takes: ms},
+		}},
+		"scaling after a quick reject": {instances: 4, scaleAt: 2 * s, bursts: []Burst{
+			{N: 1, Kind: Invalid, Takes: ms}, {At: s, N: 64, Kind: Healthy, Takes: 10 * s},
+		}},
+		"slow jobs right behind quick ones": {instances: 4, scaleAt: 2 * s, bursts: []Burst{
+			{N: 500, Kind: Healthy, Takes: ms}, {N: 64, Kind: Healthy, Takes: 10 * s},
+		}},
+		"a retry beside a bad tenant": {delays: []time.Duration{2 * s}, bursts: []Burst{
+			{N: 100, Kind: Bad, Takes: ms}, {At: 10 * s, N: 1, Kind: Flaky, Times: 2, Takes: ms},
+		}},
+		"a short outage with one retry": {
+			maxRetries: 1, delays: []time.Duration{s}, faults: []Fault{{Kind: Outage, Lasts: 50 * s}},
+			bursts: []Burst{{At: s, N: 300, Kind: Healthy, Takes: ms}},
+		},
+		"a retry after an edit of the delays": {
+			strategy: "republish", faults: []Fault{{Kind: Edit}}, bursts: []Burst{{At: s, N: 5, Kind: Bad, Takes: ms}},
+		},
+		"a retry after half an hour": {bursts: []Burst{{N: 1, Kind: Asks, Times: 2, Delay: 30 * m, Takes: ms}}},
+		"other keys behind one that fails": {sequenced: true, maxRetries: 3, bursts: []Burst{
+			{N: 100, Kind: Flaky, Times: 2, Takes: ms, Key: "a"}, {N: 5, Kind: Healthy, Takes: ms},
+		}},
+		"other keys behind many that fail": {sequenced: true, maxRetries: 3, bursts: []Burst{
+			{N: 200, Kind: Bad, Takes: ms}, {N: 5, Kind: Healthy, Takes: ms},
+		}},
 	}
 	all := map[string]Scenario{}
 	for name, scene := range scenes {
-		for _, on := range [][2]string{{"rabbitmq", "4.3"}, {"rabbitmq", "3.10"}, {"sqs"}, {"nats"}, {"redis"}} {
-			if scene.rabbitMQ && on[1] == "" {
+		for _, on := range [][2]string{{"rabbitmq", "4.3"}, {"rabbitmq", "3.10"}, {"sqs"}, {"nats"}, {"redis"}, {"kafka"}} {
+			hasHolds := on[1] != "" || on[0] == "kafka"
+			if scene.rabbitMQ && on[1] == "" || !hasHolds && (scene.strategy != "" || scene.sequenced && on[0] != "sqs") {
 				continue
 			}
 			topic := redelivertest.Topic{Broker: on[0], Strategy: scene.strategy, MaxRetries: scene.maxRetries, Delays: Simulated().Tiers}
+			topic.Sequenced = scene.sequenced
 			if scene.delays != nil {
 				topic.Delays = scene.delays
 			}
@@ -96,6 +131,7 @@ func reported() map[string]Scenario {
 			}
 			all[fmt.Sprintf("%s/%s%s", name, on[0], on[1])] = Scenario{
 				Version: on[1], Topic: topic, Instances: max(1, scene.instances), Bursts: scene.bursts, Faults: scene.faults,
+				ScaleAt: scene.scaleAt,
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"time"
 
 	"pgregory.net/rapid"
@@ -17,6 +18,8 @@ type Scenario struct {
 	Instances int
 	Bursts    []Burst
 	Faults    []Fault
+	// ScaleAt is when the instances after the first one start.
+	ScaleAt time.Duration
 }
 
 // Kind is what a handler does with a message.
@@ -49,6 +52,8 @@ type Burst struct {
 	Size  int
 	Times int
 	Delay time.Duration
+	// Key is the ordering key of all its messages. Without one, each has its own.
+	Key string
 }
 
 // FaultKind is what happens to consumers.
@@ -62,6 +67,8 @@ const (
 	Disconnect FaultKind = "disconnect"
 	// Outage makes every valid message fail for a time.
 	Outage FaultKind = "outage"
+	// Edit changes the topic's delays, so that the hold queues in the consumers' manifest are gone.
+	Edit FaultKind = "edit"
 )
 
 // Fault is one event.
@@ -139,8 +146,29 @@ func Generator(scale Scale, broker string, versions ...string) *rapid.Generator[
 		if broker == "kafka" && s.Topic.MaxRetries != redeliver.NoRetries {
 			s.Topic.Strategy = pick(t, "in_place", "in_place", "republish")
 		}
+		if pick(t, true, true, false) {
+			s.drawOrdinaryDay(t, scale)
+		}
 		return s
 	})
+}
+
+// drawOrdinaryDay replaces a scenario's crashes and outages by quick and slow jobs, deploys, edits and scaling.
+func (s *Scenario) drawOrdinaryDay(t *rapid.T, scale Scale) {
+	s.ScaleAt = pick(t, scale.Times[:4]...)
+	inPlace := cmp.Or(s.Topic.Strategy, "in_place") == "in_place" && s.Topic.QueueType != "classic"
+	if scale.Virtual && inPlace && s.Topic.Broker != "nats" && s.Topic.Broker != "redis" {
+		s.Topic.Sequenced = pick(t, true, false, false, false)
+	}
+	for i := range s.Bursts {
+		b := &s.Bursts[i]
+		if b.Kind == Crashes || b.Kind == Hangs || b.Kind == Deaf || b.Kind == Defers && s.Topic.Sequenced {
+			b.Kind, b.N = Healthy, pick(t, scale.Counts...)
+		}
+	}
+	for i := range s.Faults {
+		s.Faults[i].Kind = pick(t, Deploy, Deploy, Edit)
+	}
 }
 
 // pick draws each value about equally often. rapid's own choice prefers the first ones.

@@ -17,7 +17,6 @@ func Play(s Scenario, b Broker, virtual bool) map[string]string {
 	r := &run{Scenario: s, broker: b, byID: map[string]*entry{}, dead: map[string]bool{}, violations: map[string]string{}}
 	limit := 10 * 24 * time.Hour
 	if !virtual {
-		// If every message fails twice, that is an outage, which tries one retry in 5 s.
 		limit, r.slack = 30*time.Minute, 20*time.Second
 	}
 	if err := r.play(limit); err != nil {
@@ -93,6 +92,7 @@ func Describe(s Scenario, violations map[string]string) string {
 	topic := s.Topic
 	fmt.Fprintf(&text, "%s %s %s %s %s, max_retries %d, %d instances\n",
 		topic.Broker, s.Version, topic.QueueType, topic.Strategy, topic.DeadLetterVia, s.maxRetries(), s.Instances)
+	fmt.Fprintf(&text, "scaled at %s, sequenced: %t\n", s.ScaleAt, topic.Sequenced)
 	for _, b := range s.Bursts {
 		fmt.Fprintf(&text, "%+v\n", b)
 	}

@@ -133,6 +133,12 @@ func newModel(t *testing.T, s Scenario) *model {
 
 func (m *model) Counts() Counts { return m.counts }
 
+func (m *model) RemoveHoldQueues() {
+	for _, q := range m.manifest.HoldQueues {
+		m.Unbind(q.Name)
+	}
+}
+
 func (m *model) Publish(msgs ...redeliver.Message) error {
 	return m.Broker.Publish(m.manifest.WorkQueue.Name, msgs...)
 }
