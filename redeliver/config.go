@@ -19,16 +19,18 @@ const (
 const (
 	DefaultOutageAfter    = 64
 	DefaultOutageMaxPause = 5 * time.Second
+	DefaultOutageMaxDelay = time.Minute
 )
 
-// Outage configures what a consumer does while every message fails. It tries retries one at a time, so that the backlog
-// keeps them. It still tries new messages, at a rate that doubles each second. One Ack ends the outage; a Reject does not.
+// Outage configures what a consumer does while every message fails. It still tries new messages, but keeps retries back
+// for a while, and tries them one at a time. One Ack ends the outage; a Reject does not.
 type Outage struct {
 	// Disabled keeps every retry on its schedule. Health still reports that nothing succeeds.
 	Disabled bool
 
 	// After is how many different messages must fail, without a success between them, before it is an outage. Unless it
-	// is above the default, fewer are enough if they have kept all workers busy for five seconds.
+	// is above the default, fewer are enough if they have kept all workers busy for five seconds. A message that
+	// was already failing before the last success does not count.
 	//
 	// Defaults to 64.
 	After int
@@ -37,6 +39,12 @@ type Outage struct {
 	//
 	// Defaults to 5 seconds.
 	MaxPause time.Duration
+
+	// MaxDelay is the most that an outage adds to the delay of a message's last retry. An earlier retry gets MaxDelay
+	// divided by the number of retries that are left. Raise it to outlast longer outages with few retries.
+	//
+	// Defaults to 1 minute.
+	MaxDelay time.Duration
 }
 
 // DefaultMaxWaiting is how many messages may wait in a consumer that sets neither MaxHeld nor Prefetch.
@@ -64,8 +72,8 @@ type Config struct {
 	// value set here or in Prefetch is replaced by Workers.
 	//
 	// Defaults to Prefetch - Workers if Prefetch is set. If neither is set, up to 10,000 messages (64 MiB of bodies)
-	// wait, and the prefetch grows with them, so that failing messages do not block others. For a sequenced topic, a
-	// queue with a single active consumer or a dead-letter queue, the default is 64. On Kafka it is 10,000 for those too.
+	// wait, and the prefetch grows with them, so that failing messages do not block others. For a dead-letter queue,
+	// or an unsequenced one with a single active consumer, the default is 64. On Kafka it is 10,000 for those too.
 	MaxHeld int
 
 	// Prefetch is how many unacknowledged messages the broker delivers to this process, including those that are being
@@ -79,13 +87,18 @@ type Config struct {
 	// On Amazon SQS, messages wait for their retries in the queue, and Prefetch only limits the messages in this
 	// process.
 	//
-	// A redelivered message may have crashed an earlier process. After a start, the consumer takes no others while it
-	// runs, for ten seconds after one lost delivery and for longer after each further one.
-	//
-	// Defaults to Workers + MaxHeld if MaxHeld is set. Otherwise it follows the handler's speed: the consumer prefetches
-	// about a second of work and 8 MiB, at most 64 messages beyond Workers (20 on Amazon SQS). On RabbitMQ, up to 128
-	// more are delivered once messages have waited.
+	// Defaults to Workers + MaxHeld if MaxHeld is set. Otherwise it follows the handler's speed: while calls take under a
+	// second, the consumer prefetches about a quarter of a second of work, up to 8 MiB and 64 messages beyond Workers (20
+	// on Amazon SQS). On RabbitMQ, up to 128 more are delivered once messages have waited. If handlers turn slow, the
+	// consumer requeues that surplus, unless the broker would count it as a retry.
 	Prefetch int
+
+	// NoPrefetch takes a message only for a free worker, so that replicas share slow jobs that follow quick ones. Messages
+	// that wait for a retry do not count, so they block nothing. It has no effect if Prefetch or MaxHeld is set, or on
+	// a sequenced topic of RabbitMQ or Kafka.
+	//
+	// Defaults to false.
+	NoPrefetch bool
 
 	// RateLimit is the most handler calls per second, including retries. Calls are evenly spaced. It applies to this
 	// process, and to each shard of a sharded topic.
@@ -213,6 +226,9 @@ func (c Config) WithDefaults() Config {
 	if c.Outage.MaxPause == 0 {
 		c.Outage.MaxPause = DefaultOutageMaxPause
 	}
+	if c.Outage.MaxDelay == 0 {
+		c.Outage.MaxDelay = DefaultOutageMaxDelay
+	}
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}
@@ -248,6 +264,8 @@ func (c Config) Validate() error {
 		refuse(!(c.RateLimit >= 0), "RateLimit is %g; use a positive number of calls per second, or 0 for no limit", c.RateLimit),
 		refuse(c.Outage.After < 0, "Outage.After is %d; use a positive number, or set Outage.Disabled", c.Outage.After),
 		refuse(c.Outage.MaxPause < 0, "Outage.MaxPause is %s; use a positive duration, or set Outage.Disabled", c.Outage.MaxPause),
+		refuse(c.Outage.MaxDelay < 0, "Outage.MaxDelay is %s; use a positive duration, or set Outage.Disabled",
+			c.Outage.MaxDelay),
 		refuse(c.WaitForBroker < 0, "WaitForBroker is %s; use a positive duration, or 0 to try once", c.WaitForBroker),
 		refuse(c.MaxReconnectAttempts < 0, "MaxReconnectAttempts is %d; use a positive number, or 0 to never give up", c.MaxReconnectAttempts),
 	)

@@ -84,8 +84,7 @@ func (e *SizeError) Error() string {
 	return fmt.Sprintf("the body has %d bytes and max_message_size is %d; raise Config.MaxMessageSize to read such messages", e.Size, e.Max)
 }
 
-// DelayError reports that a handler requested a delay that is too long. The message is dead-lettered; the delay is
-// never shortened.
+// DelayError reports that a handler requested a delay that is too long. Consumers do not return it: see [RetryAfter].
 type DelayError struct {
 	// Asked is the delay that [RetryAfter] or [DeferFor] asked for.
 	Asked time.Duration

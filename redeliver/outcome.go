@@ -66,10 +66,13 @@ func Retry(err error) Outcome { return Outcome{kind: OutcomeRetry, err: err} }
 // shuts down or loses its connection during a wait in place, or if the broker does not accept its copy before the
 // consumer timeout is near.
 //
-// The delay is never shortened. With hold queues it is rounded up to the next hold queue's delay, and a delay longer
-// than all of them takes several hops, up to 366 days. In place the limit is three quarters of the broker's consumer
-// timeout (22.5 of 30 minutes by default). A longer delay dead-letters the message with a [DelayError]. If the
-// delivery is too old for a shorter one, the message is requeued and waits the rest, unless another process gets it.
+// With hold queues the delay is rounded up to the next hold queue's delay, and a delay longer than all of them takes
+// several hops. A delay beyond the broker's longest one is shortened to that: 366 days with hold queues or on RabbitMQ,
+// 12 hours on Amazon SQS, and 30 days on the others.
+//
+// On RabbitMQ, a message that waits in place is requeued after three quarters of the consumer timeout (22.5 of 30
+// minutes by default). It then waits the rest, unless another process gets it. If the queue counts every requeue, as a
+// quorum queue does before 4.3, it is requeued only once, and a longer wait ends early.
 func RetryAfter(delay time.Duration, err error) Outcome {
 	return Outcome{kind: OutcomeRetry, err: err, delay: max(0, delay)}
 }

@@ -28,7 +28,7 @@ type Stats struct {
 	// TooOld counts those that were as old as give_up_after or, on Amazon SQS, whose wait would have outlasted the queue's
 	// retention.
 	TooOld uint64
-	// DelayTooLong counts those whose handler requested a delay that was too long.
+	// DelayTooLong is always 0: a long delay does not dead-letter a message.
 	DelayTooLong uint64
 
 	// Undecodable counts the bodies that did not decode, and Oversized those over MaxMessageSize.

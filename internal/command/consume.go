@@ -75,6 +75,7 @@ func (a *app) consumeCommand() *cobra.Command {
 		"message `header` with the key of a sequenced topic on RabbitMQ")
 	f.IntVar(&c.Workers, "workers", redeliver.DefaultWorkers,
 		"concurrent requests, for each shard; no more than the server handles at once, or they time out in its queue")
+	f.BoolVar(&c.NoPrefetch, "no-prefetch", false, "take a message only for a free worker, so that replicas share slow jobs")
 	f.Float64Var(&c.RateLimit, "rate", 0, "most requests per second, for each shard (default: no limit)")
 	f.IntVar(&c.MaxMessageSize, "max-message-size", redeliver.DefaultMaxMessageSize, "park bodies above this many `bytes`")
 	f.Var((*durationFlag)(&c.DrainTimeout), "drain-timeout",

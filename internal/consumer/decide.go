@@ -98,18 +98,15 @@ type Cause string
 
 // The causes.
 const (
-	CauseRejected     Cause = "rejected"
-	CausePermanent    Cause = "permanent error"
-	CauseExhausted    Cause = "retries exhausted"
-	CauseTooOld       Cause = "older than give_up_after"
-	CauseDelayTooLong Cause = "delay too long"
-	CauseUnreadable   Cause = "unreadable"
+	CauseRejected   Cause = "rejected"
+	CausePermanent  Cause = "permanent error"
+	CauseExhausted  Cause = "retries exhausted"
+	CauseTooOld     Cause = "older than give_up_after"
+	CauseUnreadable Cause = "unreadable"
 	// CauseRetention: the broker would delete the message while it waits.
 	CauseRetention Cause = "would outlive the queue's retention"
 	// CauseDeliveryLimit: the message was delivered time and again without an outcome.
 	CauseDeliveryLimit Cause = "delivery limit reached"
-	// CauseUnpublishable: the copy that was to wait in a hold queue cannot be made.
-	CauseUnpublishable Cause = "copy cannot be published"
 )
 
 // Decide says what becomes of a message whose handler returned o. It is the
@@ -211,7 +208,7 @@ func (p *Policy) Hop(f Facts, remaining time.Duration) Action {
 		a.Verb, a.Hold, a.Delay = VerbAgain, remaining, remaining
 		return a
 	}
-	return p.asked(remaining, a)
+	return p.asked(f, remaining, a)
 }
 
 // ErrNoRejectCopy says that a copy cannot be published by the route that a reject takes.
@@ -222,13 +219,12 @@ const mostTries = 50
 
 // DecideUnpublished says what becomes of a message whose copy was not taken.
 //
-//   - A copy for a hold queue: the message waits the delay in place. If the hold queue is missing under hybrid or
-//     dead_letter_loop, it is then retried as in place; else it is published again.
+//   - A copy for a hold queue: the message waits its delay in place, and then goes to a handler.
 //   - A retry of dead_letter_loop that cannot or may not be published is rejected into the loop if the queue
 //     dead-letters at least once. Otherwise it waits in place, because a reject without a route is dropped.
 //   - A dead letter that is copied in place of a reject waits if its route is missing or refuses it, until a copy is
 //     confirmed. Otherwise it is rejected.
-//   - A copy that can never be published: the message is rejected, where the queue has a dead-letter exchange.
+//   - A dead letter that can never be published is rejected, if the queue has a dead-letter exchange.
 //   - A copy for the dead-letter or the parked queue: where the strategy republishes and the queue has a dead-letter
 //     exchange, the message is rejected, once, and the broker carries it, unless the broker would drop it for the same
 //     reason. Else it waits the delay of its tier and is published again: giving it up would lose it. In a queue with a
@@ -251,10 +247,6 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
 		return p.reject(a.Cause, a.Reason)
 	case p.NativeDeadLetter && a.Fate == FateParked && p.republishes():
 		return p.final(a.Cause, a.Reason)
-	case p.NativeDeadLetter && never:
-		return p.reject(CauseUnpublishable, errors.Join(why, a.Reason))
-	case never && a.Fate.waits() && p.PublishFinal && p.DeliveryLimit > 0: // the dead-letter queue may take it
-		return p.final(CauseUnpublishable, errors.Join(why, a.Reason))
 	case !a.Fate.waits():
 		a.Tries++
 		delay := p.delay(f.RetryCount, f.Random)
@@ -265,11 +257,9 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
 			return p.reject(a.Cause, a.Reason)
 		}
 		return p.hold(f, a, delay)
-	case errors.Is(why, ErrNoQueue) && p.Strategy != topology.Republish && a.Asked <= p.remainingHold(f):
-		a.Target, a.Hops, a.Verb = nil, false, p.inPlaceVerb(a.Fate)
-		return p.hold(f, a, max(a.Delay, a.Asked))
 	default:
-		return p.hold(f, a, a.Delay)
+		a.Target, a.Hops = nil, false
+		return p.inPlace(f, a, max(a.Delay, a.Asked))
 	}
 }
 
@@ -277,21 +267,21 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
 func (p *Policy) remainingHold(f Facts) time.Duration { return max(0, p.MaxUnacked-f.Held) }
 
 // wait says where and how long a message waits: for the delay that o asks for,
-// or for that of the tier for count. Only a delay that no delivery could last is
-// refused: the age of this delivery is not the message's fault.
+// or for that of the tier for count. A delay beyond the broker's longest one is shortened.
 func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action {
 	remaining := p.remainingHold(f)
-	asked := o.Delay()
+	asked := min(o.Delay(), maxNotBefore)
+	if len(p.Holds) == 0 && (p.DelayStep > 0 || p.Journals) {
+		asked = min(asked, p.MaxUnacked)
+	}
 	inBroker := p.delaysRequeue() && (a.Fate != FateDeferred || p.Defers != topology.DefersInConsumer)
 	switch {
 	case asked > 0 && len(p.Holds) > 0 && (asked >= p.HoldFrom || asked > remaining):
-		return p.asked(asked, a)
+		return p.asked(f, asked, a)
 	case p.Strategy == topology.DeadLetterLoop && a.Fate == FateRetried && asked-p.Delays[0] <= remaining:
 		// The hold queue's delay follows the wait here.
 		a.Verb, a.Target, a.Hold, a.Delay = VerbPublish, p.Rejects, max(0, asked-p.Delays[0]), max(asked, p.Delays[0])
 		return a
-	case asked > p.MaxUnacked:
-		return p.final(CauseDelayTooLong, &redeliver.DelayError{Asked: asked, Possible: p.MaxUnacked, Err: o.Err()})
 	case asked > 0 && inBroker:
 		return p.requeueWithDelay(f, a, asked)
 	case asked > 0 && asked <= remaining && p.Strategy == topology.BrokerDelayed && a.Fate == FateRetried:
@@ -339,10 +329,10 @@ func (p *Policy) requeueWithDelay(f Facts, a Action, delay time.Duration) Action
 
 // asked sends a message to the hold queue in which it waits next for a delay
 // that was asked for.
-func (p *Policy) asked(delay time.Duration, a Action) Action {
+func (p *Policy) asked(f Facts, delay time.Duration, a Action) Action {
 	shard, last, ok := p.hop(delay)
-	if !ok || delay > maxNotBefore {
-		return p.final(CauseDelayTooLong, &redeliver.DelayError{Asked: delay, Possible: maxNotBefore, Err: a.Reason})
+	if !ok {
+		return p.inPlace(f, a, delay)
 	}
 	a.Verb, a.Target, a.Delay, a.Asked, a.Hops = VerbPublish, shard.target, shard.delay, delay, !last
 	return a
@@ -357,7 +347,7 @@ func (p *Policy) inPlace(f Facts, a Action, delay time.Duration) Action {
 
 // inPlaceVerb is what follows on a wait in this process.
 func (p *Policy) inPlaceVerb(f Fate) Verb {
-	if f == FateRetried && p.Counts != topology.CountsNothing && !p.Sequenced {
+	if f == FateRetried && p.Counts != topology.CountsNothing && !p.Sequenced && p.Strategy != topology.Republish {
 		return VerbRequeue
 	}
 	return VerbAgain

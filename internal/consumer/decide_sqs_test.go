@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"errors"
 	"testing"
 	"time"
 
@@ -45,9 +44,11 @@ func TestDecideOnSQS(t *testing.T) {
 		"asked":         {standard, half, redeliver.RetryAfter(90*time.Minute, errBoom), Action{Fate: FateRetried, Verb: VerbRequeue, Delay: 90 * time.Minute, After: 90 * time.Minute, RetryCount: 1}},
 		"asked for too much": {
 			standard,
-			Facts{Held: time.Hour},
-			redeliver.RetryAfter(12*time.Hour, errBoom),
-			Action{Fate: FateDeadLettered, Verb: VerbDeadLetter, Cause: CauseDelayTooLong},
+			Facts{},
+			redeliver.RetryAfter(13*time.Hour, errBoom),
+			Action{
+				Fate: FateRetried, Verb: VerbRequeue, Delay: sqstopology.HoldBound, After: sqstopology.HoldBound, RetryCount: 1,
+			},
 		},
 		"a tier that does not fit is shorter": {
 			standard,
@@ -82,10 +83,6 @@ func TestDecideOnSQS(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			got := test.policy.Decide(test.facts, test.outcome)
-			var tooLong *redeliver.DelayError
-			if (got.Cause == CauseDelayTooLong) != errors.As(got.Reason, &tooLong) {
-				t.Errorf("the reason is %v", got.Reason)
-			}
 			got.Reason, got.Asked = nil, 0
 			if got != test.want {
 				t.Errorf("got  %+v\nwant %+v", got, test.want)

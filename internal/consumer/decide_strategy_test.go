@@ -103,9 +103,6 @@ func TestExplicitDelaysAreNeverEarly(t *testing.T) {
 		for asked := time.Millisecond; asked < 100_000*time.Hour; asked = asked*7/3 + 1 {
 			for _, id := range []string{"", "a", "b", "c", "d"} {
 				a := p.Decide(Facts{MessageID: id}, redeliver.RetryAfter(asked, nil))
-				if a.Cause == CauseDelayTooLong && asked > maxNotBefore {
-					continue
-				}
 				if a.Verb == VerbPublish && a.Delay < asked && !a.Hops || a.Verb != VerbPublish && a.Hold < asked {
 					t.Errorf("%s: %s asked for: %+v", strategy, asked, a)
 				}
@@ -143,19 +140,33 @@ func TestDecideUnpublishedCopies(t *testing.T) {
 		early      bool
 		retryCount int
 	}{
-		"republish waits and publishes again":  {republish.DecideUnpublished(f, inHold(republish), errBoom), VerbPublish, time.Minute, false, 2},
-		"republish, missing":                   {republish.DecideUnpublished(f, inHold(republish), ErrNoQueue), VerbPublish, time.Minute, false, 2},
 		"republish, no time":                   {republish.DecideUnpublished(late, inHold(republish), ErrNoQueue), VerbHandBack, 10 * time.Second, true, 2},
-		"hybrid waits and publishes again":     {hybrid.DecideUnpublished(f, inHold(hybrid), errBoom), VerbPublish, time.Minute, false, 2},
 		"hybrid, missing, retries in place":    {hybrid.DecideUnpublished(f, inHold(hybrid), ErrNoQueue), VerbRequeue, time.Minute, false, 2},
 		"hybrid, missing, no time":             {hybrid.DecideUnpublished(late, inHold(hybrid), ErrNoQueue), VerbRequeue, 10 * time.Second, true, 2},
 		"hybrid, missing, a delay asked for":   {hybrid.DecideUnpublished(f, hybrid.Decide(f, redeliver.RetryAfter(45*time.Second, nil)), ErrNoQueue), VerbRequeue, time.Minute, false, 2},
-		"hybrid, missing, asked for too much":  {hybrid.DecideUnpublished(f, hybrid.Decide(f, redeliver.RetryAfter(2*time.Hour, nil)), ErrNoQueue), VerbHandBack, 22*time.Minute + 30*time.Second, true, 2},
 		"republish, no dead-letter queue":      {republish.DecideUnpublished(f, republish.Decide(f, redeliver.Reject(nil)), ErrNoQueue), VerbDeadLetter, 0, false, 0},
 		"republish, dead-letter queue refuses": {republish.DecideUnpublished(f, republish.Decide(f, redeliver.Reject(nil)), errBoom), VerbDeadLetter, 0, false, 0},
 	} {
 		if tt.got.Verb != tt.verb || tt.got.Hold != tt.hold || tt.got.Early != tt.early || tt.got.RetryCount != tt.retryCount {
 			t.Errorf("%s: %+v, want %s after %s, early %t", name, tt.got, tt.verb, tt.hold, tt.early)
+		}
+	}
+}
+
+func TestRetryWithoutACopyWaitsInPlace(t *testing.T) {
+	t.Parallel()
+	f := Facts{RetryCount: 1}
+	for strategy, verb := range map[topology.Strategy]Verb{topology.Republish: VerbAgain, topology.Hybrid: VerbRequeue} {
+		p := ladder(t, strategy)
+		for _, why := range []error{ErrNoQueue, ErrUnpublishable, errBoom} {
+			a := p.DecideUnpublished(f, p.Decide(f, redeliver.Retry(errBoom)), why)
+			if a.Verb != verb || a.Hold != time.Minute || a.RetryCount != 2 {
+				t.Errorf("%s, %v: %+v", strategy, why, a)
+			}
+			a = p.DecideUnpublished(f, p.Decide(f, redeliver.RetryAfter(2*time.Hour, errBoom)), why)
+			if a.Fate != FateRetried || a.Hold+a.Rest < 2*time.Hour {
+				t.Errorf("%s, %v, a long delay: %+v", strategy, why, a)
+			}
 		}
 	}
 }
@@ -173,8 +184,6 @@ func TestDecideUnpublishable(t *testing.T) {
 		outcome redeliver.Outcome
 		cause   Cause
 	}{
-		"a retry, republish":  {republish, redeliver.RetryAfter(time.Hour, errBoom), CauseUnpublishable},
-		"a retry, hybrid":     {hybrid, redeliver.RetryAfter(time.Hour, errBoom), CauseUnpublishable},
 		"parked, republish":   {republish, redeliver.Park(errBoom), CauseUnreadable},
 		"rejected, republish": {republish, redeliver.Reject(errBoom), CauseRejected},
 		"parked, in place":    {inPlace, redeliver.Park(errBoom), CauseUnreadable},
@@ -214,7 +223,6 @@ func TestDecideBrokerDelayed(t *testing.T) {
 		"retry after": {redeliver.RetryAfter(time.Minute, errBoom), 0, VerbRequeue, 59 * time.Second, time.Minute}, // the rest is the broker's
 		"retry soon":  {redeliver.RetryAfter(time.Millisecond, errBoom), 0, VerbRequeue, 0, time.Second},
 		"defer for":   {redeliver.DeferFor(time.Minute), 0, VerbAgain, time.Minute, time.Minute},
-		"too long":    {redeliver.DeferFor(time.Hour), 0, VerbDeadLetter, 0, 0},
 		"reject":      {redeliver.Reject(errBoom), 0, VerbDeadLetter, 0, 0},
 	} {
 		a := p.Decide(Facts{RetryCount: tt.retryCount}, tt.outcome)

@@ -83,9 +83,6 @@ func TestDecideExhaustively(t *testing.T) {
 	expect := func(name string, o redeliver.Outcome, b budget, held time.Duration) verdict {
 		possible := max(0, testBound-held)
 		wait := func(kind string, tier time.Duration) verdict {
-			if o.Delay() > testBound {
-				return verdict{kind: "final", cause: CauseDelayTooLong}
-			}
 			delay := cmp.Or(o.Delay(), tier)
 			return verdict{kind: kind, hold: min(delay, possible), rest: max(0, delay-possible)}
 		}

@@ -147,17 +147,21 @@ func New(o Options) (*Consumer, error) {
 
 func (c *Consumer) newScheduler(o Options) *scheduler {
 	p, workers := &c.policy, c.cfg.Workers
-	resizable := !p.FixedWindow && !p.Sequenced && !o.Dead
+	resizable := !p.FixedWindow && !o.Dead && (!p.Sequenced || p.StopKeepsOrder && !p.Journals)
+	open := o.Config.Prefetch == 0 && o.Config.MaxHeld == 0
 	q := &scheduler{clock: c.clock, activity: c.activity, due: c.perform, settling: make([]redeliver.Stranded, workers), intake: intake{
 		policy: p, workers: workers, prefetch: c.cfg.Prefetch, running: make([]*task, workers),
-		resizable: resizable, adapts: resizable && o.Config.Prefetch == 0 && o.Config.MaxHeld == 0,
+		resizable: resizable, adapts: resizable && open, noPrefetch: c.cfg.NoPrefetch, lanes: c.lanes,
 		outage:   outage{Outage: c.cfg.Outage, workers: workers, failed: map[uint64]struct{}{}},
-		suspects: suspects{policy: p, workers: workers, starting: resizable, narrow: resizable},
+		suspects: suspects{policy: p, narrow: resizable},
 		limit:    pacer{rate: c.cfg.RateLimit}, lastDelivery: math.MaxInt,
 	}}
 	if p.Counts == topology.CountsDeliveries && p.DeliveryLimit == 0 && !o.Dead { // the broker dead-letters the next one
 		q.lastDelivery = c.manifest.Retry.MaxRetries
-		q.suspects.aloneFrom = int64(max(gatherFrom, q.lastDelivery/2))
+		q.suspects.lastFrom = int64(max(2, q.lastDelivery-1))
+	}
+	if q.widens = p.Sequenced && !p.StopKeepsOrder && open; o.Clock == nil {
+		q.onReview = c.review
 	}
 	q.work.L = &q.mu
 	return q
@@ -180,7 +184,7 @@ func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
 	}
 	cfg = cfg.WithDefaults()
 	if p.Strategy == topology.BrokerDelayed {
-		cfg.Prefetch, cfg.MaxHeld = cfg.Workers, cfg.Workers
+		cfg.Prefetch, cfg.MaxHeld, cfg.NoPrefetch = cfg.Workers, cfg.Workers, true
 	}
 	return cfg
 }

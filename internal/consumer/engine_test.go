@@ -102,11 +102,6 @@ func TestTiersAreWaited(t *testing.T) {
 			counts: []int{0, 1, 1}, at: []int{0, 7, 1207}, verbs: []Verb{VerbRequeue, VerbAck}, classic: []Verb{VerbAck},
 			stats: redeliver.Stats{Retried: 1, Deferred: 1, Acked: 1, Handled: 3},
 		},
-		"asks for more than can be waited": {
-			answer: func(int, *redeliver.Message) redeliver.Outcome { return redeliver.RetryAfter(23*time.Minute, errBoom) },
-			counts: []int{0}, at: []int{0}, verbs: []Verb{VerbDeadLetter}, classic: []Verb{VerbDeadLetter},
-			stats: redeliver.Stats{DeadLettered: 1, DelayTooLong: 1, Handled: 1},
-		},
 		"returns no outcome": {
 			answer: func(n int, _ *redeliver.Message) redeliver.Outcome {
 				if n == 0 {

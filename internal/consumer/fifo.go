@@ -10,6 +10,8 @@ type fifo struct {
 
 func (q *fifo) len() int { return len(q.tasks) - q.head }
 
+func (q *fifo) first() *task { return q.tasks[q.head] }
+
 func (q *fifo) push(t *task) {
 	if q.head > len(q.tasks)/2 && q.head > 64 { // a task moves once at most for each one that was taken
 		q.tasks, q.head = slices.Delete(q.tasks, 0, q.head), 0

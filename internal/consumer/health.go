@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
 	"time"
@@ -14,6 +15,8 @@ const (
 	// troubleLasts is how long a failure to set a message aside is a reason to look.
 	troubleLasts = 5 * time.Minute
 )
+
+const missingHoldFix = "deploy the current manifest, or apply the topic's ladder if that manifest has the queue"
 
 // vitals are what the health of a consumer is read from.
 type vitals struct {
@@ -178,8 +181,7 @@ func (c *Consumer) Health() redeliver.Health {
 			delete(v.missing, queue)
 			continue
 		}
-		degraded("hold queue %q is missing or not bound, so its retries wait in the consumer; "+
-			"apply the Terraform configuration that has the topic's ladder", queue)
+		degraded("hold queue %q is missing or not bound, so its retries wait in the consumer; "+missingHoldFix, queue)
 	}
 	for target, t := range v.setAside {
 		if now.Sub(t.last) < troubleLasts {
@@ -191,11 +193,6 @@ func (c *Consumer) Health() redeliver.Health {
 	}
 	c.scheduler.read(func() { c.intakeHealth(now, degraded) })
 	if c.lanes != nil {
-		if n := c.lanes.waiting(); n > c.cfg.Prefetch/2 {
-			degraded("%d of %d prefetched messages wait behind others with the same key, "+
-				"which blocks delivery for other keys; raise Prefetch, or check why the first ones fail",
-				n, c.cfg.Prefetch)
-		}
 		if n := c.lanes.failedKeys(); n > 0 {
 			degraded("%d keys failed: their messages are dead-lettered until the keys are reset", n)
 		}
@@ -215,9 +212,6 @@ func (c *Consumer) Health() redeliver.Health {
 	return h
 }
 
-// isolatedTooLong is how long a suspect may keep other messages waiting before health is degraded.
-const isolatedTooLong = time.Minute
-
 // stuckAfter is the least time for which every worker must be in one call before health is degraded.
 // firstStuckAfter applies until a handler has returned.
 const stuckAfter, firstStuckAfter = time.Minute, 3 * time.Minute
@@ -229,7 +223,7 @@ func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args
 		degraded("the consumer is paused: no message is handled until Resume is called")
 	}
 	switch u := &in.outage; {
-	case u.active && (u.isFailing(now) || len(in.overtaken)+in.held.len() > 0 || now.Sub(u.lastFailed) < troubleLasts):
+	case u.active && (u.isFailing(now) || in.overtaken.len()+in.held.len() > 0 || now.Sub(u.lastFailed) < troubleLasts):
 		degraded("every message has failed since %s, so retries are slowed down; check the handler's dependencies (%v)",
 			u.since.Format(time.RFC3339), u.lastError)
 	case u.isFailing(now):
@@ -244,14 +238,17 @@ func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args
 		degraded("no handler has returned since %s, and all %d workers are busy; check whether they hang, and set HandlerTimeout",
 			in.moved.Format(time.RFC3339), in.workers)
 	}
-	for _, t := range in.suspects.isolated {
-		if now.Sub(t.started) > isolatedTooLong {
-			degraded("message %q may have crashed a consumer, so it has run alone since %s; check whether its handler hangs",
-				t.Message.ID, t.started.Format(time.RFC3339))
-		}
+	if t := in.suspects.running; in.suspects.isolates(t) {
+		degraded("message %q may have crashed a consumer, so it has run alone since %s; check why consumers ended",
+			t.Message.ID, t.started.Format(time.RFC3339))
 	}
-	waiting, deferred := in.held.len()+len(in.overtaken), in.held.deferred
-	full := !in.adapts && c.cfg.MaxHeld > 0 && in.held.len() >= c.cfg.MaxHeld
+	if s := c.scheduler.session; s != nil && !in.adapts && c.waiting() > s.prefetch/2 {
+		degraded("%d of %d prefetched messages wait behind others with the same key, "+
+			"which blocks delivery for other keys; raise Prefetch, or check why the first ones fail",
+			c.waiting(), s.prefetch)
+	}
+	waiting, deferred := in.held.len()+in.overtaken.len(), in.held.deferred
+	full := !in.adapts && !c.scheduler.widens && in.held.len() >= cmp.Or(c.cfg.MaxHeld, in.workers)
 	switch {
 	case in.isFull() && c.policy.delaysRequeue() && deferred > 0:
 		degraded("%d deferred messages wait in the consumer, which is the limit: new messages are delivered only as these finish; "+
@@ -264,7 +261,7 @@ func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args
 			"they may depend on messages behind them in the queue; raise MaxHeld, or Reject messages that wait too long", c.cfg.MaxHeld, deferred)
 	case full:
 		degraded("the limit of waiting messages is reached (max_held %d): further retries block workers; "+
-			"raise MaxHeld, or check why messages fail", c.cfg.MaxHeld)
+			"raise MaxHeld, use NoPrefetch instead of Prefetch, or check why messages fail", c.cfg.MaxHeld)
 	}
 }
 

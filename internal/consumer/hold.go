@@ -40,11 +40,16 @@ func (h *holds) next() time.Time {
 // takeDue removes the tasks that are due.
 func (h *holds) takeDue(now time.Time) (due []*held) {
 	for len(h.heap) > 0 && !h.heap[0].due.After(now) {
-		x := heap.Pop(&h.heap).(*held)
-		h.count(x, -1)
-		due = append(due, x)
+		due = append(due, h.pop())
 	}
 	return due
+}
+
+// pop removes the task that is due first.
+func (h *holds) pop() *held {
+	x := heap.Pop(&h.heap).(*held)
+	h.count(x, -1)
+	return x
 }
 
 // take removes the tasks that match.

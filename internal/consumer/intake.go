@@ -24,21 +24,24 @@ type intake struct {
 	resizable, adapts bool
 	// countsHandBack is true if a message spends a retry when it is requeued unhandled.
 	countsHandBack bool
+	// noPrefetch is the configuration's.
+	noPrefetch bool
+	// lanes has the messages that wait behind others of their key. It is nil unless the topic is sequenced.
+	lanes *lanes
 
 	// A task is in one of these, or in suspects.waiting. overtaken are the retries that an outage keeps back.
 	ready     fifo
-	overtaken []*task
+	overtaken holds
 	held      holds
 	// running has each worker's task, or nil. busy counts them.
 	running []*task
 	busy    int
-	// overtakenBytes is the size of the bodies in overtaken.
-	overtakenBytes int
 
 	outage   outage
 	suspects suspects
 	history  history
 	limit    pacer
+	buffer   buffer
 	// handlerTime and bodySize are moving averages. measured is false until a handler has returned.
 	handlerTime time.Duration
 	bodySize    int
@@ -56,10 +59,11 @@ type intake struct {
 
 // add takes a task that is due for its handler.
 func (in *intake) add(t *task, now time.Time) {
-	switch {
+	switch t.queued = now; {
 	case in.stopping:
 		in.ready.push(t)
-	case in.suspects.add(t, now):
+	case t.suspect:
+		in.suspects.add(t, now)
 	case in.outage.active && !in.isCheap(t):
 		in.overtake(t)
 	default:
@@ -67,13 +71,15 @@ func (in *intake) add(t *task, now time.Time) {
 	}
 }
 
+// overtake keeps a retry back. The fewer attempts it has left, the longer it waits for the outage to end.
 func (in *intake) overtake(t *task) {
-	in.overtaken, in.overtakenBytes = append(in.overtaken, t), in.overtakenBytes+len(t.Message.Body)
+	left := max(1, in.policy.MaxRetries+1-t.retries())
+	in.overtaken.add(&held{task: t, due: t.queued.Add(in.outage.MaxDelay / time.Duration(left))})
 }
 
 // isPlain reports whether tasks start in order, as soon as a worker is free. The time does not matter then.
 func (in *intake) isPlain() bool {
-	return !in.outage.active && !in.stopping && in.limit.rate == 0 && len(in.suspects.waiting) == 0
+	return !in.outage.active && !in.stopping && in.limit.rate == 0 && in.suspects.len() == 0
 }
 
 // source is where the next task comes from.
@@ -91,21 +97,22 @@ func (in *intake) plan() (from source, at time.Time) {
 	if in.paused || in.busy+in.held.blocking >= in.workers {
 		return fromNone, at
 	}
-	consider := func(s source, start time.Time) {
-		if from == fromNone || start.Before(at) {
-			from, at = s, start
+	if in.ready.len() > 0 {
+		from = fromReady
+	} else if in.overtaken.len() > 0 {
+		from, at = fromOvertaken, in.overtaken.next()
+		retries := in.overtaken.heap[0].retries()
+		isLast := retries > 0 && retries >= in.policy.MaxRetries
+		if u := &in.outage; !isLast && u.mayProbe() && u.retryAt.Before(at) {
+			at = u.retryAt
 		}
 	}
-	u := &in.outage
-	if in.ready.len() > 0 {
-		consider(fromReady, u.firstAttemptAt())
-	}
-	if len(in.overtaken) > 0 && u.mayProbe() {
-		consider(fromOvertaken, u.retryAt)
-	}
 	// With a narrow window the other tasks run out, so they go first. A crash would cost each of them a delivery.
-	if start, ok := in.suspects.mayStart(); ok && u.mayProbe() && (from != fromReady || !in.resizable) {
-		from, at = fromSuspects, later(start, u.retryAt)
+	if s := &in.suspects; len(s.waiting) > 0 && s.running == nil {
+		isDue := !s.startAt.After(in.moved) && (!in.resizable || !s.isNarrow())
+		if from == fromNone || isDue || s.startAt.Before(at) {
+			from, at = fromSuspects, s.startAt
+		}
 	}
 	return from, later(at, in.limit.next)
 }
@@ -120,16 +127,15 @@ func (in *intake) start(worker int, now time.Time) *task {
 	case from == fromNone || at.After(now):
 	case from == fromReady:
 		t = in.ready.pop()
-		in.outage.startFirstAttempt(now)
 	case from == fromOvertaken:
-		t = in.fewestRetries()
+		t = in.overtaken.pop().task
 	default:
 		t = in.suspects.start()
 	}
 	if t == nil {
 		return nil
 	}
-	if t.probe = in.outage.active && from != fromReady; t.probe {
+	if t.probe = in.outage.active && from == fromOvertaken; t.probe {
 		in.outage.startProbe(now, in.handlerTime)
 	}
 	in.limit.take(now)
@@ -137,25 +143,13 @@ func (in *intake) start(worker int, now time.Time) *task {
 	return t
 }
 
-// fewestRetries takes the overtaken task that has the most retries left. Of several it takes the newest, which is least
-// likely to belong to a burst of bad messages.
-func (in *intake) fewestRetries() *task {
-	i := 0
-	for next, t := range in.overtaken {
-		if t.retries() <= in.overtaken[i].retries() {
-			i = next
-		}
-	}
-	t := in.overtaken[i]
-	in.overtaken, in.overtakenBytes = slices.Delete(in.overtaken, i, i+1), in.overtakenBytes-len(t.Message.Body)
-	return t
-}
-
 // finish notes the end of a worker's task. o is nil if no handler has decided it.
 func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 	t := in.running[worker]
 	in.running[worker], in.busy, in.moved = nil, in.busy-1, now
-	in.suspects.finish(t, o != nil, now)
+	if t == in.suspects.running {
+		in.suspects.endTurn(now)
+	}
 	if t.probe {
 		in.outage.finishProbe()
 	}
@@ -163,26 +157,29 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 		return
 	}
 	in.measure(now.Sub(t.started), len(t.Message.Body))
+	var firstFailed time.Time
 	if o.Kind() != redeliver.OutcomeAck {
-		in.history.of(t.key())
-		t.tried = true
+		r := in.history.of(t.key())
+		if !t.tried {
+			r.firstFailed, t.tried = now, true
+		}
+		firstFailed = r.firstFailed
+	}
+	if o.Kind() == redeliver.OutcomeRetry && t.Count >= in.suspects.lastFrom {
+		for _, t := range in.suspects.acquit() {
+			in.add(t, now)
+		}
 	}
 	switch was := in.outage.active; {
 	case in.policy.NeverGivesUp, in.stopping:
-	case in.outage.observe(t, *o, now) == was:
-	case was: // the outage may be back after a few of them
-		slices.Reverse(in.overtaken)
-		slices.SortStableFunc(in.overtaken, func(a, b *task) int { return a.retries() - b.retries() })
-		for _, t := range in.overtaken {
-			in.ready.push(t)
+	case in.outage.observe(t, *o, firstFailed, now) == was:
+	case was:
+		for in.overtaken.len() > 0 {
+			in.add(in.overtaken.pop().task, now)
 		}
-		in.overtaken, in.overtakenBytes, in.suspects.explained = nil, 0, false
 	default:
 		for _, t := range in.ready.take(func(t *task) bool { return !in.isCheap(t) }) {
 			in.overtake(t)
-		}
-		for _, t := range in.suspects.acquitInOutage() {
-			in.add(t, now)
 		}
 	}
 }
@@ -197,10 +194,10 @@ func (in *intake) isCheap(t *task) bool {
 // stop begins a shutdown. Tasks that a requeue would cost a retry are still handled, if they can end by finishBy.
 func (in *intake) stop(finishBy time.Time) {
 	in.stopping, in.finishBy = true, finishBy
-	for _, t := range slices.Concat(in.overtaken, in.suspects.waiting) {
+	for _, t := range slices.Concat(in.overtaken.tasks(), in.suspects.waiting) {
 		in.ready.push(t)
 	}
-	in.overtaken, in.overtakenBytes, in.suspects.waiting, in.outage.active = nil, 0, nil, false
+	in.overtaken, in.suspects.waiting, in.outage.active = holds{}, nil, false
 }
 
 // finishes reports whether a shutdown handles a task instead of requeuing it.
@@ -213,7 +210,7 @@ func (in *intake) finishes(t *task, now time.Time) bool {
 	}
 	inTime := in.measured && now.Add(2*in.handlerTime).Before(in.finishBy)
 	return inTime && in.countsHandBack && t.retries() < in.policy.MaxRetries &&
-		!in.paused && in.limit.rate == 0 && t.suspicion != certain
+		!in.paused && in.limit.rate == 0 && !in.suspects.isolates(t)
 }
 
 func (in *intake) startLast(now time.Time) *task {
@@ -221,13 +218,6 @@ func (in *intake) startLast(now time.Time) *task {
 		return nil
 	}
 	return in.ready.pop()
-}
-
-// release ends the isolations that are over.
-func (in *intake) release(now time.Time) {
-	for _, t := range in.suspects.release(now) {
-		in.add(t, now)
-	}
 }
 
 // hurry lets overtaken retries run that were received before a time. The consumer timeout would soon force them back to
@@ -238,7 +228,7 @@ func (in *intake) hurry(before time.Time) {
 		return in.countsHandBack && t.Received.Before(before) && t.retries() < in.policy.MaxRetries ||
 			in.policy.NativeLimit > 0 && in.policy.losses(&t.Delivery) > max(0, spare/2)
 	}
-	for _, t := range in.take(func(t *task) bool { return t.suspicion == innocent && late(t) }) {
+	for _, t := range in.take(func(t *task) bool { return !t.suspect && late(t) }) {
 		in.ready.push(t)
 	}
 }
@@ -246,25 +236,22 @@ func (in *intake) hurry(before time.Time) {
 // take removes the tasks that wait for a worker and match.
 func (in *intake) take(match func(*task) bool) []*task {
 	taken := in.ready.take(match)
-	for _, list := range []*[]*task{&in.overtaken, &in.suspects.waiting} {
-		*list = slices.DeleteFunc(*list, func(t *task) bool {
-			if !match(t) {
-				return false
-			}
-			taken = append(taken, t)
-			return true
-		})
+	for _, x := range in.overtaken.take(match) {
+		taken = append(taken, x.task)
 	}
-	in.overtakenBytes = 0
-	for _, t := range in.overtaken {
-		in.overtakenBytes += len(t.Message.Body)
-	}
+	in.suspects.waiting = slices.DeleteFunc(in.suspects.waiting, func(t *task) bool {
+		if !match(t) {
+			return false
+		}
+		taken = append(taken, t)
+		return true
+	})
 	return taken
 }
 
 // queued returns the tasks that wait for a worker.
 func (in *intake) queued() []*task {
-	return slices.Concat(in.ready.tasks[in.ready.head:], in.overtaken, in.suspects.waiting)
+	return slices.Concat(in.ready.tasks[in.ready.head:], in.overtaken.tasks(), in.suspects.waiting)
 }
 
 // lastDeliveries counts the queued and running tasks that the broker would dead-letter after a requeue.
@@ -286,7 +273,7 @@ func (in *intake) nextEvent(now time.Time) (at time.Time) {
 	if !start.After(now) || in.stopping {
 		start = time.Time{}
 	}
-	for _, next := range []time.Time{start, in.held.next(), in.suspects.nextRelease()} {
+	for _, next := range []time.Time{start, in.held.next(), in.suspects.turnEnds()} {
 		if at.IsZero() || !next.IsZero() && next.Before(at) {
 			at = next
 		}

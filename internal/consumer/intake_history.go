@@ -16,6 +16,8 @@ type record struct {
 	// retries is the count that its next delivery continues with, and due is when its wait ends.
 	retries int
 	due     time.Time
+	// firstFailed is when its first call here ended.
+	firstFailed time.Time
 	// hung is true if a call has run into the broker's consumer timeout. limit is then its handler's deadline, or 0.
 	hung  bool
 	limit time.Duration
@@ -42,14 +44,14 @@ func (h *history) of(key uint64) *record {
 }
 
 // recognize applies what is known to a new delivery. It returns the record's values, which serve only once.
-func (in *intake) recognize(t *task, now time.Time) (known record) {
+func (in *intake) recognize(t *task) (known record) {
 	if t.Message.Redelivered || t.retries() > 0 {
 		if r := in.history.find(t.key()); r != nil {
-			known, *r = *r, record{hung: r.hung, limit: r.limit}
+			known, *r = *r, record{firstFailed: r.firstFailed, hung: r.hung, limit: r.limit}
 			t.tried, t.limit = true, known.limit
 		}
 	}
-	in.suspects.judge(t, in.outage.active, now)
+	in.suspects.judge(t, &in.outage)
 	return known
 }
 

@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"errors"
-	"math"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -13,10 +12,8 @@ const (
 	firstPause = 100 * time.Millisecond
 	// lastAttemptPause bounds the pause after a first attempt that is also the last.
 	lastAttemptPause = 500 * time.Millisecond
-	// First attempts begin at firstRate a second. The rate doubles each second, and is no longer limited at fullRate.
-	firstRate, fullRate = 2, 1000
-	// rateLasts is how long the rate is kept for the next outage. Single successes among bad messages do not reset it.
-	rateLasts = time.Minute
+	// logAfter is how long nothing must have succeeded before an outage is logged. Light traffic has shorter gaps.
+	logAfter = 30 * time.Second
 	// wastedPerWorker is how long all workers may fail before it is an outage, however few messages that takes.
 	wastedPerWorker = 5 * time.Second
 
@@ -25,8 +22,8 @@ const (
 	failingFor   = 10 * time.Second
 )
 
-// outage notices that nothing succeeds. A first attempt is cheap, so new messages are still tried. Retries are tried one
-// at a time, so that the backlog keeps them.
+// outage notices that nothing succeeds. A first attempt is cheap, so new messages are still tried. Retries are kept
+// back for a bounded time, while single ones probe for its end.
 type outage struct {
 	redeliver.Outage
 	workers int
@@ -39,23 +36,21 @@ type outage struct {
 	since, lastFailed time.Time
 	lastError         error
 
-	active bool
-	ended  time.Time
+	// succeeded is the latest start of a call that succeeded.
+	succeeded time.Time
+
+	active, logged bool
 	// probes counts the retries that run. The next one starts at retryAt, and pause follows it.
-	probes        int
-	retryAt       time.Time
-	pause         time.Duration
-	firstAttempts pacer
+	probes  int
+	retryAt time.Time
+	pause   time.Duration
 }
 
-// observe learns from an outcome, and reports whether there is an outage.
-func (u *outage) observe(t *task, o redeliver.Outcome, now time.Time) bool {
+// observe learns from an outcome, and reports whether there is an outage. firstFailed is the message's first failure.
+func (u *outage) observe(t *task, o redeliver.Outcome, firstFailed, now time.Time) bool {
 	switch kind := o.Kind(); {
 	case kind == redeliver.OutcomeAck:
-		if u.active {
-			u.ended = now
-		}
-		if u.calls > 0 {
+		if u.succeeded = later(u.succeeded, t.started); u.calls > 0 {
 			clear(u.failed)
 			u.wasted, u.calls, u.lastError, u.active, u.retryAt = 0, 0, nil, false, time.Time{}
 		}
@@ -64,7 +59,9 @@ func (u *outage) observe(t *task, o redeliver.Outcome, now time.Time) bool {
 		u.count(o.Err(), now) // an invalid message says nothing about the handler's dependencies
 	case !u.active:
 		u.count(o.Err(), now)
-		u.suspect(t, now)
+		if !firstFailed.Before(u.succeeded) { // else it kept failing while another message succeeded
+			u.suspect(t, now)
+		}
 	default:
 		u.count(o.Err(), now)
 		if t.probe {
@@ -75,6 +72,7 @@ func (u *outage) observe(t *task, o redeliver.Outcome, now time.Time) bool {
 			u.retryAt, u.pause = now.Add(pause), min(2*u.pause, u.MaxPause)
 		}
 	}
+	u.logged = u.active && now.Sub(u.succeeded) >= logAfter
 	return u.active
 }
 
@@ -103,13 +101,10 @@ func (u *outage) suspect(t *task, now time.Time) {
 		return
 	}
 	u.active, u.pause = true, min(firstPause, u.MaxPause)
-	if u.ended.IsZero() || now.Sub(u.ended) > rateLasts {
-		u.firstAttempts = pacer{rate: firstRate}
-	}
 }
 
 // mayProbe reports whether another retry may run. Retries that hang leave half of the workers to new messages.
-func (u *outage) mayProbe() bool { return !u.active || u.probes < max(1, u.workers/2) }
+func (u *outage) mayProbe() bool { return u.probes < max(1, u.workers/2) }
 
 // startProbe notes the start of a retry. The next one waits for its end, unless it seems to hang.
 func (u *outage) startProbe(now time.Time, handlerTime time.Duration) {
@@ -117,21 +112,6 @@ func (u *outage) startProbe(now time.Time, handlerTime time.Duration) {
 }
 
 func (u *outage) finishProbe() { u.probes, u.retryAt = u.probes-1, time.Time{} }
-
-// firstAttemptAt returns the earliest start of the next first attempt.
-func (u *outage) firstAttemptAt() time.Time {
-	if !u.active {
-		return time.Time{}
-	}
-	return u.firstAttempts.next
-}
-
-func (u *outage) startFirstAttempt(now time.Time) {
-	if p := &u.firstAttempts; u.active && p.rate < fullRate {
-		p.take(now)
-		p.rate += math.Ln2
-	}
-}
 
 // isFailing reports whether messages fail and none succeeds.
 func (u *outage) isFailing(now time.Time) bool {

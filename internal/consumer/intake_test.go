@@ -56,8 +56,9 @@ func TestOutage(t *testing.T) {
 		outage      redeliver.Outage
 		least, most uint64
 	}{
-		"default":      {redeliver.Outage{}, 100, 130},
-		"short pauses": {redeliver.Outage{MaxPause: time.Second}, 550, 620},
+		"default":      {redeliver.Outage{}, 2 * messages, 10 * messages},
+		"long delays":  {redeliver.Outage{MaxDelay: 10 * time.Hour}, 100, 130},
+		"short pauses": {redeliver.Outage{MaxDelay: 10 * time.Hour, MaxPause: time.Second}, 550, 620},
 		"disabled":     {redeliver.Outage{Disabled: true}, 2 * messages, 10 * messages},
 		"never enough": {redeliver.Outage{After: messages + 1}, 2 * messages, 10 * messages},
 	} {
@@ -107,11 +108,8 @@ func TestOneKillDoesNotSlowDownSlowHandlers(t *testing.T) {
 			<-ctx.Done()
 			return redeliver.Retry(ctx.Err())
 		}})
-		if synctest.Wait(); r.Stats().Delivered != 1 {
+		if synctest.Wait(); r.Stats().Running != redeliver.DefaultWorkers {
 			t.Errorf("at first: %+v", r.Stats())
-		}
-		if pass(firstPatience); r.Stats().Running != redeliver.DefaultWorkers {
-			t.Errorf("after %s: %+v", firstPatience, r.Stats())
 		}
 		r.mustStop(t)
 		if s := r.Stats(); s.Retried != 0 || s.HandedBack != redeliver.DefaultWorkers {
@@ -138,7 +136,7 @@ func TestLateSuspectRunsAlone(t *testing.T) {
 		}})
 		pass(time.Hour)
 		b.mu.Lock()
-		count := int64(r.policy.MaxRetries + certainLosses)
+		count := int64(r.policy.MaxRetries + suspectLosses)
 		b.ready = append(b.ready, &fakeMessage{Message: message("suspect"), count: count, deliveries: 1})
 		b.changed.Broadcast()
 		b.mu.Unlock()
@@ -163,7 +161,7 @@ func TestSuspectsTakeTurnsToGoFirst(t *testing.T) {
 	first := func(countA, countB int64) string {
 		s := suspects{policy: &Policy{}}
 		for id, count := range map[string]int64{"a": countA, "b": countB} {
-			s.waiting = append(s.waiting, &task{Delivery: Delivery{Message: message(id), Count: count}, suspicion: certain})
+			s.waiting = append(s.waiting, &task{Delivery: Delivery{Message: message(id), Count: count}, suspect: true})
 		}
 		return s.start().Message.ID
 	}

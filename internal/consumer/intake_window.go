@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -12,14 +13,22 @@ const (
 	// maxWaitingBytes bounds the bodies of the waiting messages that the window makes up for.
 	maxWaitingBytes = 64 << 20
 	// bufferTime and bufferBytes bound the messages that are prefetched for busy workers. A kill costs each of them a
-	// delivery, and another instance could handle them sooner.
+	// delivery, and another instance could handle them sooner. A call that is shorter than bufferTime is quick.
 	bufferTime  = time.Second
 	bufferBytes = 8 << 20
 	// maxSlack bounds [Window].Slack.
 	maxSlack = 128
 )
 
-// measure updates the averages. They follow a slower handler or a larger body quickly.
+// buffer is how many messages are worth prefetching for busy workers.
+type buffer struct {
+	// quick counts the recent quick calls. Each review halves it, so it is about their number in one bufferTime.
+	quick int
+	// size is 0 or a power of two, so it seldom changes. Only a review lowers it for a lack of quick calls.
+	size int
+}
+
+// measure learns from a call.
 func (in *intake) measure(took time.Duration, size int) {
 	if !in.measured {
 		in.handlerTime, in.bodySize, in.measured = took, size, true
@@ -27,58 +36,105 @@ func (in *intake) measure(took time.Duration, size int) {
 	const weight = 8
 	in.handlerTime += (took - in.handlerTime) / weight
 	in.bodySize += (size - in.bodySize) / weight
+	if took < bufferTime {
+		in.buffer.quick = min(in.buffer.quick+1, 8*maxSlack)
+	}
+	in.resizeBuffer(in.buffer.size)
 }
 
-// buffer returns how many messages are worth prefetching for busy workers. It is 0 or a power of two, so it seldom
-// changes.
-func (in *intake) buffer() int {
-	if !in.measured {
+// resizeBuffer sizes the buffer for a quarter of the quick calls. That covers a round trip to the broker.
+func (in *intake) resizeBuffer(least int) {
+	n := min(max(least, in.buffer.quick/4), bufferBytes/max(1, in.bodySize), maxSlack)
+	if rate := in.limit.rate; rate > 0 {
+		n = int(min(float64(n), rate*bufferTime.Seconds()))
+	}
+	in.buffer.size = 1 << bits.Len(uint(n)) >> 1 //nolint:gosec // n is not negative
+}
+
+// review ages the buffer, twice in each bufferTime. Once no call starts or a task waits too long, it is gone.
+func (in *intake) review(now time.Time) {
+	if now.Sub(in.moved) >= bufferTime || in.ready.len() > 0 && now.Sub(in.ready.first().queued) >= bufferTime {
+		in.buffer.quick = 0
+	}
+	in.resizeBuffer(0)
+	in.buffer.quick /= 2
+}
+
+// surplus counts the tasks that wait for a worker beyond the window, if another instance can have them for free.
+func (in *intake) surplus() int {
+	p := in.policy
+	free := !in.countsHandBack && !p.Journals && !p.Sequenced && p.Strategy != topology.BrokerDelayed
+	if !free || !in.adapts || in.suspects.isNarrow() {
 		return 0
 	}
-	n := int64(in.workers) * int64(bufferTime) / int64(max(1, in.handlerTime))
-	n = min(n, int64(bufferBytes/max(1, in.bodySize)), maxSlack)
-	if rate := in.limit.rate; rate > 0 {
-		n = int64(min(float64(n), rate*bufferTime.Seconds()))
-	}
-	return 1 << bits.Len64(uint64(n)) >> 1 //nolint:gosec // n is not negative
+	w := in.window()
+	return min(in.ready.len(), in.busy+in.ready.len()-w.Places-w.Slack)
+}
+
+// takeSurplus removes the surplus tasks that have waited too long. One whose count only this process knows stays.
+func (in *intake) takeSurplus(now time.Time) []*task {
+	n, p := in.surplus(), in.policy
+	return in.ready.take(func(t *task) bool {
+		if n <= 0 || now.Sub(t.queued) < bufferTime || p.losses(&t.Delivery) > 0 || p.RetryCount(&t.Delivery) < t.retries() {
+			return false
+		}
+		n--
+		return true
+	})
 }
 
 // window returns the deliveries that the consumer wants.
 func (in *intake) window() Window {
 	w := Window{Places: in.prefetch}
 	if in.adapts {
-		w.Slack = in.buffer()
-		w.Places = min(in.prefetch, in.workers+w.Slack)
-		if rate := in.limit.rate; rate > 0 && rate < float64(in.workers) { // idle workers could not start more
-			w.Places, w.Slack = min(w.Places, in.busy+int(math.Ceil(rate*bufferTime.Seconds()))), 0
+		size := in.buffer.size
+		w = Window{Places: in.workers, Held: in.credit(), Exact: size < in.workers}
+		if !in.noPrefetch { // a large pool has some slack, or the transport would resize for each message
+			w.Places, w.Slack, w.Exact = min(in.prefetch, in.workers+size), max(size, min(in.workers/16, maxSlack)), size == 0
 		}
-		w.Held, w.Overtaken = in.credit()
+		if rate := in.limit.rate; rate > 0 && rate < float64(in.workers) { // idle workers could not start more
+			w.Places, w.Slack, w.Exact = min(w.Places, in.busy+int(math.Ceil(rate*bufferTime.Seconds()))), 0, false
+		}
+		w.Places += min(1, in.outage.probes) // a new message can overtake retries that occupy every worker
 	}
-	if places, narrow := in.suspects.window(); narrow {
-		w.Places, w.Slack = min(places, w.Places), 0
-		if !in.adapts {
+	if in.suspects.isNarrow() {
+		if w.Places, w.Slack = 1, 0; !in.adapts {
 			w.Held = min(in.held.len(), in.prefetch-w.Places)
 		}
 	}
 	return w
 }
 
+// waiting counts the messages that wait for something other than a worker, and their bodies.
+func (in *intake) waiting() (n, bytes int) {
+	n, bytes = in.held.len(), in.held.bytes
+	if in.policy.MaxRetries > 0 { // else no first attempt could overtake them
+		n, bytes = n+in.overtaken.len(), bytes+in.overtaken.bytes
+	}
+	if !in.suspects.isNarrow() {
+		for _, t := range in.suspects.waiting {
+			n, bytes = n+1, bytes+len(t.Message.Body)
+		}
+	}
+	if in.lanes != nil {
+		n, bytes = n+in.lanes.waiting(), bytes+int(in.lanes.bytes.Load())
+	}
+	return n, bytes
+}
+
 // credit returns how many of the waiting messages the window makes up for, within the bounds of their number and size.
-func (in *intake) credit() (held, overtaken int) {
-	held, overtaken = in.held.len(), len(in.overtaken)
-	most := redeliver.DefaultMaxWaiting
-	if bytes := in.held.bytes + in.overtakenBytes; bytes > maxWaitingBytes {
-		most = min(most, int(int64(held+overtaken)*maxWaitingBytes/int64(bytes)))
-	}
-	if in.policy.MaxRetries == 0 { // no first attempt could overtake them
-		overtaken = 0
-	}
-	held = min(held, most)
-	return held, min(overtaken, most-held)
+func (in *intake) credit() int {
+	n, bytes := in.waiting()
+	return min(n, mostWaiting(n, bytes))
+}
+
+// mostWaiting returns how many messages may wait, if n of them have this many bytes.
+func mostWaiting(n, bytes int) int {
+	return int(min(redeliver.DefaultMaxWaiting, int64(n)*maxWaitingBytes/int64(max(1, bytes))))
 }
 
 // isFull reports whether the waiting messages have reached the bounds of a window that adapts.
 func (in *intake) isFull() bool {
-	return in.adapts && (in.held.len()+len(in.overtaken) >= redeliver.DefaultMaxWaiting ||
-		in.held.bytes+in.overtakenBytes >= maxWaitingBytes)
+	n, bytes := in.waiting()
+	return in.adapts && (n >= redeliver.DefaultMaxWaiting || bytes >= maxWaitingBytes)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -18,6 +19,9 @@ type lanes struct {
 	key func(*redeliver.Message) string
 	// failAll dead-letters what follows on a message that failed for good.
 	failAll bool
+
+	// count and bytes describe the tasks that wait behind others. The intake reads them without the lock.
+	count, bytes atomic.Int64
 
 	mu    sync.Mutex
 	lanes map[string]*lane
@@ -76,6 +80,7 @@ func (l *lanes) enter(t *task, key string) bool {
 	}
 	if in.head != nil {
 		in.waiting = append(in.waiting, t)
+		l.note(t, 1)
 		return false
 	}
 	in.head = t
@@ -90,6 +95,7 @@ func (l *lanes) leave(t *task) (next *task) {
 	in := t.lane
 	for len(in.waiting) > 0 {
 		next, in.waiting = in.waiting[0], in.waiting[1:]
+		l.note(next, -1)
 		if !next.session.dead.Load() {
 			in.head = next
 			return next
@@ -156,6 +162,8 @@ func (l *lanes) forget(s *session) (waited int) {
 		for _, t := range in.waiting {
 			if t.session != s {
 				kept = append(kept, t)
+			} else {
+				l.note(t, -1)
 			}
 		}
 		waited += len(in.waiting) - len(kept)
@@ -178,6 +186,7 @@ func (l *lanes) take(match func(*task) bool) (taken []*task) {
 				return false
 			}
 			taken = append(taken, t)
+			l.note(t, -1)
 			return true
 		})
 	}
@@ -198,13 +207,11 @@ func (l *lanes) hasOlder(before time.Time) bool {
 }
 
 // waiting counts the tasks that wait behind others of their keys.
-func (l *lanes) waiting() (n int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, in := range l.lanes {
-		n += len(in.waiting)
-	}
-	return n
+func (l *lanes) waiting() int { return int(l.count.Load()) }
+
+func (l *lanes) note(t *task, by int64) {
+	l.count.Add(by)
+	l.bytes.Add(by * int64(len(t.Message.Body)))
 }
 
 // failedKeys counts the keys whose messages are dead-lettered.

@@ -15,7 +15,7 @@ func (c *Consumer) releaseForMigrations(s *session) {
 	}
 	q := c.scheduler
 	hasWaiting := func() (has bool) {
-		q.read(func() { has = q.held.len()+q.ready.len()+len(q.overtaken)+len(q.suspects.waiting) > 0 })
+		q.read(func() { has = q.held.len()+q.ready.len()+q.overtaken.len()+len(q.suspects.waiting) > 0 })
 		return has
 	}
 	for watcher.AwaitMigration(s.alive, hasWaiting) {

@@ -213,6 +213,12 @@ func (p *Policy) countsHandBack(s Session) bool {
 	return p.Counts == topology.CountsDeliveries && p.Defers != topology.DefersByHandBack
 }
 
+// limitsRequeues reports whether even an unhandled requeue counts towards a message's delivery limit.
+func (p *Policy) limitsRequeues(s Session) bool {
+	counter, ok := s.(Counter)
+	return p.NativeLimit > 0 && (p.Sequenced || !ok || counter.CountsHandBack())
+}
+
 func clamp(count int64, most int) int64 { return max(0, min(count, int64(most))) }
 
 // headerCount is what the convention's header says; a malformed one is 0.

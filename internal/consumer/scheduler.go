@@ -14,6 +14,9 @@ type scheduler struct {
 	activity activity
 	// due continues with a task whose wait is over.
 	due func(*task, Action)
+	// onReview is called twice in each bufferTime, while the window may need a change. It is nil on a clock that a test
+	// moves, because such a test would see the timer.
+	onReview func()
 
 	mu sync.Mutex
 	intake
@@ -32,7 +35,12 @@ type scheduler struct {
 
 	timerAt   time.Time
 	stopTimer func() bool
-	// firing is held while due is called.
+	// reviewing is true while a call of onReview is scheduled.
+	reviewing bool
+	// widens is true if a blocked session can be replaced by one with a wider window. wide is that one's prefetch.
+	widens bool
+	wide   int
+	// firing is held while due or onReview is called.
 	firing sync.Mutex
 
 	// session is the current one, and wanted its window. resizing keeps the calls to the transport in order.
@@ -72,6 +80,7 @@ func (q *scheduler) unlock(now time.Time) {
 
 // wakeAndUnlock ends a transition that has changed neither the next event nor the window.
 func (q *scheduler) wakeAndUnlock(now time.Time) {
+	q.scheduleReview()
 	wake := q.idle > 0 && !q.waking && q.mayStart(now)
 	if wake {
 		q.waking = true
@@ -85,7 +94,7 @@ func (q *scheduler) wakeAndUnlock(now time.Time) {
 
 // isSteady reports whether tasks can be added and started without a change of the next event or the window.
 func (q *scheduler) isSteady() bool {
-	return q.isPlain() && !q.suspects.narrow && len(q.suspects.isolated) == 0
+	return q.isPlain() && !q.suspects.narrow
 }
 
 func (q *scheduler) mayStart(now time.Time) bool {
@@ -108,7 +117,7 @@ func (q *scheduler) resize() {
 // setTimer moves the timer to the intake's next event. q.mu is held.
 func (q *scheduler) setTimer(now time.Time) {
 	at := q.held.next()
-	if !q.isPlain() || len(q.suspects.isolated) > 0 {
+	if !q.isPlain() {
 		at = q.nextEvent(now)
 	}
 	if q.closed {
@@ -134,7 +143,7 @@ func (q *scheduler) fire() {
 	if q.timerAt = (time.Time{}); !q.closed {
 		due = q.held.takeDue(now)
 	}
-	q.release(now)
+	q.suspects.release(now)
 	q.unlock(now)
 	for _, x := range due {
 		q.due(x.task, x.next)
@@ -144,7 +153,7 @@ func (q *scheduler) fire() {
 // firstPrefetch returns the prefetch that a new session begins with.
 func (q *scheduler) firstPrefetch() (prefetch int) {
 	q.read(func() {
-		if prefetch = q.prefetch; q.resizable {
+		if prefetch = max(q.prefetch, q.wide); q.resizable {
 			prefetch = q.window().Places
 		}
 	})
@@ -155,6 +164,7 @@ func (q *scheduler) firstPrefetch() (prefetch int) {
 func (q *scheduler) follow(s *session) {
 	q.change(func(time.Time) {
 		q.session, q.wanted, q.countsHandBack = s, Window{}, q.policy.countsHandBack(s.Session)
+		s.prefetch, q.wide = max(q.prefetch, q.wide), 0
 	})
 }
 
@@ -165,13 +175,13 @@ func (q *scheduler) push(t *task) { q.change(func(now time.Time) { q.add(t, now)
 func (q *scheduler) pushNew(t *task) {
 	q.mu.Lock()
 	if q.isSteady() {
-		q.suspects.judge(t, false, t.Received)
+		t.queued = t.Received
 		q.ready.push(t)
 		q.wakeAndUnlock(t.Received)
 		return
 	}
 	now := q.clock.Now()
-	q.suspects.judge(t, q.outage.active, now)
+	q.suspects.judge(t, &q.outage)
 	q.add(t, now)
 	q.unlock(now)
 }
@@ -199,15 +209,16 @@ func (q *scheduler) next(worker int) *task {
 	}
 }
 
-// done ends a worker's task. It reports whether an outage has begun or ended with it.
+// done ends a worker's task. It reports whether the beginning or the end of an outage is to be logged.
 func (q *scheduler) done(worker int, o *redeliver.Outcome) (began, ended bool) {
 	now := q.clock.Now()
 	q.mu.Lock()
-	was := q.outage.active
+	was, wasPlain := q.outage.logged, q.isPlain()
 	q.settling[worker] = strand(q.running[worker], "connection", now)
 	q.finish(worker, o, now)
-	is := q.outage.active
-	if is == was && q.isPlain() && !q.suspects.narrow && (!q.resizable || q.window() == q.wanted) {
+	is := q.outage.logged
+	if wasPlain && q.isSteady() && (!q.resizable || q.window() == q.wanted) {
+		q.scheduleReview()
 		q.mu.Unlock() // the worker itself takes the next task
 		return false, false
 	}
@@ -264,7 +275,7 @@ func (q *scheduler) remove(s *session, keep func(*task, time.Time) bool) (queued
 	q.change(func(now time.Time) {
 		queued = q.take(func(t *task) bool { return t.session == s && (keep == nil || !keep(t, now)) })
 		waiting = q.held.take(func(t *task) bool { return t.session == s })
-		q.release(now)
+		q.suspects.release(now)
 	})
 	return queued, waiting
 }

@@ -114,7 +114,7 @@ func (c *Consumer) admit(t *task) {
 		return
 	}
 	var known record
-	c.scheduler.change(func(now time.Time) { known = c.scheduler.recognize(t, now) })
+	c.scheduler.change(func(time.Time) { known = c.scheduler.recognize(t) })
 	t.setRetries(max(t.retries(), min(known.retries, c.policy.MaxRetries)))
 	if a, ok := c.policy.CrashLoop(t.Count + 1); ok {
 		c.perform(t, a)
@@ -128,11 +128,15 @@ func (c *Consumer) admit(t *task) {
 	if t.Message.Redelivered && c.policy.trustsBroker() {
 		rest = max(rest, c.checkRedelivery(t))
 	}
-	if rest > 0 && c.lanes == nil {
-		c.hold(t, c.policy.hold(c.facts(t), Action{Fate: FateHopped, Verb: VerbAgain, RetryCount: t.retries()}, rest), noLimit)
-		return
+	if c.scheduler.suspects.isolates(t) {
+		c.log.Warn("the message may have crashed a consumer, so it runs alone", messageAttrs(t, "deliveries", t.Count+1)...)
 	}
-	if remaining := c.policy.Remaining(&t.Message, c.clock.Now()); remaining > 0 {
+	if rest > c.policy.MaxUnacked && c.policy.limitsRequeues(t.session.Session) {
+		rest = c.policy.MaxUnacked / 4 * 3 // another requeue would spend a delivery without an attempt
+	}
+	if rest > 0 {
+		t.Due = c.clock.Now().Add(rest)
+	} else if remaining := c.policy.Remaining(&t.Message, c.clock.Now()); remaining > 0 {
 		c.begin(t, c.policy.Hop(c.facts(t), remaining), noLimit)
 		return
 	}
@@ -144,6 +148,7 @@ func (c *Consumer) admit(t *task) {
 			return
 		}
 		if !c.lanes.enter(t, key) {
+			c.scheduler.change(func(time.Time) {}) // the window makes up for it
 			return
 		}
 	}
@@ -229,15 +234,13 @@ func (c *Consumer) requeueLate(s *session) {
 		isDue := false
 		c.scheduler.read(func() { isDue = slices.ContainsFunc(c.scheduler.queued(), isLate) })
 		if isDue || c.lanes.hasOlder(before) {
-			c.renew(s)
+			c.renew(s, timeoutNear)
 		}
 		return
 	}
 	var late []*task
 	c.scheduler.change(func(now time.Time) {
-		if late = c.scheduler.take(isLate); len(late) > 0 && c.scheduler.outage.active {
-			c.scheduler.suspects.explained = true
-		}
+		late = c.scheduler.take(isLate)
 		c.scheduler.hurry(now.Add(-c.policy.MaxUnacked * 3 / 4))
 	})
 	if len(late) == 0 {
@@ -254,20 +257,19 @@ func (c *Consumer) requeueLate(s *session) {
 	}
 }
 
-// renew ends a session of a sequenced topic, because the broker's consumer
-// timeout is near for one of its messages. The broker takes back all of them at
-// once and in order, and delivers them again with the time that they need; given
-// back by itself, the one would come behind its successors. Handlers that run
-// lose their outcome, as when a connection is lost.
-func (c *Consumer) renew(s *session) {
+const timeoutNear = "the broker's consumer timeout is near for a message of a sequenced topic: " +
+	"all messages are requeued in order; lower Prefetch, shorten the delays, or raise the consumer timeout"
+
+// renew ends a session of a sequenced topic, and logs why. The broker requeues all its messages in order; a single one
+// would come back behind its successors. Running handlers lose their outcome, as when a connection is lost.
+func (c *Consumer) renew(s *session, why string) {
 	if s.renewed.Swap(true) {
 		return
 	}
 	c.activity.add(1)
 	c.lanes.remember()
 	s.end()
-	c.log.Warn("the broker's consumer timeout is near for a message of a sequenced topic: "+
-		"all messages are requeued in order; lower Prefetch, shorten the delays, or raise the consumer timeout", "session", s.number)
+	c.log.Warn(why, "session", s.number)
 	close(s.renewing)
 }
 

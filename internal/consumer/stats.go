@@ -14,7 +14,7 @@ import (
 type counters struct {
 	delivered, handled                                        atomic.Uint64
 	acked, retried, deferred, deadLettered, parked, discarded atomic.Uint64
-	exhausted, tooOld, delayTooLong                           atomic.Uint64
+	exhausted, tooOld                                         atomic.Uint64
 	undecodable, oversized, panicked, timedOut                atomic.Uint64
 	republished, hopped, holdQueueMissing, setAsideFailed     atomic.Uint64
 	heldFull, handedBack, dropped, sessionsLost, reconnects   atomic.Uint64
@@ -25,14 +25,14 @@ func (c *Consumer) Stats() redeliver.Stats {
 	n, m, q := &c.counters, c.monitored(), c.scheduler
 	var held, running, last int
 	q.read(func() {
-		held, running = q.held.len()-q.held.blocking+len(q.overtaken), q.busy+q.held.blocking
+		held, running = q.held.len()-q.held.blocking+q.overtaken.len(), q.busy+q.held.blocking
 		last = q.lastDeliveries()
 	})
 	return redeliver.Stats{
 		Delivered: n.delivered.Load(), Handled: n.handled.Load(),
 		Acked: n.acked.Load(), Retried: n.retried.Load(), Deferred: n.deferred.Load(),
 		DeadLettered: n.deadLettered.Load(), Parked: n.parked.Load(), Discarded: n.discarded.Load(),
-		Exhausted: n.exhausted.Load(), TooOld: n.tooOld.Load(), DelayTooLong: n.delayTooLong.Load(),
+		Exhausted: n.exhausted.Load(), TooOld: n.tooOld.Load(),
 		Undecodable: n.undecodable.Load(), Oversized: n.oversized.Load(), Panicked: n.panicked.Load(), TimedOut: n.timedOut.Load(),
 		Republished: n.republished.Load(), Hopped: n.hopped.Load(), HoldQueueMissing: n.holdQueueMissing.Load(),
 		SetAsideFailed: n.setAsideFailed.Load(), SetAsideFailures: c.health.setAsideFailures(), HeldFull: n.heldFull.Load(), HandedBack: n.handedBack.Load(), Dropped: n.dropped.Load(),
@@ -172,8 +172,6 @@ func (c *Consumer) noteCause(a Action) {
 		c.counters.exhausted.Add(1)
 	case CauseTooOld, CauseRetention:
 		c.counters.tooOld.Add(1)
-	case CauseDelayTooLong:
-		c.counters.delayTooLong.Add(1)
 	}
 }
 
@@ -192,8 +190,7 @@ func (c *Consumer) noteUnpublished(t *task, a, next Action, err error) {
 	if a.Fate.waits() && errors.Is(err, ErrNoQueue) {
 		c.counters.holdQueueMissing.Add(1)
 		c.health.miss(a.Target.Name, c.clock.Now())
-		c.log.Warn("a hold queue is missing or not bound: the message waits in the consumer; "+
-			"apply the Terraform configuration that has the topic's ladder", attrs...)
+		c.log.Warn("a hold queue is missing or not bound: the message waits in the consumer; "+missingHoldFix, attrs...)
 		c.emitFor(t, redeliver.Event{Kind: redeliver.EventHoldQueueMissing, Delay: next.Hold, Target: a.Target.Name, Err: err})
 		return
 	}

@@ -23,11 +23,11 @@ type task struct {
 	// sum is the result of key, or 0.
 	sum atomic.Uint64
 	// These belong to the intake. tried is true if this process has handled the message before, and probe if it is the
-	// retry that runs in an outage. limit is the deadline for a handler that has hung on it.
-	tried, probe bool
-	suspicion    suspicion
-	started      time.Time
-	limit        time.Duration
+	// retry that runs in an outage. limit is the deadline for a handler that has hung on it. suspect is true if it may
+	// have crashed a process. queued is since when it waits for a worker.
+	tried, probe, suspect bool
+	queued, started       time.Time
+	limit                 time.Duration
 	// declined is true if the handler did not attempt the task during a shutdown. It belongs to the intake too.
 	declined bool
 	// lane is where the task stands in line with the others of its key; nil where the topic is not sequenced.
@@ -104,6 +104,8 @@ type session struct {
 	// number tells sessions apart in logs, from 1; since is when it began.
 	number int
 	since  time.Time
+	// prefetch is the size of its window, if that is fixed.
+	prefetch int
 
 	// policy replaces the consumer's once stale has found the manifest out of date.
 	stale  staleCheck

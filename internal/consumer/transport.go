@@ -51,6 +51,8 @@ type Window struct {
 	Held, Overtaken int
 	// Slack is how many more places a transport may take while messages wait, if resizing is slow.
 	Slack int
+	// Exact is true if handlers may be slow, so that a delivery beyond Slack would wait long for a worker.
+	Exact bool
 }
 
 // Counter is a session whose broker's version decides what it counts.
@@ -155,7 +157,7 @@ type Publisher interface {
 
 // ErrNoQueue says that a copy came back: its target is not there, or nothing
 // leads to it.
-var ErrNoQueue = errors.New("its queue is missing; apply the topic, or deploy the current manifest")
+var ErrNoQueue = errors.New("its queue is missing; deploy the current manifest, or apply the topic")
 
 // ErrUnpublishable says that a copy can never be published, whatever is tried:
 // it is too large, say.
@@ -261,7 +263,7 @@ const (
 	LostSettings LostReason = "unsafe settings"
 	// LostCancelled: the broker cancelled the consumer and it is not known why.
 	LostCancelled LostReason = "consumer cancelled by the broker"
-	// LostRenewed: the consumer ended it, because the consumer timeout was near for a message of a sequenced topic.
+	// LostRenewed: the consumer ended it, to requeue a sequenced topic's messages in order.
 	LostRenewed LostReason = "renewed"
 )
 

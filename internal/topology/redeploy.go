@@ -55,6 +55,11 @@ func (b Brokers) Redeploy(before, after Manifest) Redeploy {
 	default:
 		return Redeploy{}
 	}
+	isGone := func(t target) bool { return t.delay > 0 && !slices.Contains(changed.holds(), t) }
+	if order == RedeployAfterApply && slices.ContainsFunc(old.targets(), isGone) {
+		lines = append(lines, "Until then, retries wait in the consumers if their hold queue is gone. "+
+			"With older releases of the library, they wait until the redeploy.")
+	}
 	if !slices.Equal(old.writes(), changed.writes()) && len(changed.targets()) > 0 {
 		lines = append(lines, "Check the consumers' write permissions before you redeploy: see `redeliver permissions`.")
 	}
@@ -107,7 +112,10 @@ func (v consumerView) problemsOn(live consumerView) []string {
 	}
 	var missing []string
 	for _, t := range v.targets() {
-		if !slices.ContainsFunc(live.queues(), func(q target) bool { return q.route == t.route && q.delay >= t.delay }) {
+		// Without its hold queue, a retry waits in the consumer.
+		queues := live.queues()
+		i := slices.IndexFunc(queues, func(q target) bool { return q.route == t.route })
+		if i < 0 && t.delay == 0 || i >= 0 && queues[i].delay < t.delay {
 			missing = append(missing, t.route.queue)
 		}
 	}

@@ -176,8 +176,6 @@ func TestEveryOutcome(t *testing.T) {
 			return redeliver.FromError(errBoom)
 		case "too old":
 			return redeliver.Retry(errBoom)
-		case "delay too long":
-			return redeliver.RetryAfter(time.Hour, errBoom)
 		case "park":
 			return redeliver.Park(errBoom)
 		default:
@@ -185,7 +183,7 @@ func TestEveryOutcome(t *testing.T) {
 		}
 	}
 	acked := []string{"ack", "retry once", "retry after", "panic once"}
-	dead := []string{"reject", "permanent", "retry permanent", "exhausted", "too old", "delay too long"}
+	dead := []string{"reject", "permanent", "retry permanent", "exhausted", "too old"}
 	run := func(t *testing.T, w *world, parked []string, dead []string) *live {
 		t.Helper()
 		l := w.consume(redeliver.Config{}, handler)
@@ -199,7 +197,7 @@ func TestEveryOutcome(t *testing.T) {
 		w.waitDepth("orders", 0)
 		s := l.Stats()
 		if s.Acked != uint64(len(acked)) || s.DeadLettered != uint64(len(dead)) || s.Parked != uint64(len(parked)) ||
-			s.TooOld != 1 || s.Exhausted != 1 || s.DelayTooLong != 1 || s.Panicked != 1 || s.Retried != 13 {
+			s.TooOld != 1 || s.Exhausted != 1 || s.Panicked != 1 || s.Retried != 13 {
 			t.Errorf("%+v", s)
 		}
 		return l

@@ -14,6 +14,8 @@ const (
 	fillPause = 500 * time.Microsecond
 	// fillAgainAfter is how long acks are not held back again if the broker had too few messages for that.
 	fillAgainAfter = time.Second
+	// quietAfter is how long a queue must have delivered nothing to count as quiet.
+	quietAfter = 900 * time.Millisecond
 	// crowded is how many messages wait on a channel before the next consumer gets a new one.
 	crowded = 64
 	// maxPrefetch is the most that AMQP can say.
@@ -26,7 +28,7 @@ const (
 // each time.
 //
 // A quorum queue requeues, and counts, what is on its way to a cancelled consumer. So a consumer is replaced only while
-// its window is full and nothing can be on its way.
+// its window is full and nothing can be on its way. [session.mayReplace] has the exception.
 func (s *session) Resize(w consumer.Window) {
 	s.window.Store(&w)
 	s.review(time.Now().UnixNano() >= s.fillAgain.Load())
@@ -42,6 +44,10 @@ func (s *session) wantedPrefetch() int {
 	waiting, earlier := w.Held+w.Overtaken, s.unsettled()-own // the deliveries of earlier consumers take no place
 	places := prefetch - (waiting - earlier)
 	switch {
+	case w.Exact && places >= w.Places && min(places, prefetch) <= w.Places+w.Slack:
+		return 0
+	case w.Exact: // only the free places: the consumer is replaced again once the others are free
+		return max(1, min(w.Places, w.Places+waiting-earlier-own)+w.Slack)
 	case places >= w.Places && min(places, prefetch) <= 2*(w.Places+w.Slack):
 		return 0
 	case waiting == 0:
@@ -60,21 +66,33 @@ func (s *session) review(fill bool) {
 	if s.misfit.Store(prefetch > 0); prefetch == 0 || s.stopped.Load() || s.over.Load() {
 		return
 	}
-	if c := s.active.Load(); !s.replacing.Load() && (fill || c.acks.full()) && !s.replacing.Swap(true) {
+	if c := s.active.Load(); !s.replacing.Load() && (fill || s.mayReplace(c)) && !s.replacing.Swap(true) {
 		c = s.active.Load()
 		c.acks.sending.Lock() // before the caller can settle anything
 		go s.replace(c)
 	}
 }
 
+// mayReplace reports whether the consumer can be cancelled now. A window that is too wide for slow handlers may never
+// fill, so it also shrinks while the queue is quiet.
+func (s *session) mayReplace(c *channel) bool {
+	if c.acks.full() {
+		return true
+	}
+	w := s.window.Load()
+	prefetch, own := c.acks.usage()
+	isQuiet := time.Since(time.Unix(0, s.lastDelivered.Load())) >= quietAfter
+	return w.Exact && prefetch-min(own, w.Held) > w.Places+w.Slack && (isQuiet || !s.broker.cfg.Quorum || s.quorum43)
+}
+
 // replace cancels the consumer and starts the next one, if the window fills in time. It releases acks.sending. Receive
 // ends the replacement when it gets to the next consumer.
 func (s *session) replace(c *channel) {
-	for begun := time.Now(); !c.acks.full() && time.Since(begun) < fillWait; {
+	for begun := time.Now(); !s.mayReplace(c) && time.Since(begun) < fillWait; {
 		time.Sleep(fillPause)
 	}
 	prefetch := s.wantedPrefetch()
-	if !c.acks.full() || prefetch == 0 {
+	if !s.mayReplace(c) || prefetch == 0 {
 		c.acks.sending.Unlock()
 		if prefetch > 0 {
 			s.fillAgain.Store(time.Now().Add(fillAgainAfter).UnixNano())

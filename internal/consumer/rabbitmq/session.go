@@ -66,6 +66,8 @@ type session struct {
 	misfit    atomic.Bool
 	replacing atomic.Bool
 	fillAgain atomic.Int64
+	// lastDelivered is the time of the last delivery, in the same unit.
+	lastDelivered atomic.Int64
 	// each: every ack is sent by itself.
 	each bool
 	// over: the broker has taken back what it delivered, whether or not the channel still takes settlements.
@@ -197,6 +199,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	fillDelivery(d, delivery, time.Now(), s.quorum43)
 	d.Tag += c.base
 	s.delivered.Store(d.Tag)
+	s.lastDelivered.Store(d.Received.UnixNano())
 	c.acks.deliver(d)
 	if s.misfit.Load() {
 		s.review(false)

@@ -158,7 +158,7 @@ func (r *run) judgeDeadLetter(e *entry) {
 		r.violate("C2", "a message was dead-lettered after too few failures", "%s after %d", e.id, e.failures)
 	case e.failures > 0:
 	case counts.NoHeadroom && (r.has(Bad) || r.outageEnd > 0) && spent+neighbours > limit: // waiting retries share a crash
-	case counts.NoHeadroom && spent+min(neighbours, isolatedAfter) > limit:
+	case counts.NoHeadroom && spent+min(neighbours, 3) > limit: // too few are left to take turns twice
 	case spent < limit+topology.DeliveryHeadroom-isolatedAfter:
 		r.violate("C2", "a message that never failed was dead-lettered", "%s after %d calls", e.id, e.calls)
 	}

@@ -110,6 +110,8 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 	outcome := r.outcome(e, m)
 	if e.wait > 0 && m.RetryCount < r.maxRetries() {
 		e.due = r.now() + r.longestDelay(e, outcome)
+	} else if outcome.Kind() == redeliver.OutcomeRetry {
+		e.wait = 0 // on its way to the dead-letter queue, SQS may deliver it to another instance
 	}
 	r.calls = append(r.calls, call{from: from, to: r.now(), first: from == e.started, acked: e.acked})
 	switch outcome.Kind() {

@@ -91,9 +91,9 @@ func (r *run) requeuesFreely() bool {
 // mayWait reports whether an exception applies to a due message.
 func (r *run) mayWait(e *entry) bool {
 	counts := r.broker.Counts()
-	// A message stays in its process if only that knows its count, or if a requeue counts.
+	// A message stays in its process if only that knows its count, if everything fails, or if a requeue counts.
 	stays := r.Topic.QueueType == "classic" || r.edited || r.Topic.Sequenced ||
-		!r.requeuesFreely() && (e.Kind == Defers || r.failing > 0)
+		r.failing > 0 || !r.requeuesFreely() && e.Kind == Defers
 	spent := e.calls + r.shutdowns*counts.Shutdowns
 	takesTurns := counts.NoHeadroom && spent >= max(1, r.maxRetries()-1) && r.Instances+r.shutdowns > 1
 	return stays && r.Instances > 1 && spent > 0 || takesTurns || r.failing > 0 && r.maxRetries() == 0

@@ -1,0 +1,88 @@
+package consumer
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// quickThenSlow acks 200 messages at once, and takes an hour for each further one.
+func quickThenSlow() redeliver.HandlerFunc {
+	var calls atomic.Int64
+	return func(ctx context.Context, _ *redeliver.Message) redeliver.Outcome {
+		if calls.Add(1) > 200 {
+			_ = sleep.For(ctx, time.Hour)
+		}
+		return redeliver.Ack()
+	}
+}
+
+func TestWindowShrinksWhileIdle(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := backlog(200)
+		r := run(t, setup{broker: b, handler: quickThenSlow()})
+		pass(2 * time.Second)
+		for i := range 64 {
+			b.publish(message(fmt.Sprint("slow", i)))
+		}
+		if pass(time.Minute); r.Stats().Delivered != 200+redeliver.DefaultWorkers {
+			t.Errorf("%+v", r.Stats())
+		}
+		r.mustStop(t)
+	})
+}
+
+func TestNoPrefetchIsNotBlockedByFailures(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		others := quickThenSlow()
+		r := run(t, setup{
+			broker: backlog(300), config: redeliver.Config{NoPrefetch: true},
+			handler: func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
+				if len(m.ID) == 1 {
+					return redeliver.Retry(errBoom)
+				}
+				return others(ctx, m)
+			},
+		})
+		synctest.Wait()
+		if s := r.Stats(); s.Held != 10 || s.Acked != 200 || s.Delivered != 210+redeliver.DefaultWorkers {
+			t.Errorf("%+v", s)
+		}
+		r.mustStop(t)
+	})
+}
+
+func TestBadTenantBesideLightTrafficIsNoOutage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newFakeBroker()
+		r := run(t, setup{broker: b, handler: func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+			if m.ID == "healthy" {
+				return redeliver.Ack()
+			}
+			return redeliver.Retry(errBoom)
+		}})
+		for round := range 30 {
+			b.publish(message("healthy"))
+			pass(time.Second)
+			for i := 0; round == 0 && i < 100; i++ {
+				b.publish(message(fmt.Sprint(i)))
+			}
+			pass(9 * time.Second)
+			r.scheduler.read(func() {
+				if u := &r.scheduler.outage; u.logged || u.active && round > 0 {
+					t.Errorf("round %d: active %t, logged %t", round, u.active, u.logged)
+				}
+			})
+		}
+		r.mustStop(t)
+	})
+}
