@@ -177,7 +177,7 @@ func TestDecideUnpublishable(t *testing.T) {
 	t.Parallel()
 	why := fmt.Errorf("%w: too large", ErrUnpublishable)
 	parks := func(s *rmqtopology.Spec) { s.ParkedQueue = "orders-parked" }
-	republish, hybrid := ladder(t, topology.Republish, parks), ladder(t, topology.Hybrid, parks)
+	republish := ladder(t, topology.Republish, parks)
 	inPlace := newPolicy(t, func(s *rmqtopology.Spec) { s.ParkedQueue, s.Park = "orders-parked", topology.ParkPublish }, redeliver.Config{})
 	for name, tt := range map[string]struct {
 		policy  Policy
@@ -376,9 +376,8 @@ func TestUnpublishedWithoutADeadLetterQueue(t *testing.T) {
 	t.Parallel()
 	p := testPolicy()
 	p.DeadLetter, p.NativeDeadLetter = nil, true
-	for _, fate := range []Fate{FateParked, FateRetried} {
-		if got := p.DecideUnpublished(Facts{}, Action{Fate: fate, Verb: VerbPublish}, ErrUnpublishable); got.Fate != FateDiscarded || got.Verb != VerbDeadLetter {
-			t.Errorf("%s: %+v", fate, got)
-		}
+	got := p.DecideUnpublished(Facts{}, Action{Fate: FateParked, Verb: VerbPublish}, ErrUnpublishable)
+	if got.Fate != FateDiscarded || got.Verb != VerbDeadLetter {
+		t.Errorf("%+v", got)
 	}
 }

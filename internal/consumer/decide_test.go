@@ -193,11 +193,6 @@ func TestDecideReasons(t *testing.T) {
 			t.Errorf("%s: reason %v, want %v", name, got.Reason, tt.is)
 		}
 	}
-	var tooLong *redeliver.DelayError
-	got := p.Decide(Facts{Held: 20 * time.Minute}, redeliver.DeferFor(61*time.Minute))
-	if !errors.As(got.Reason, &tooLong) || tooLong.Asked != 61*time.Minute || tooLong.Possible != time.Hour {
-		t.Errorf("a delay too long: reason %v", got.Reason)
-	}
 }
 
 // TestDecideJitter: the policy's delays vary both ways, those that were asked

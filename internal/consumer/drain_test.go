@@ -24,7 +24,8 @@ func TestDrain(t *testing.T) {
 		for _, id := range ids {
 			b.publish(message(id))
 		}
-		r := run(t, setup{broker: b, config: redeliver.Config{Workers: 2}, handler: func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
+		c := redeliver.Config{Workers: 2, Prefetch: 8}
+		r := run(t, setup{broker: b, config: c, handler: func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
 			switch m.ID {
 			case "retried":
 				return redeliver.RetryAfter(10*time.Minute, errBoom)

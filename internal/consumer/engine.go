@@ -147,8 +147,8 @@ func New(o Options) (*Consumer, error) {
 
 func (c *Consumer) newScheduler(o Options) *scheduler {
 	p, workers := &c.policy, c.cfg.Workers
-	resizable := !p.FixedWindow && !o.Dead && (!p.Sequenced || p.StopKeepsOrder && !p.Journals)
 	open := o.Config.Prefetch == 0 && o.Config.MaxHeld == 0
+	resizable := !p.FixedWindow && !o.Dead && (!p.Sequenced || open && p.StopKeepsOrder && !p.Journals)
 	q := &scheduler{clock: c.clock, activity: c.activity, due: c.perform, settling: make([]redeliver.Stranded, workers), intake: intake{
 		policy: p, workers: workers, prefetch: c.cfg.Prefetch, running: make([]*task, workers),
 		resizable: resizable, adapts: resizable && open, noPrefetch: c.cfg.NoPrefetch, lanes: c.lanes,

@@ -256,12 +256,14 @@ func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args
 	case in.isFull():
 		degraded("%d messages wait for a retry, which is the limit (%d deferred): "+
 			"new messages are delivered only as these finish; check why they fail, shorten their delays, or use the strategy hybrid", waiting, deferred)
+	case full && c.cfg.MaxHeld == 0:
+		degraded("waiting messages fill the prefetch of %d, and block the others; set NoPrefetch instead", c.cfg.Prefetch)
 	case full && deferred > 0:
 		degraded("the limit of waiting messages is reached (max_held %d), %d of them deferred: "+
 			"they may depend on messages behind them in the queue; raise MaxHeld, or Reject messages that wait too long", c.cfg.MaxHeld, deferred)
 	case full:
 		degraded("the limit of waiting messages is reached (max_held %d): further retries block workers; "+
-			"raise MaxHeld, use NoPrefetch instead of Prefetch, or check why messages fail", c.cfg.MaxHeld)
+			"raise MaxHeld, or check why messages fail", c.cfg.MaxHeld)
 	}
 }
 

@@ -27,7 +27,8 @@ func TestLostSession(t *testing.T) {
 		release := make(chan struct{})
 		var mu sync.Mutex
 		seen := make(map[string][]int)
-		r := run(t, setup{broker: b, config: redeliver.Config{Workers: 1}, handler: func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		c := redeliver.Config{Workers: 1, Prefetch: 8}
+		r := run(t, setup{broker: b, config: c, handler: func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 			mu.Lock()
 			seen[m.ID] = append(seen[m.ID], m.RetryCount)
 			first := len(seen[m.ID]) == 1

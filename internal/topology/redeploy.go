@@ -34,6 +34,14 @@ func (b Brokers) Redeploy(before, after Manifest) Redeploy {
 	old, changed := b.consumerView(before), b.consumerView(after)
 	late, early := old.problemsOn(changed), changed.problemsOn(old)
 	var lines []string
+	withoutHolds := old
+	withoutHolds.HoldQueues = nil
+	if len(late) > 0 && len(early) > 0 && len(withoutHolds.problemsOn(changed)) == 0 {
+		late, lines = nil, []string{
+			"After the apply, consumers with the old manifest keep a retry in memory if its hold queue is gone.",
+			"With older releases of the library, such a retry waits for the redeploy.",
+		}
+	}
 	for _, problem := range late {
 		lines = append(lines, "After the apply, consumers with the old manifest "+problem+".")
 	}
@@ -54,11 +62,6 @@ func (b Brokers) Redeploy(before, after Manifest) Redeploy {
 		lines = append(lines, "Running consumers keep their old settings.", "Apply first, then redeploy the consumers with the new manifest.")
 	default:
 		return Redeploy{}
-	}
-	isGone := func(t target) bool { return t.delay > 0 && !slices.Contains(changed.holds(), t) }
-	if order == RedeployAfterApply && slices.ContainsFunc(old.targets(), isGone) {
-		lines = append(lines, "Until then, retries wait in the consumers if their hold queue is gone. "+
-			"With older releases of the library, they wait until the redeploy.")
 	}
 	if !slices.Equal(old.writes(), changed.writes()) && len(changed.targets()) > 0 {
 		lines = append(lines, "Check the consumers' write permissions before you redeploy: see `redeliver permissions`.")
@@ -112,10 +115,7 @@ func (v consumerView) problemsOn(live consumerView) []string {
 	}
 	var missing []string
 	for _, t := range v.targets() {
-		// Without its hold queue, a retry waits in the consumer.
-		queues := live.queues()
-		i := slices.IndexFunc(queues, func(q target) bool { return q.route == t.route })
-		if i < 0 && t.delay == 0 || i >= 0 && queues[i].delay < t.delay {
+		if !slices.ContainsFunc(live.queues(), func(q target) bool { return q.route == t.route && q.delay >= t.delay }) {
 			missing = append(missing, t.route.queue)
 		}
 	}

@@ -99,24 +99,26 @@ func TestWideningUnderAChannelLimit(t *testing.T) {
 	l.mustStop()
 }
 
-// A message that fails while suspects come one at a time does not open the window.
+// A message that waits while suspects come one at a time does not open the window.
 func TestSuspectsStaySingleBehindAFailure(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.publish(ids(10)...)
-	ch := brokertest.Channel(t, w.broker, w.vhost)
-	for range 10 { // as a process does that dies
-		if _, ok, err := ch.Get("orders", false); !ok || err != nil {
-			t.Fatal(ok, err)
+	for range w.doc.Retry.MaxRetries + 3 {
+		ch := brokertest.Channel(t, w.broker, w.vhost)
+		for range 10 { // as a process does that dies
+			if _, ok, err := ch.Get("orders", false); !ok || err != nil {
+				t.Fatal(ok, err)
+			}
 		}
+		if err := ch.Close(); err != nil {
+			t.Fatal(err)
+		}
+		w.waitDepth("orders", 10)
 	}
-	if err := ch.Close(); err != nil {
-		t.Fatal(err)
-	}
-	w.waitDepth("orders", 10)
 	g := newGate()
 	l := w.consume(redeliver.Config{}, g.handle)
-	g.next(t).answer <- waitLong
+	g.next(t).answer <- redeliver.DeferFor(10 * time.Minute)
 	second := g.next(t)
 	if s := l.Stats(); s.Delivered != 2 || brokertest.Depth(t, w.broker, w.vhost, "orders") != 8 {
 		t.Errorf("more than one suspect was delivered: %+v", s)

@@ -241,7 +241,7 @@ func TestGroupLosesItsLease(t *testing.T) {
 	inFake(t, func(w *world) {
 		book := newNotebook()
 		w.publish(grouped(1, 5)...)
-		l := w.consume(redeliver.Config{}, func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
+		l := w.consume(redeliver.Config{Prefetch: 72}, func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
 			if book.note(m) == 1 && string(m.Body) == "g0/0" {
 				<-ctx.Done()
 			}

@@ -74,7 +74,9 @@ func TestOutcomes(t *testing.T) {
 					return redeliver.Defer()
 				}
 			case "long":
-				return redeliver.RetryAfter(13*time.Hour, errBoom)
+				if first {
+					return redeliver.RetryAfter(13*time.Hour, errBoom)
+				}
 			}
 			return redeliver.Ack()
 		})
@@ -82,9 +84,10 @@ func TestOutcomes(t *testing.T) {
 		if s := l.Stats(); s.InFlight < 1 { // "retry" waits, and nobody has it
 			t.Errorf("%d messages in flight", s.InFlight)
 		}
-		pass(2 * time.Hour)
+		pass(13 * time.Hour)
 		for body, want := range map[string][]int{
-			"ack": {0}, "retry": {0, 1}, "reject": {0}, "park": {0}, "defer": {0, 1}, "long": {0}, "exhausted": {0, 1, 2, 3},
+			"ack": {0}, "retry": {0, 1}, "reject": {0}, "park": {0}, "defer": {0, 1}, "long": {0, 1},
+			"exhausted": {0, 1, 2, 3},
 		} {
 			if got := book.of(body); !slices.Equal(got, want) {
 				t.Errorf("%s was handled with the retry counts %v, want %v", body, got, want)
@@ -104,10 +107,11 @@ func TestOutcomes(t *testing.T) {
 			}
 		}
 		slices.Sort(dead)
-		if want := []string{"exhausted", "long", "park", "reject"}; !slices.Equal(dead, want) {
+		if want := []string{"exhausted", "park", "reject"}; !slices.Equal(dead, want) {
 			t.Errorf("dead letters: %q, want %q", dead, want)
 		}
-		if s := l.Stats(); s.Acked != 3 || s.DeadLettered != 4 || s.Exhausted != 1 || s.DelayTooLong != 1 || s.Deferred != 1 || s.Retried != 4 || s.InFlight != 0 {
+		s := l.Stats()
+		if s.Acked != 4 || s.DeadLettered != 3 || s.Exhausted != 1 || s.Deferred != 1 || s.Retried != 5 || s.InFlight != 0 {
 			t.Errorf("%+v", s)
 		}
 		l.mustStop()

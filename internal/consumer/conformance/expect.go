@@ -91,9 +91,6 @@ func expect(v variant, doc topology.Manifest, cfg redeliver.Config, s story) end
 			case s.old, s.seen && v.holds(): // in place nobody writes the header, and nobody believes it
 				e.stats.TooOld++
 				finally()
-			case o.Delay() == v.tooLong() && !v.holds():
-				e.stats.DelayTooLong++
-				finally()
 			default:
 				e.pause(v.retryWait(count, o.Delay()))
 				e.stats.Retried++

@@ -31,9 +31,7 @@ func faults() []scene {
 	}
 }
 
-// holdQueueMissing: the second retry finds its hold queue missing. Under hybrid
-// that wait happens in the consumer; under republish the copy is published again
-// until it is taken.
+// holdQueueMissing: the second retry finds its hold queue missing. That wait happens in the consumer.
 func holdQueueMissing(w *world) {
 	s := story{id: "a", outcomes: says(redeliver.Retry(errBoom), redeliver.Retry(errBoom), redeliver.Ack())}
 	hold := w.doc.HoldQueues[1].Name
@@ -42,25 +40,13 @@ func holdQueueMissing(w *world) {
 	w.publish(s)
 	want := expect(w.v, w.doc, redeliver.Config{}, s)
 	want.stats.HoldQueueMissing = 1
-	if w.v.strategy == topology.Hybrid {
-		want.stats.Republished--
-		if !w.v.counts() {
-			want.stats.Delivered--
-		}
-	} else {
-		w.until(redeliver.EventHoldQueueMissing)
-		w.Restore(hold)
+	want.stats.Republished--
+	if !w.v.counts() {
+		want.stats.Delivered--
 	}
 	w.untilEnded(s)
 	w.closed(c)
 	got := c.Stats()
-	if w.v.strategy == topology.Republish {
-		w.checkAtLeast("hold queues that were missing", &got.HoldQueueMissing, 1)
-		want.waits[1].lasts *= 2 // once in the consumer, and then in the hold queue
-		if !w.Exact() {
-			want.waits[1].lasts /= 2
-		}
-	}
 	w.check(s, want)
 	w.checkStats(got, want.stats)
 }

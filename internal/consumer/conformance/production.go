@@ -107,9 +107,9 @@ func slower(s *rmqtopology.Spec) {
 	s.Retry.HoldFrom, s.Retry.DelayMin, s.Retry.DelayMax = times*s.Retry.HoldFrom, times*s.Retry.DelayMin, times*s.Retry.DelayMax
 }
 
-// outage: what the handler needs is away for a while. Most messages are not tried meanwhile, and all are handled after it.
+// outage: what the handler needs is away for a while. Few messages are retried meanwhile, and all are handled after it.
 func outage(w *world) {
-	const messages, tried = 200, 100
+	const messages, tried = 200, 220
 	for i := range messages {
 		w.publish(story{id: strconv.Itoa(i)})
 	}

@@ -106,8 +106,6 @@ func stories(v variant, doc topology.Manifest) []story {
 	if v.holds() {
 		all = append(all, story{id: "over the last tier", outcomes: says(redeliver.RetryAfter(15*tick, errBoom), ack), hops: true},
 			story{id: "deferred over the last tier", outcomes: says(redeliver.DeferFor(15*tick), ack), hops: true})
-	} else {
-		all = append(all, story{id: "delay too long", loose: true, outcomes: says(redeliver.RetryAfter(v.tooLong(), errBoom))})
 	}
 	return append(all, v.own(doc)...)
 }

@@ -205,9 +205,6 @@ func (v variant) counts() bool {
 	return v.can.Counts != topology.CountsNothing && v.strategy != topology.Republish && !v.sequenced
 }
 
-// tooLong is a delay that nothing in a consumer can wait.
-func (v variant) tooLong() time.Duration { return v.can.MaxUnacked + time.Hour }
-
 // place is where a wait happens.
 type place uint8
 

@@ -72,7 +72,7 @@ func TestRedeploy(t *testing.T) {
 		"shorter timeout": {inPlace, argument(rmqtopology.ArgConsumerTimeout, 60_000), before, after, "consumer timeout of 1m"},
 		"republish":       {inPlace, republish, after, before, "write permissions"},
 		"added tier":      {republish, ladder("", topology.Republish, time.Second, time.Minute), after, before, `"orders-hold-60s"`},
-		"replaced tier":   {republish, ladder("", topology.Republish, time.Minute), stop, stop, `"orders-hold-1s"`},
+		"replaced tier":   {republish, ladder("", topology.Republish, time.Minute), after, after, "in memory"},
 		"unused ladder":   {ladder("", topology.InPlace, time.Second), ladder("", topology.InPlace, time.Minute), after, after, "old settings"},
 		"longer tier":     {ladder(topology.RabbitKit, topology.Republish, time.Second), ladder(topology.RabbitKit, topology.Republish, time.Minute), after, before, "shorter delay"},
 		"parking":         {inPlace, rmq(func(s *rmqSpec) { s.ParkedQueue, s.Park = "parked", topology.ParkPublish }), after, before, `"parked"`},
