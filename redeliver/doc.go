@@ -39,8 +39,7 @@
 //     keeps receiving while up to 10,000 wait ([Config].MaxHeld). Nothing is published, so the user needs only read
 //     permission on one queue. On a quorum queue the broker counts the retries, so all consumers see the same count. A
 //     classic queue does not count: the same process handles the retry, and the count is lost if the process stops.
-//   - broker_delayed: in the work queue itself (RabbitMQ 4.3, quorum). Nothing is published. Only messages that request
-//     their own delay use a prefetch slot; if there are as many of them as workers, other messages wait.
+//   - broker_delayed: in the work queue itself (RabbitMQ 4.3, quorum). Nothing is published.
 //   - republish: as a copy in a hold queue. The broker confirms the copy before the message is acknowledged. The count
 //     is in a header of the topic's convention, which consumers in other languages can read.
 //   - hybrid: short waits in place, long ones in a hold queue.
@@ -51,14 +50,13 @@
 // # When everything fails
 //
 // If 64 messages in a row return Retry with an error and none succeeds, the consumer assumes that a dependency, such as
-// a database, is down. It still tries new messages, but runs retries one at a time until a message succeeds. This keeps
-// an outage from using up the retries of the whole backlog. [Health] and the log report it, and [Outage] tunes it.
+// a database, is down. It still tries new messages, but keeps each retry back for up to a minute, until a message
+// succeeds. A short outage thus dead-letters nothing. [Health] and the log report it, and [Outage] tunes it.
 //
 // # Order
 //
 // In a sequenced topic, messages with the same key ([Config].Sequence) are handled one at a time and in order,
-// including retries. Other keys continue while [Config].Prefetch has capacity. Messages behind a waiting one are
-// delivered too, and [Health] reports when they use most of that capacity.
+// including retries. Other keys continue while up to 10,000 messages wait, including those behind a failing one.
 //
 // # Monitoring
 //

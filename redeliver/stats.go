@@ -52,7 +52,7 @@ type Stats struct {
 	// Config.MaxHeld). New messages are then handled only as waiting ones finish.
 	HeldFull uint64
 	// HandedBack counts the messages that were requeued before they were started, or before their delay ended because
-	// of the consumer timeout or a shutdown.
+	// of the consumer timeout or a shutdown. It includes those that busy workers left to other consumers.
 	HandedBack uint64
 	// Dropped counts the outcomes that could not be applied, because the delivery's session had ended or its lease was
 	// lost. The broker redelivers those messages.

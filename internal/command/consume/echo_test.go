@@ -98,7 +98,7 @@ func TestEchoThatEndsSlowsTheWorkers(t *testing.T) {
 	if strings.Contains(f.log(), "--allow-missing-id") {
 		t.Error("the log recommends the flag for an application that can echo")
 	}
-	if len(f.seen()) > 100 || f.left() != backlog || len(f.dead()) > 0 {
+	if len(f.seen()) > backlog/2 || f.left() != backlog || len(f.dead()) > 0 {
 		t.Errorf("%d requests, %d dead letters, %d left", len(f.seen()), len(f.dead()), f.left())
 	}
 }
