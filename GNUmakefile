@@ -217,6 +217,11 @@ bench-kafka: ## the Kafka consumer beside bare franz-go loops, among failing rec
 	@go build -o bin/bench-kafka ./bench/kafka
 	bin/bench-kafka $(BENCHFLAGS)
 
+.PHONY: bench-service
+bench-service: ## late retries, a rolling deploy and shared jobs on all brokers, in 3 minutes; writes bench/service.json
+	@go build -o bin/bench-service ./bench/service
+	bin/bench-service -rabbitmq $(RABBITMQ) $(or $(BENCHFLAGS),-o bench/service.json)
+
 .PHONY: fuzz
 fuzz: ## every fuzz target for FUZZTIME each
 	scripts/fuzz.sh $(FUZZTIME)
