@@ -30,7 +30,6 @@ func TestBind(t *testing.T) {
 		"receive":  {"ReceiveMessage", fake.AccessDenied("sqs:ReceiveMessage", "x"), redeliver.ErrPermission, "sqs:ReceiveMessage"},
 		"delete":   {"DeleteMessageBatch", fake.AccessDenied("sqs:DeleteMessage", "x"), redeliver.ErrPermission, "sqs:DeleteMessage"},
 		"change":   {"ChangeMessageVisibilityBatch", fake.AccessDenied("sqs:ChangeMessageVisibility", "x"), redeliver.ErrPermission, "sqs:ChangeMessageVisibility"},
-		"send":     {"SendMessageBatch", fake.AccessDenied("sqs:SendMessage", "x"), redeliver.ErrPermission, "sqs:SendMessage"},
 		"throttle": {"ReceiveMessage", fake.Throttled(), redeliver.ErrRefused, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -71,7 +71,7 @@ var _ redeliver.Runner = (*Consumer)(nil)
 
 // Open checks what the manifest needs and makes the first receive. It tries once and does not wait for missing queues
 // or permissions. It returns a *redeliver.BindError that says what the infrastructure must provide, or a configuration
-// error.
+// error. If only sqs:SendMessage is denied, it logs an error, and the redrive policy moves failed messages.
 //
 // After Open, up to Prefetch messages are received and wait in this process until [Consumer.Run] is called. Call Run or
 // [Consumer.Close] soon. Each of those messages has used one receive, so if the consumer is closed without running, SQS

@@ -47,7 +47,9 @@ type Broker struct {
 	trouble                    sync.Mutex
 	throttling, over, settling problem
 	polling                    problem
-	unmovedSeen                time.Time // when a message was seen last that the redrive policy should have moved
+	// unmovedWhy says why the redrive policy has not moved a failed message. Health shows it until unmovedUntil.
+	unmovedWhy   string
+	unmovedUntil time.Time
 }
 
 var (
@@ -136,9 +138,8 @@ func (b *Broker) Monitor() consumer.Monitored {
 	case recent(p) && p.count > 1:
 		m.Degraded = append(m.Degraded, fmt.Sprintf("receives from queue %q fail (%d in a row): %v", b.cfg.Queue.Name, p.count, p.err))
 	}
-	if !b.unmovedSeen.IsZero() && now.Sub(b.unmovedSeen) < unmovedPause+problemLasts {
-		m.Degraded = append(m.Degraded, fmt.Sprintf("queue %q lacks the redrive policy in the manifest "+
-			"(maxReceiveCount %d), so failed messages stay in it; apply the Terraform configuration that has the topic", b.cfg.Queue.Name, b.cfg.MaxReceives))
+	if now.Before(b.unmovedUntil) {
+		m.Degraded = append(m.Degraded, b.unmovedWhy)
 	}
 	if p := b.settling; recent(p) {
 		m.Degraded = append(m.Degraded, fmt.Sprintf("messages of queue %q could not be deleted or released at once (%d requests): %v", b.cfg.Queue.Name, p.count, p.err))

@@ -58,11 +58,23 @@ func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarge
 			QueueUrl: &target.URL, Entries: []types.SendMessageBatchRequestEntry{},
 		}, sqsapi.Once)
 		cancel()
-		if err := asked(err); err != nil {
+		if err := asked(err); p.redrivesInstead(err) {
+			p.b.cfg.Log.Error("the consumer may not send to a queue, so the redrive policy moves failed messages; "+sendAdvice,
+				"error", p.b.bindError(target.ManifestQueue, sqstopology.ActionSend, err))
+		} else if err != nil {
 			return p.b.bindError(target.ManifestQueue, sqstopology.ActionSend, err)
 		}
 	}
 	return nil
+}
+
+const sendAdvice = "deploy the current manifest or, if the consumer has it, allow " + sqstopology.ActionSend
+
+// redrivesInstead reports whether a copy is forbidden, and the redrive policy can move its message. An edit of
+// dead_letter_via takes the permission away from consumers that still have the previous manifest.
+func (p *Publisher) redrivesInstead(err error) bool {
+	denied, key := sqsapi.Denied(err)
+	return denied && !key && p.b.cfg.MaxReceives > 0
 }
 
 // Publish implements consumer.Publisher.
@@ -203,6 +215,10 @@ func (p *Publisher) failure(queue topology.ManifestQueue, err error) error {
 		return nil
 	}
 	p.b.note(&p.b.settling, err)
+	if p.redrivesInstead(err) {
+		return fmt.Errorf("sending to queue %q: %w: %w; %s",
+			queue.Name, consumer.ErrUnpublishable, sqsapi.Said(err), sendAdvice)
+	}
 	if sqsapi.Gone(err) {
 		return fmt.Errorf("sending to queue %q: %w: %w", queue.Name, consumer.ErrNoQueue, sqsapi.Said(err))
 	}

@@ -3,18 +3,19 @@ package sqs
 import (
 	"cmp"
 	"container/list"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
+
+	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
 )
 
 const (
 	// maxPendingRedrives bounds how many messages are remembered, and pendingRedriveTTL how long each is, after it was seen last.
 	maxPendingRedrives = 10_000
 	pendingRedriveTTL  = time.Hour
-	// A message that is received unmovedSlack times more than the redrive policy allows is not moved: the queue has not the
-	// policy that it should have. It is given back for unmovedPause, since nothing else ends its receives.
-	unmovedSlack = 10
+	// unmovedPause is the wait between the receives of a failed message that no redrive policy moves.
 	unmovedPause = 5 * time.Minute
 )
 
@@ -108,20 +109,32 @@ func (s *session) dig(group string, only *lease) {
 	}
 }
 
-// unmoved is for how long a message is given back that is to be moved.
-func (b *Broker) unmoved(l *lease, now time.Time) time.Duration {
-	if b.cfg.MaxReceives == 0 || l.receives <= int64(b.cfg.MaxReceives)+unmovedSlack {
+// unmoved returns how long a failed message stays hidden. The queue may allow more receives than the manifest says, and
+// a consumer may not read its policy. Only a count above every possible limit proves that the queue has no policy.
+func (b *Broker) unmoved(l *lease, now time.Time) (pause time.Duration) {
+	if b.cfg.MaxReceives == 0 || l.receives <= int64(b.cfg.MaxReceives) {
 		return 0
+	}
+	finding := "allows more receives than the manifest's %d, so failed messages reach the dead-letter queue late; " +
+		"deploy the consumer with the current manifest"
+	if l.receives > sqstopology.MaxReceives {
+		pause = unmovedPause
+		finding = "lacks the redrive policy in the manifest (maxReceiveCount %d), so failed messages stay in it; " +
+			"deploy the current manifest or, if the consumer has it, apply the topic"
 	}
 	b.trouble.Lock()
 	defer b.trouble.Unlock()
-	if now.Sub(b.unmovedSeen) > unmovedPause {
-		b.cfg.Log.Error("a message exceeded the manifest's maxReceiveCount and was not moved to the dead-letter queue; "+
-			"apply the Terraform configuration that has the topic",
+	until := now.Add(pause + problemLasts)
+	if until.Before(b.unmovedUntil) { // the graver finding stands
+		return pause
+	}
+	finding = fmt.Sprintf("queue %q "+finding, b.cfg.Queue.Name, b.cfg.MaxReceives)
+	if finding != b.unmovedWhy || now.After(b.unmovedUntil) {
+		b.cfg.Log.Error("a failed message is not in the dead-letter queue yet: "+finding,
 			"message_id", l.id(), "receives", l.receives, "max_receive_count", b.cfg.MaxReceives)
 	}
-	b.unmovedSeen = now
-	return unmovedPause
+	b.unmovedWhy, b.unmovedUntil = finding, until
+	return pause
 }
 
 // forget is called with b.mu held.
