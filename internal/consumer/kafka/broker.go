@@ -94,7 +94,12 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 	s := newSession(b, prefetch)
 	for _, from := range b.sources {
 		id, err := require(ctx, client, from.topic, kmsg.ACLOperationRead)
-		if err == nil || b.session.Load() != nil && b.canDoWithout(from.topic, err) {
+		if b.cfg.isRemovedHold(from.topic, id, err) || b.session.Load() != nil && b.canDoWithout(from.topic, err) {
+			b.log.Warn("a Kafka topic is missing or forbidden; "+manifestAdvice, "kafka_topic", from.topic, "error", err)
+			s.absent = append(s.absent, from.topic)
+			continue
+		}
+		if err == nil {
 			err = requireGroup(ctx, client, from.group)
 		}
 		if err != nil {
@@ -135,7 +140,10 @@ const (
 	patience, joinPatience = 10 * time.Second, time.Minute
 )
 
-const retentionAdvice = "raise the topic's retention, or add consumers"
+const (
+	retentionAdvice = "raise the topic's retention, or add consumers"
+	manifestAdvice  = "deploy the current manifest or, if the consumer has it, apply the topic and its ACLs"
+)
 
 // reportDeleted reports offsets that Kafka has deleted before the group settled them.
 func (b *Broker) reportDeleted(p *partition, n int64) {
@@ -165,6 +173,9 @@ func (b *Broker) Monitor() consumer.Monitored {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	report.InFlight = s.unsettled.count
+	for _, topic := range s.absent {
+		degraded("Kafka topic %q is missing or forbidden; %s", topic, manifestAdvice)
+	}
 	running := 0
 	for _, m := range s.members {
 		switch {
@@ -175,7 +186,9 @@ func (b *Broker) Monitor() consumer.Monitored {
 		case m.committing.lasts(patience):
 			degraded("commits to group %q fail, so a restart would repeat messages: %v", m.group, m.committing.err)
 		}
-		if m.watching.err != nil {
+		if api.IsMissing(m.watching.err) {
+			degraded("group %q cannot read all its partitions: %v; %s", m.group, m.watching.err, manifestAdvice)
+		} else if m.watching.err != nil {
 			degraded("group %q cannot read all its partitions: %v", m.group, m.watching.err)
 		}
 		for _, p := range m.partitions {

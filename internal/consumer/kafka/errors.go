@@ -35,6 +35,17 @@ func require(ctx context.Context, client *kgo.Client, topic string, operation km
 	return t.TopicID, nil
 }
 
+// isRemovedHold reports whether the results of require say that an edit has removed a hold topic. If the user's ACLs
+// went with it, Kafka denies access and gives no id.
+func (cfg Config) isRemovedHold(topic string, id [16]byte, err error) bool {
+	for _, hold := range cfg.Manifest.HoldQueues {
+		if hold.Kafka.Topic == topic {
+			return api.IsMissing(err) || api.IsDenied(err) && id == [16]byte{}
+		}
+	}
+	return false
+}
+
 // requireGroup checks that the user may use a group. A coordinator that is not ready yet is no error.
 func requireGroup(ctx context.Context, client *kgo.Client, group string) error {
 	ctx, cancel := context.WithTimeout(ctx, api.RequestTimeout)

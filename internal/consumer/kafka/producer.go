@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -30,8 +29,8 @@ var aloneOptions = [...][]kgo.Opt{
 // producer writes to one Kafka topic. A write is confirmed once all in-sync replicas have it.
 type producer struct {
 	cfg Config
-	// linger is how long a record waits for others to share its request.
-	linger time.Duration
+	// defaults are options that the application's own override.
+	defaults []kgo.Opt
 	// alone is held while single writes its one record.
 	alone sync.Mutex
 
@@ -42,7 +41,7 @@ type producer struct {
 	closed   bool
 }
 
-// checkWritable checks that Kafka topics exist, and that the user may write to them.
+// checkWritable checks that Kafka topics exist, and that the user may write to them. Hold topics may be gone.
 func (cfg Config) checkWritable(ctx context.Context, topics ...string) error {
 	client, err := api.Dial(ctx, cfg.Connection)
 	if err != nil {
@@ -50,7 +49,8 @@ func (cfg Config) checkWritable(ctx context.Context, topics ...string) error {
 	}
 	defer client.Close()
 	for _, topic := range topics {
-		if _, err := require(ctx, client, topic, kmsg.ACLOperationWrite); err != nil {
+		id, err := require(ctx, client, topic, kmsg.ACLOperationWrite)
+		if err != nil && !cfg.isRemovedHold(topic, id, err) {
 			return cfg.BindError(topic, err)
 		}
 	}
@@ -67,7 +67,8 @@ func (p *producer) client(slot **kgo.Client, more ...kgo.Opt) (*kgo.Client, erro
 	if *slot != nil {
 		return *slot, nil
 	}
-	opts, err := p.cfg.withDefaults(kgo.ProducerLinger(p.linger), kgo.RecordDeliveryTimeout(api.RequestTimeout)).Opts()
+	defaults := []kgo.Opt{kgo.ProducerLinger(0), kgo.RecordDeliveryTimeout(api.RequestTimeout)}
+	opts, err := p.cfg.withDefaults(append(defaults, p.defaults...)...).Opts()
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,10 +35,14 @@ func NewPublisher(cfg Config, targets []*topology.ManifestTarget, settings redel
 	for _, target := range targets {
 		p.producers[target.Kafka.Topic] = &producer{cfg: cfg}
 	}
-	adapts := settings.Prefetch == 0 && settings.MaxHeld == 0 // in a fixed window, new records wait for each copy
+	// If a hold topic is missing, the retry can wait in the consumer at once.
+	forHolds := []kgo.Opt{kgo.UnknownTopicRetries(0)}
+	if settings.Prefetch == 0 && settings.MaxHeld == 0 { // in a fixed window, new records wait for each copy
+		forHolds = append(forHolds, kgo.ProducerLinger(holdLinger))
+	}
 	for _, hold := range cfg.Manifest.HoldQueues {
-		if one := p.producers[hold.Kafka.Topic]; one != nil && adapts {
-			one.linger = holdLinger
+		if one := p.producers[hold.Kafka.Topic]; one != nil {
+			one.defaults = forHolds
 		}
 	}
 	return p
@@ -73,9 +78,12 @@ func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
 		if isTooLarge(err) && !waits { // without our headers it is no larger than the original
 			err = p.producers[topic].produceAlone(&bare)
 		}
-		if api.IsMissing(err) {
+		switch {
+		case api.IsMissing(err), errors.Is(err, kgo.ErrClientClosed) && waits: // the producer discarded its client
 			err = consumer.ErrNoQueue
-		} else if isTooLarge(err) {
+		case api.IsDenied(err) && waits: // the ACLs of a removed hold topic may be gone too
+			err = fmt.Errorf("%w: %w", consumer.ErrNoQueue, err)
+		case isTooLarge(err):
 			err = fmt.Errorf("%w: %w; raise the topic's max.message.bytes", consumer.ErrUnpublishable, err)
 		}
 		if err != nil {

@@ -38,6 +38,8 @@ type batch struct {
 type session struct {
 	b       *Broker
 	members []*member
+	// absent are the hold and replay topics that the session does without.
+	absent []string
 	// alive ends with the session. Its cause says why.
 	alive     context.Context //nolint:containedctx // it is the session's lifetime
 	kill      context.CancelCauseFunc

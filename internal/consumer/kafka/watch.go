@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
@@ -40,6 +41,11 @@ func (m *member) watch() {
 func (m *member) check() error {
 	ctx, cancel := context.WithTimeout(m.s.alive, patience)
 	defer cancel()
+	for _, topic := range m.s.absent {
+		if _, err := require(ctx, m.client, topic, kmsg.ACLOperationRead); err == nil {
+			return errRecreated
+		}
+	}
 	admin := kadm.NewClient(m.client)
 	topics, err := admin.ListTopics(ctx, m.topics()...)
 	if err != nil {
