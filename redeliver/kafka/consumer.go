@@ -60,7 +60,7 @@ type Config struct {
 	// kgo.Balancers. kgo.ServerSideBalancer selects the consumer group protocol of KIP-848. The library overrides
 	// options for acks, isolation and start offsets. Do not set a group, topics, a transactional id or automatic commits.
 	//
-	// Defaults to classic groups with the cooperative sticky balancer.
+	// Defaults to classic groups with the cooperative sticky balancer, and a heartbeat every second.
 	Options []kgo.Opt
 }
 
@@ -100,7 +100,7 @@ type Consumer struct {
 var _ redeliver.Runner = (*Consumer)(nil)
 
 // Open connects, checks the Kafka topics and the ACLs, and starts to join the group. It returns a *redeliver.BindError
-// that says what the infrastructure must provide, or a configuration error.
+// that says what the infrastructure must provide, or a configuration error. A missing hold topic only degrades health.
 //
 // After Open, the group may assign partitions, whose records wait until [Consumer.Run] is called. Call Run or
 // [Consumer.Close] soon. The context applies only to opening.

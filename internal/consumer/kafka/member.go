@@ -79,7 +79,8 @@ func (m *member) join() error {
 	defer close(m.created)
 	opts, err := m.s.b.cfg.withDefaults(
 		kgo.FetchMaxWait(fetchMaxWait), kgo.FetchMaxBytes(fetchMaxBytes),
-		kgo.MetadataMaxAge(watchEvery), // added partitions wait that long
+		kgo.MetadataMaxAge(watchEvery),     // added partitions wait that long
+		kgo.HeartbeatInterval(time.Second), // the partitions of a member that has left wait that long
 	).Opts()
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -21,7 +22,29 @@ var _ publisher.Transport = (*Sender)(nil)
 
 // OpenSender checks that the topic exists, and that the user may write to it.
 func OpenSender(ctx context.Context, cfg Config) (*Sender, error) {
-	return &Sender{producer{cfg: cfg}}, cfg.checkWritable(ctx, cfg.Manifest.WorkQueue.Kafka.Topic)
+	s := &Sender{producer{cfg: cfg, defaults: []kgo.Opt{kgo.RecordPartitioner(&spreader{})}}}
+	return s, cfg.checkWritable(ctx, cfg.Manifest.WorkQueue.Kafka.Topic)
+}
+
+// spreader hashes keys as Kafka does, and gives records without a key to the partitions in turn. The client's default
+// writes 64 KiB to one partition, so a single consumer would get a whole burst of jobs.
+type spreader struct {
+	kgo.TopicPartitioner
+	turn int
+}
+
+// ForTopic implements kgo.Partitioner. The first turn is random, because a process may publish only one message.
+func (*spreader) ForTopic(topic string) kgo.TopicPartitioner {
+	return &spreader{kgo.StickyKeyPartitioner(nil).ForTopic(topic), rand.IntN(1 << 30)} //nolint:gosec // no secret
+}
+
+// Partition implements kgo.TopicPartitioner.
+func (s *spreader) Partition(r *kgo.Record, n int) int {
+	if r.Key != nil {
+		return s.TopicPartitioner.Partition(r, n)
+	}
+	s.turn = (s.turn + 1) % n
+	return s.turn
 }
 
 // Send implements publisher.Transport.

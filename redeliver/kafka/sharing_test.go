@@ -1,0 +1,38 @@
+package kafka_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+func TestKeysKeepTheirUsualPartitions(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, partitions(4), sequenced)
+	p := o.publisher()
+	for _, key := range numbered("key", 16) {
+		must(t, p.Publish(t.Context(), redeliver.Outgoing{OrderingKey: key}))
+	}
+	usual := kgo.UniformBytesPartitioner(1, false, true, nil).ForTopic(o.work).(kgo.TopicBackupPartitioner)
+	for _, r := range o.records(o.work) {
+		if want := usual.PartitionByBackup(r, 4, nil); int(r.Partition) != want {
+			t.Errorf("%s is in partition %d, want %d", r.Key, r.Partition, want)
+		}
+	}
+}
+
+func TestMessagesWithoutAKeyAreSpread(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, partitions(4))
+	must(t, o.publisher().Publish(t.Context(), slices.Repeat([]redeliver.Outgoing{{Body: []byte("job")}}, 64)...))
+	var shares [4]int
+	for _, r := range o.records(o.work) {
+		shares[r.Partition]++
+	}
+	if shares != [4]int{16, 16, 16, 16} {
+		t.Errorf("the partitions have %v records", shares)
+	}
+}
