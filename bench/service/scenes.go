@@ -58,29 +58,28 @@ func halfLoad(ctx context.Context, s *service) func() measurement {
 	}
 }
 
-// rollingDeploy replaces two replicas in turn, while 200 messages wait for a retry and a job of 30 s waits for its third.
-// The pause is the longest time from the publishing of a healthy message to its handler, so one replica cannot hide that
-// another stalls. On Kafka it includes the rebalances.
+// rollingDeploy starts a new replica and then stops the old one, while 200 messages wait for a retry and a job of 30 s
+// waits for its third. Further replicas would hide a stall. The pause is the longest time from the publishing of a
+// healthy message to its handler. On Kafka it includes the rebalances.
 func rollingDeploy(ctx context.Context, s *service) func() measurement {
 	const every = 100 * time.Millisecond
-	quick, short, long := ackAfter(10*time.Millisecond), retryAfter(0, s.second), retryAfter(0, 15*s.second)
+	quick, short, long := ackAfter(10*time.Millisecond), retryAfter(0, s.second), retryAfter(0, 10*s.second)
 	healthy := func(int) *job { return newJob(quick) }
-	old := []func(){s.start(ctx), s.start(ctx)}
+	stopOld := s.start(ctx)
 	stop := s.stream(ctx, every, healthy)
 	s.pass(ctx, 10)
-	waiting := append(newJobs(200, long, quick), newJob(short, short, long, ackAfter(30*s.second)))
+	slow, waiting := newJob(short, short, long, ackAfter(30*s.second)), newJobs(200, long, quick)
+	s.publish(ctx, slow)
+	s.await(ctx, 1, slow)
 	s.publish(ctx, waiting...)
 	s.await(ctx, 1, waiting...)
 	stop()
 
 	stop = s.stream(ctx, every, healthy)
-	for _, stopReplica := range old {
-		s.start(ctx)
-		s.pass(ctx, 3)
-		stopReplica()
-		s.pass(ctx, 3)
-	}
-	s.await(ctx, 0, waiting...)
+	s.start(ctx)
+	s.pass(ctx, 5)
+	stopOld()
+	s.await(ctx, 0, append(waiting, slow)...)
 	jobs := stop()
 	return func() measurement {
 		waits := sortedWaits(jobs, 0)

@@ -67,7 +67,7 @@ type service struct {
 	mu sync.Mutex
 	// jobs are the published messages. A message's body is its index.
 	jobs []*job
-	// finished counts the jobs that completed their last step, and repeated the calls after that.
+	// finished counts the jobs that completed their last step, and repeated the acks after that.
 	finished, repeated int
 }
 
@@ -135,7 +135,9 @@ func (s *service) handler(replica int32) redeliver.HandlerFunc {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if len(j.waits) > n {
-			s.repeated++
+			if outcome.Kind() == redeliver.OutcomeAck {
+				s.repeated++
+			}
 			return outcome
 		}
 		j.waits = append(j.waits, began.Sub(j.due))
