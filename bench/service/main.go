@@ -89,7 +89,7 @@ func run(ctx context.Context, o options, out io.Writer) error {
 		fmt.Fprintf(w, "%s\t%.0f\t%.0f\t%.2f\t%d\t%d\t%d\t%s\n",
 			name, f.Value, f.Baseline, f.Ratio, len(s.jobs), s.finished, s.repeated, m.detail)
 	}
-	if err := errors.Join(append(errs, w.Flush())...); err != nil || o.output == "" {
+	if err := errors.Join(errors.Join(errs...), w.Flush()); err != nil || o.output == "" {
 		return err
 	}
 	return results.Write(o.output, figures)

@@ -63,7 +63,7 @@ func halfLoad(ctx context.Context, s *service) func() measurement {
 // healthy message to its handler. On Kafka it includes the rebalances.
 func rollingDeploy(ctx context.Context, s *service) func() measurement {
 	const every = 100 * time.Millisecond
-	quick, short, long := ackAfter(10*time.Millisecond), retryAfter(0, s.second), retryAfter(0, 10*s.second)
+	quick, short, long := ackAfter(10*time.Millisecond), retryAfter(0, s.second), retryAfter(0, 20*s.second)
 	healthy := func(int) *job { return newJob(quick) }
 	stopOld := s.start(ctx)
 	stop := s.stream(ctx, every, healthy)
@@ -71,7 +71,9 @@ func rollingDeploy(ctx context.Context, s *service) func() measurement {
 	slow, waiting := newJob(short, short, long, ackAfter(30*s.second)), newJobs(200, long, quick)
 	s.publish(ctx, slow)
 	s.await(ctx, 1, slow)
-	s.publish(ctx, waiting...)
+	for some := range slices.Chunk(waiting, 10) { // successes between the failures show that this is no outage
+		s.publish(ctx, append(some, newJob(quick))...)
+	}
 	s.await(ctx, 1, waiting...)
 	stop()
 
