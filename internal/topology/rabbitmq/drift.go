@@ -38,6 +38,13 @@ func (q Queue) Drift(c topology.Convention, live LiveQueue, policies []Policy, a
 		}
 	}
 	// What a queue's own policy sets beyond the manifest was asked for, or merged into it, by whoever made it.
+	if own := OwnPolicy(q.Name, policies); own != nil {
+		for _, key := range []string{ArgMaxLength, ArgMaxLengthBytes, ArgMessageTTL} {
+			if limit, ok := own.Definition[PolicyKey(key)]; ok && asked.Arguments[key] == nil {
+				asked.Arguments[key] = limit
+			}
+		}
+	}
 	overriddenBy = slices.DeleteFunc(asked.Contradictions(asked.Effects(policies, applies)), func(e Effect) bool {
 		return e.Policy.Name == OwnPolicyName(q.Name) && e.Argument == ""
 	})
