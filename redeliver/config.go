@@ -30,7 +30,7 @@ type Outage struct {
 
 	// After is how many different messages must fail, without a success between them, before it is an outage. Unless it
 	// is above the default, fewer are enough if they have kept all workers busy for five seconds. A message that
-	// was already failing before the last success does not count.
+	// had been failing for MaxDelay at the last success does not count.
 	//
 	// Defaults to 64.
 	After int

@@ -14,6 +14,8 @@ import (
 type Facts struct {
 	// RetryCount is how often the message was retried, clamped.
 	RetryCount int
+	// Count is that of the [Delivery].
+	Count int64
 	// MessageID is the message's id, which says the shard of a hold queue.
 	MessageID string
 	// Held is how long ago the message was delivered, time in the client's buffer included.
@@ -257,6 +259,8 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
 			return p.reject(a.Cause, a.Reason)
 		}
 		return p.hold(f, a, delay)
+	case !never && !errors.Is(why, ErrNoQueue) && a.Asked > p.remainingHold(f): // only a copy can wait that long
+		return p.hold(f, a, a.Delay)
 	default:
 		a.Target, a.Hops = nil, false
 		return p.inPlace(f, a, max(a.Delay, a.Asked))
@@ -273,6 +277,9 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 	asked := min(o.Delay(), maxNotBefore)
 	if len(p.Holds) == 0 && (p.DelayStep > 0 || p.Journals) {
 		asked = min(asked, p.MaxUnacked)
+	}
+	if p.Sequenced && p.NativeLimit > 0 && f.Count > p.NativeLimit/2 { // long waits spend its successors' deliveries
+		asked = min(asked, p.delay(count, f.Random))
 	}
 	inBroker := p.delaysRequeue() && (a.Fate != FateDeferred || p.Defers != topology.DefersInConsumer)
 	switch {

@@ -164,7 +164,7 @@ func TestRetryWithoutACopyWaitsInPlace(t *testing.T) {
 				t.Errorf("%s, %v: %+v", strategy, why, a)
 			}
 			a = p.DecideUnpublished(f, p.Decide(f, redeliver.RetryAfter(2*time.Hour, errBoom)), why)
-			if a.Fate != FateRetried || a.Hold+a.Rest < 2*time.Hour {
+			if a.Fate != FateRetried || a.Hold+a.Rest < 2*time.Hour && a.Target == nil {
 				t.Errorf("%s, %v, a long delay: %+v", strategy, why, a)
 			}
 		}

@@ -147,11 +147,11 @@ func New(o Options) (*Consumer, error) {
 
 func (c *Consumer) newScheduler(o Options) *scheduler {
 	p, workers := &c.policy, c.cfg.Workers
-	open := o.Config.Prefetch == 0 && o.Config.MaxHeld == 0
-	resizable := !p.FixedWindow && !o.Dead && (!p.Sequenced || open && p.StopKeepsOrder && !p.Journals)
+	isDefault := o.Config.Prefetch == 0 && o.Config.MaxHeld == 0
+	resizable := !p.FixedWindow && !o.Dead && (!p.Sequenced || isDefault && p.StopKeepsOrder && !p.Journals)
 	q := &scheduler{clock: c.clock, activity: c.activity, due: c.perform, settling: make([]redeliver.Stranded, workers), intake: intake{
 		policy: p, workers: workers, prefetch: c.cfg.Prefetch, running: make([]*task, workers),
-		resizable: resizable, adapts: resizable && open, noPrefetch: c.cfg.NoPrefetch, lanes: c.lanes,
+		resizable: resizable, adapts: resizable && isDefault, noPrefetch: c.cfg.NoPrefetch, lanes: c.lanes,
 		outage:   outage{Outage: c.cfg.Outage, workers: workers, failed: map[uint64]struct{}{}},
 		suspects: suspects{policy: p, narrow: resizable},
 		limit:    pacer{rate: c.cfg.RateLimit}, lastDelivery: math.MaxInt,
@@ -160,7 +160,8 @@ func (c *Consumer) newScheduler(o Options) *scheduler {
 		q.lastDelivery = c.manifest.Retry.MaxRetries
 		q.suspects.lastFrom = int64(max(2, q.lastDelivery-1))
 	}
-	if q.widens = p.Sequenced && !p.StopKeepsOrder && open; o.Clock == nil {
+	q.widens = p.Sequenced && !p.StopKeepsOrder && isDefault
+	if o.Clock == nil {
 		q.onReview = c.review
 	}
 	q.work.L = &q.mu

@@ -239,7 +239,7 @@ func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args
 			in.moved.Format(time.RFC3339), in.workers)
 	}
 	if t := in.suspects.running; in.suspects.isolates(t) {
-		degraded("message %q may have crashed a consumer, so it has run alone since %s; check why consumers ended",
+		degraded("message %q may have crashed a consumer, so it has been isolated since %s; check why consumers ended",
 			t.Message.ID, t.started.Format(time.RFC3339))
 	}
 	if s := c.scheduler.session; s != nil && !in.adapts && c.waiting() > s.prefetch/2 {

@@ -24,6 +24,8 @@ type intake struct {
 	resizable, adapts bool
 	// countsHandBack is true if a message spends a retry when it is requeued unhandled.
 	countsHandBack bool
+	// requeuesFreely is true if that costs nothing at all, and lets another instance take the message.
+	requeuesFreely bool
 	// noPrefetch is the configuration's.
 	noPrefetch bool
 	// lanes has the messages that wait behind others of their key. It is nil unless the topic is sequenced.
@@ -49,7 +51,8 @@ type intake struct {
 	// moved is when a handler was last called or returned.
 	moved time.Time
 
-	paused bool
+	// widening is true while the running handlers end before a session with a wider window.
+	paused, widening bool
 	// stopping is true during a shutdown. Workers then get only the tasks that a requeue would cost a retry.
 	stopping bool
 	// finishBy is when a shutdown stops starting those. lastDelivery is the retry count at which it never does.
@@ -63,7 +66,9 @@ func (in *intake) add(t *task, now time.Time) {
 	case in.stopping:
 		in.ready.push(t)
 	case t.suspect:
-		in.suspects.add(t, now)
+		if in.suspects.add(t, now); in.suspects.len() > in.prefetch { // no crash has that many neighbours
+			in.acquit(now)
+		}
 	case in.outage.active && !in.isCheap(t):
 		in.overtake(t)
 	default:
@@ -94,7 +99,7 @@ const (
 
 // plan returns where the next task comes from, and its earliest start. A zero time is at once.
 func (in *intake) plan() (from source, at time.Time) {
-	if in.paused || in.busy+in.held.blocking >= in.workers {
+	if in.paused || in.widening || in.busy+in.held.blocking >= in.workers {
 		return fromNone, at
 	}
 	if in.ready.len() > 0 {
@@ -165,10 +170,8 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 		}
 		firstFailed = r.firstFailed
 	}
-	if o.Kind() == redeliver.OutcomeRetry && t.Count >= in.suspects.lastFrom {
-		for _, t := range in.suspects.acquit() {
-			in.add(t, now)
-		}
+	if o.Kind() == redeliver.OutcomeRetry {
+		in.acquit(now)
 	}
 	switch was := in.outage.active; {
 	case in.policy.NeverGivesUp, in.stopping:
@@ -223,10 +226,10 @@ func (in *intake) startLast(now time.Time) *task {
 // hurry lets overtaken retries run that were received before a time. The consumer timeout would soon force them back to
 // a broker that counts that, so they would spend the retry without an attempt. So would those near the delivery limit.
 func (in *intake) hurry(before time.Time) {
-	spare := in.policy.NativeLimit - int64(in.policy.MaxRetries)
+	limit := in.policy.NativeLimit
 	late := func(t *task) bool {
 		return in.countsHandBack && t.Received.Before(before) && t.retries() < in.policy.MaxRetries ||
-			in.policy.NativeLimit > 0 && in.policy.losses(&t.Delivery) > max(0, spare/2)
+			limit > 0 && t.Count > limit/2 && in.policy.losses(&t.Delivery) > 0
 	}
 	for _, t := range in.take(func(t *task) bool { return !t.suspect && late(t) }) {
 		in.ready.push(t)

@@ -59,8 +59,8 @@ func (u *outage) observe(t *task, o redeliver.Outcome, firstFailed, now time.Tim
 		u.count(o.Err(), now) // an invalid message says nothing about the handler's dependencies
 	case !u.active:
 		u.count(o.Err(), now)
-		if !firstFailed.Before(u.succeeded) { // else it kept failing while another message succeeded
-			u.suspect(t, now)
+		if u.succeeded.Sub(firstFailed) < u.MaxDelay { // else it has long failed while other messages succeed
+			u.countFailure(t, now)
 		}
 	default:
 		u.count(o.Err(), now)
@@ -85,8 +85,8 @@ func (u *outage) count(err error, now time.Time) {
 	}
 }
 
-// suspect counts a failure towards an outage.
-func (u *outage) suspect(t *task, now time.Time) {
+// countFailure counts a failure towards an outage.
+func (u *outage) countFailure(t *task, now time.Time) {
 	if u.Disabled {
 		return
 	}

@@ -26,6 +26,8 @@ type suspects struct {
 	// lastFrom is the count of a message's last two deliveries, or 0 if the broker has spare ones. Retries may explain
 	// such a count, so these suspects only take turns, and other messages run beside them.
 	lastFrom int64
+	// explained is the time of the latest evidence that retries do explain such counts.
+	explained time.Time
 
 	waiting []*task
 	running *task
@@ -35,12 +37,13 @@ type suspects struct {
 	narrow bool
 }
 
-// judge decides whether a new delivery is a suspect. A message that this process has survived is none.
+// judge decides whether a new delivery is a suspect. A message that this process has already handled is not.
 func (s *suspects) judge(t *task, u *outage) {
 	// In an outage that outlasts the consumer timeout, the other instances requeue their retries.
-	explained := u.active && t.Received.Sub(u.since) > s.policy.MaxUnacked
-	t.suspect = t.Message.Redelivered && !t.tried && !explained && !s.policy.NeverGivesUp &&
-		(s.policy.losses(&t.Delivery) >= suspectLosses || s.lastFrom > 0 && t.Count >= s.lastFrom)
+	requeued := u.active && t.Received.Sub(u.since) > s.policy.MaxUnacked
+	isLast := s.lastFrom > 0 && t.Count >= s.lastFrom && t.Received.Sub(s.explained) > troubleLasts
+	t.suspect = t.Message.Redelivered && !t.tried && !requeued && !s.policy.NeverGivesUp &&
+		(isLast || s.policy.losses(&t.Delivery) >= suspectLosses)
 	s.narrow = s.narrow && s.isolates(t)
 }
 
@@ -109,13 +112,14 @@ func (s *suspects) release(now time.Time) {
 	}
 }
 
-// acquit removes the waiting suspects whose counts ordinary retries can explain.
-func (s *suspects) acquit() (freed []*task) {
+// acquit frees the suspects whose counts ordinary retries can explain.
+func (in *intake) acquit(now time.Time) {
+	s := &in.suspects
+	s.explained = now
 	s.waiting = slices.DeleteFunc(s.waiting, func(t *task) bool {
 		if t.suspect = s.isolates(t); !t.suspect {
-			freed = append(freed, t)
+			in.add(t, now)
 		}
 		return !t.suspect
 	})
-	return freed
 }

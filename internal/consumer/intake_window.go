@@ -5,7 +5,6 @@ import (
 	"math/bits"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -51,8 +50,8 @@ func (in *intake) resizeBuffer(least int) {
 	in.buffer.size = 1 << bits.Len(uint(n)) >> 1 //nolint:gosec // n is not negative
 }
 
-// review ages the buffer, twice in each bufferTime. Once no call starts or a task waits too long, it is gone.
-func (in *intake) review(now time.Time) {
+// ageBuffer lowers the buffer. It drops to 0 if no call starts or ends for bufferTime, or a task waits that long.
+func (in *intake) ageBuffer(now time.Time) {
 	if now.Sub(in.moved) >= bufferTime || in.ready.len() > 0 && now.Sub(in.ready.first().queued) >= bufferTime {
 		in.buffer.quick = 0
 	}
@@ -62,9 +61,7 @@ func (in *intake) review(now time.Time) {
 
 // surplus counts the tasks that wait for a worker beyond the window, if another instance can have them for free.
 func (in *intake) surplus() int {
-	p := in.policy
-	free := !in.countsHandBack && !p.Journals && !p.Sequenced && p.Strategy != topology.BrokerDelayed
-	if !free || !in.adapts || in.suspects.isNarrow() {
+	if !in.requeuesFreely || !in.adapts || in.limit.rate > 0 || in.suspects.isNarrow() {
 		return 0
 	}
 	w := in.window()
@@ -75,7 +72,7 @@ func (in *intake) surplus() int {
 func (in *intake) takeSurplus(now time.Time) []*task {
 	n, p := in.surplus(), in.policy
 	return in.ready.take(func(t *task) bool {
-		if n <= 0 || now.Sub(t.queued) < bufferTime || p.losses(&t.Delivery) > 0 || p.RetryCount(&t.Delivery) < t.retries() {
+		if n <= 0 || max(now.Sub(t.queued), now.Sub(in.moved)) < bufferTime || p.RetryCount(&t.Delivery) < t.retries() {
 			return false
 		}
 		n--

@@ -197,7 +197,8 @@ func (p *Policy) losses(d *Delivery) int64 {
 		return d.Count
 	}
 	if p.Strategy == topology.Republish || p.Strategy == topology.DeadLetterLoop || p.Sequenced && p.Counts == topology.CountsRequeues {
-		return d.Count // no retry is a requeue
+		// No retry is a requeue, but deploys and renewals are. So only the deliveries near the limit are evidence.
+		return d.Count - max(0, p.NativeLimit-topology.DeliveryHeadroom)
 	}
 	return d.Count - int64(p.MaxRetries)
 }
@@ -217,6 +218,12 @@ func (p *Policy) countsHandBack(s Session) bool {
 func (p *Policy) limitsRequeues(s Session) bool {
 	counter, ok := s.(Counter)
 	return p.NativeLimit > 0 && (p.Sequenced || !ok || counter.CountsHandBack())
+}
+
+// requeuesFreely reports whether another instance can take a requeued message at once, and at no cost.
+func (p *Policy) requeuesFreely(s Session) bool {
+	isBound := p.Journals || p.Sequenced || p.Strategy == topology.BrokerDelayed
+	return !isBound && !p.countsHandBack(s) && !p.limitsRequeues(s)
 }
 
 func clamp(count int64, most int) int64 { return max(0, min(count, int64(most))) }

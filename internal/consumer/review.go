@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// blockedAfter is how long failing keys may fill a fixed window before it is widened.
-const blockedAfter = 10 * time.Second
+// A fixed window grows widenBy times, once failing keys have filled it for blockedAfter.
+const widenBy, blockedAfter = 8, 10 * time.Second
 
 var errSurplus = errors.New("every worker is busy, so another consumer may take the message")
 
@@ -30,7 +30,7 @@ func (c *Consumer) review() {
 	var blocked *session
 	q.change(func(now time.Time) {
 		if q.reviewing = false; !q.stopping {
-			q.review(now)
+			q.ageBuffer(now)
 			surplus, blocked = q.takeSurplus(now), q.widen(now)
 		}
 	})
@@ -42,39 +42,37 @@ func (c *Consumer) review() {
 	}
 }
 
-// widerWindow returns a wider prefetch if waiting messages fill the session's fixed one, and otherwise 0. A new session
-// would forget the failed keys. q.mu is held.
+// widerWindow returns a wider prefetch if waiting messages fill the session's fixed one, and otherwise 0. q.mu is held.
 func (q *scheduler) widerWindow() int {
-	if !q.widens || q.busy > 0 || q.paused || q.session.dead.Load() {
+	if !q.widens || q.paused || q.session.dead.Load() || q.held.len()+q.overtaken.len() == 0 {
 		return 0
 	}
 	n, bytes := q.waiting()
-	if wide := mostWaiting(n, bytes); n >= q.session.prefetch && wide >= 2*n && q.lanes.failedKeys() == 0 {
+	prefetch := q.session.prefetch
+	if wide := min(widenBy*prefetch, mostWaiting(n, bytes)); n > prefetch-q.workers && wide >= 2*prefetch {
 		return wide
 	}
 	return 0
 }
 
-// widen returns the session if it should be renewed with a wider window. A queue's single active consumer cannot change
-// its prefetch in another way. The broker counts that, so it spends at most half of the delivery limit. q.mu is held.
+// widen returns the session if it should now be renewed with a wider window. A queue's single active consumer cannot
+// change its prefetch in another way. q.mu is held.
 func (q *scheduler) widen(now time.Time) *session {
-	wide, isDue := q.widerWindow(), false
-	if wide == 0 {
+	wide := q.widerWindow()
+	if q.widening = wide > 0 && q.mayWiden(now); !q.widening || q.idle < q.workers {
 		return nil
-	}
-	for _, x := range slices.Concat(q.held.heap, q.overtaken.heap) {
-		if x.Count > q.policy.NativeLimit/2 {
-			return nil
-		}
-		isDue = isDue || x.Message.Redelivered || now.Sub(x.Received) >= blockedAfter
-	}
-	if !isDue {
-		return nil
-	}
-	for _, x := range q.held.heap {
-		r := q.history.of(x.key())
-		r.retries, r.due = x.next.RetryCount, x.due.Add(x.next.Rest)
 	}
 	q.wide = wide
 	return q.session
+}
+
+// mayWiden reports whether a renewal is worth its cost. It waits for the running handlers, spends a delivery of each
+// message, and would reset the keys that have failed under fail_all.
+func (q *scheduler) mayWiden(now time.Time) bool {
+	waiting := slices.Concat(q.held.tasks(), q.overtaken.tasks())
+	isOld := func(t *task) bool { return t.Message.Redelivered || now.Sub(t.Received) >= blockedAfter }
+	isSpent := func(t *task) bool { return t.Count > q.policy.NativeLimit/2 }
+	isSlow := func(t *task) bool { return t != nil && now.Sub(t.started) >= blockedAfter }
+	return slices.ContainsFunc(waiting, isOld) && !slices.ContainsFunc(waiting, isSpent) &&
+		!slices.ContainsFunc(q.running, isSlow) && q.lanes.failedKeys() == 0
 }

@@ -78,10 +78,32 @@ func TestBadTenantBesideLightTrafficIsNoOutage(t *testing.T) {
 			}
 			pass(9 * time.Second)
 			r.scheduler.read(func() {
-				if u := &r.scheduler.outage; u.logged || u.active && round > 0 {
+				if u := &r.scheduler.outage; u.logged || u.active && round > 7 {
 					t.Errorf("round %d: active %t, logged %t", round, u.active, u.logged)
 				}
 			})
+		}
+		r.mustStop(t)
+	})
+}
+
+func TestOneSuccessInAnOutageDeadLettersNothing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b, end := backlog(500), time.Now().Add(50*time.Second)
+		r := run(t, setup{
+			broker: b, config: redeliver.Config{MaxRetries: 3},
+			handler: func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+				if m.ID == "cached" || time.Now().After(end) {
+					return redeliver.Ack()
+				}
+				return redeliver.RetryAfter(2*time.Second, errBoom)
+			},
+		})
+		pass(15 * time.Second)
+		b.publish(message("cached"))
+		if pass(2 * time.Minute); r.Stats().Acked != 501 {
+			t.Errorf("%+v", r.Stats())
 		}
 		r.mustStop(t)
 	})

@@ -164,7 +164,7 @@ func (q *scheduler) firstPrefetch() (prefetch int) {
 func (q *scheduler) follow(s *session) {
 	q.change(func(time.Time) {
 		q.session, q.wanted, q.countsHandBack = s, Window{}, q.policy.countsHandBack(s.Session)
-		s.prefetch, q.wide = max(q.prefetch, q.wide), 0
+		s.prefetch, q.wide, q.requeuesFreely = max(q.prefetch, q.wide), 0, q.policy.requeuesFreely(s.Session)
 	})
 }
 

@@ -129,7 +129,7 @@ func (c *Consumer) admit(t *task) {
 		rest = max(rest, c.checkRedelivery(t))
 	}
 	if c.scheduler.suspects.isolates(t) {
-		c.log.Warn("the message may have crashed a consumer, so it runs alone", messageAttrs(t, "deliveries", t.Count+1)...)
+		c.log.Warn("the message may have crashed a consumer, so it is isolated", messageAttrs(t, "deliveries", t.Count+1)...)
 	}
 	if rest > c.policy.MaxUnacked && c.policy.limitsRequeues(t.session.Session) {
 		rest = c.policy.MaxUnacked / 4 * 3 // another requeue would spend a delivery without an attempt
@@ -268,6 +268,14 @@ func (c *Consumer) renew(s *session, why string) {
 	}
 	c.activity.add(1)
 	c.lanes.remember()
+	c.scheduler.change(func(time.Time) {
+		for _, x := range c.scheduler.held.heap {
+			if x.next.Target == nil {
+				r := c.scheduler.history.of(x.key())
+				r.retries, r.due = x.next.RetryCount, x.due.Add(x.next.Rest)
+			}
+		}
+	})
 	s.end()
 	c.log.Warn(why, "session", s.number)
 	close(s.renewing)

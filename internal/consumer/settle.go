@@ -37,6 +37,7 @@ const noLimit = math.MaxInt
 func (c *Consumer) facts(t *task) Facts {
 	now := c.clock.Now()
 	f := Facts{RetryCount: t.retries(), MessageID: t.Message.ID, Held: now.Sub(t.Received), Random: c.random()}
+	f.Count = t.Count
 	f.Age, f.AgeKnown = t.Message.Age(now)
 	if s, ok := t.session.Session.(Retainer); ok {
 		f.Retention = s.Retention()
@@ -203,7 +204,7 @@ func (c *Consumer) publish(t *task, a Action) {
 	if a.Asked > 0 && a.Until.IsZero() {
 		a.Until = now.Add(a.Asked)
 	}
-	if a.Fate.waits() && c.policy.Strategy == topology.Hybrid && c.health.isMissing(a.Target.Name, now) {
+	if a.Fate.waits() && c.policy.republishes() && c.health.isMissing(a.Target.Name, now) {
 		c.unpublished(t, a, ErrNoQueue)
 		return
 	}

@@ -139,7 +139,7 @@ func (v consumerView) settings() string {
 	if v.Counts == CountsDeliveries {
 		receives = v.Redeliveries
 	}
-	v.NativeLimit = 0 // it only says when an outage stops keeping back a retry
+	v.NativeLimit = 0 // it matters only for messages that are near it
 	return fmt.Sprint(CanonicalJSON(v.Retry), v.Headers, v.Capabilities, receives, v.Lease, v.Sequence != nil, v.targets(), v.deadLetter(), v.Trims, v.Other)
 }
 

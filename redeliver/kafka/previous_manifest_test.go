@@ -74,6 +74,7 @@ func TestPreviousManifestWithoutItsHoldTopic(t *testing.T) {
 				t.Fatalf("the copy failed with %v", err)
 			}
 			untilHealth(t, c, redeliver.HealthDegraded, "current manifest")
+			until(t, func() (bool, string) { return slices.Contains(seen.all(), "fails after@1"), fmt.Sprint(seen.all()) })
 		})
 	}
 }

@@ -53,7 +53,7 @@ func TestConsumerTimeout(t *testing.T) {
 		var c calls
 		l := w.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 			switch n := c.note(m); {
-			case m.ID == "too long":
+			case m.ID == "too long" && m.RetryCount == 0:
 				return redeliver.RetryAfter(3500*time.Millisecond, errBoom)
 			case n < 4:
 				return redeliver.Defer()
@@ -64,15 +64,14 @@ func TestConsumerTimeout(t *testing.T) {
 		w.publish("deferred")
 		l.await(redeliver.EventAcked, 1)
 		w.publish("too long")
-		l.await(redeliver.EventDeadLettered, 1)
+		l.await(redeliver.EventAcked, 2)
 		l.mustStop()
-		w.drained("orders-dlq", "too long")
 		// The calls are 1.8 s apart, and the message is requeued every 3 s. No call falls near a requeue.
-		if want := []int{0, 0, spent, spent, 2 * spent, 0}; !slices.Equal(c.counts, want) {
+		if want := []int{0, 0, spent, spent, 2 * spent, 0, 1}; !slices.Equal(c.counts, want) {
 			t.Errorf("handled with the retry counts %v, want %v", c.counts, want)
 		}
 		s := l.Stats()
-		if s.SessionsLost != 0 || s.HandedBack != 2 || s.DelayTooLong != 1 {
+		if s.SessionsLost != 0 || s.HandedBack != 3 || s.DeadLettered != 0 {
 			t.Errorf("%+v", s)
 		}
 		if !strings.Contains(l.log.String(), "requeued before its delay ended") {

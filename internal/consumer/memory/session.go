@@ -166,6 +166,11 @@ var errClosed = errors.New("the session is closed")
 func (s *session) Close(context.Context) error {
 	s.lock()
 	defer s.unlock()
+	if _, releases := s.queue.model.(*sqs); releases {
+		for _, m := range s.lose(errClosed) {
+			s.queue.insert(m)
+		}
+	}
 	s.end(errClosed)
 	if !s.closed {
 		s.closed = true

@@ -74,7 +74,7 @@ func (s *session) review(fill bool) {
 }
 
 // mayReplace reports whether the consumer can be cancelled now. A window that is too wide for slow handlers may never
-// fill, so it also shrinks while the queue is quiet, or if the queue does not count that requeue.
+// fill, so it also shrinks while the queue is quiet, or if the queue does not count the deliveries in transit.
 func (s *session) mayReplace(c *channel) bool {
 	if c.acks.full() {
 		return true

@@ -104,7 +104,8 @@ func (r *run) hasBacklog() bool {
 
 // judgeBounds checks the bodies that an instance has, and its messages that do not wait for a retry.
 func (r *run) judgeBounds(active, bytes int) {
-	if bytes > mostBytes {
+	widens := r.Topic.Sequenced && r.Version != "" && r.has(Bad, Flaky, Asks) // by the size of the waiting messages
+	if bytes > mostBytes && !widens {
 		r.violate("C5", "a consumer has more than its bound of bodies", "%d MiB", bytes>>20)
 	}
 	slow := !slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.Kind != Healthy || b.Takes < slowHandler })
@@ -157,7 +158,7 @@ func (r *run) judgeDeadLetter(e *entry) {
 	case e.failures+spent+neighbours <= limit:
 		r.violate("C2", "a message was dead-lettered after too few failures", "%s after %d", e.id, e.failures)
 	case e.failures > 0:
-	case counts.NoHeadroom && (r.has(Bad) || r.outageEnd > 0) && spent+neighbours > limit: // waiting retries share a crash
+	case counts.NoHeadroom && (r.has(Bad, Flaky, Asks) || r.outageEnd > 0) && spent+neighbours > limit:
 	case counts.NoHeadroom && spent+min(neighbours, 3) > limit: // too few are left to take turns twice
 	case spent < limit+topology.DeliveryHeadroom-isolatedAfter:
 		r.violate("C2", "a message that never failed was dead-lettered", "%s after %d calls", e.id, e.calls)

@@ -125,7 +125,9 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 		if p.failures++; p.failures == 1 {
 			p.failingSince = r.now()
 		}
-		p.failed = r.now()
+		if p.failed = r.now(); p.failures >= redeliver.DefaultWorkers {
+			r.failing = r.now()
+		}
 	}
 	return outcome
 }

@@ -75,8 +75,12 @@ func (r *run) canShare() bool {
 	switch {
 	case bytes > mostBytes/2:
 		return false
+	case r.Topic.Strategy == "broker_delayed" && r.shutdowns > 0: // the broker delays what a shutdown requeues
+		return false
 	case r.Instances == 1:
 		return true
+	case r.failing > 0: // each instance keeps its retries, and one new message
+		return false
 	case r.Topic.Broker == "kafka", r.Topic.Sequenced && r.Version != "": // a partition or shard has one consumer
 		return false
 	default: // a consumer keeps what it has prefetched for quick handlers, if a requeue counts
@@ -85,15 +89,16 @@ func (r *run) canShare() bool {
 }
 
 func (r *run) requeuesFreely() bool {
-	return r.Topic.Broker == "redis" || r.Version == "4.3" || r.Topic.QueueType == "classic"
+	return r.Topic.Broker == "redis" || r.Topic.QueueType == "classic" ||
+		r.Version == "4.3" && r.Topic.Strategy != "broker_delayed"
 }
 
 // mayWait reports whether an exception applies to a due message.
 func (r *run) mayWait(e *entry) bool {
 	counts := r.broker.Counts()
-	// A message stays in its process if only that knows its count, if everything fails, or if a requeue counts.
+	// A message stays in its process if only that knows its count, or if a requeue counts.
 	stays := r.Topic.QueueType == "classic" || r.edited || r.Topic.Sequenced ||
-		r.failing > 0 || !r.requeuesFreely() && e.Kind == Defers
+		!r.requeuesFreely() && e.Kind == Defers
 	spent := e.calls + r.shutdowns*counts.Shutdowns
 	takesTurns := counts.NoHeadroom && spent >= max(1, r.maxRetries()-1) && r.Instances+r.shutdowns > 1
 	return stays && r.Instances > 1 && spent > 0 || takesTurns || r.failing > 0 && r.maxRetries() == 0
