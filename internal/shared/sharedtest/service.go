@@ -1,0 +1,195 @@
+// Package sharedtest runs many topics in one process, through a proxy that counts and cuts their connections.
+package sharedtest
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/url"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// Topics is how many topics a large service has.
+const Topics = 20
+
+// Service is a process with a consumer and a publisher for each topic.
+type Service struct {
+	// URL is the broker's, through the proxy.
+	URL string
+	// Settings are the defaults, without a log.
+	Settings redeliver.Config
+	Topics   []Topic
+
+	t     *testing.T
+	mu    sync.Mutex
+	conns map[net.Conn]bool
+	// awaited are the ids of the messages that no handler has had.
+	awaited map[string]bool
+}
+
+// Consumer is a consumer of any broker.
+type Consumer interface {
+	redeliver.Runner
+	Stats() redeliver.Stats
+	Pause()
+}
+
+// Topic is one of a service's topics.
+type Topic struct {
+	Consumer
+	Publisher redeliver.Publisher
+}
+
+// New starts the proxy to a broker.
+func New(t *testing.T, brokerURL string) *Service {
+	t.Helper()
+	s := &Service{t: t, conns: map[net.Conn]bool{}, awaited: map[string]bool{}}
+	s.Settings.Logger = slog.New(slog.DiscardHandler)
+	u, err := url.Parse(brokerURL)
+	s.must(err)
+	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	s.must(err)
+	t.Cleanup(func() { _ = listener.Close() })
+	go func(broker string) {
+		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
+			go s.pass(client, broker)
+		}
+	}(u.Host)
+	u.Host = listener.Addr().String()
+	s.URL = u.String()
+	return s
+}
+
+func (s *Service) pass(client net.Conn, address string) {
+	defer client.Close()
+	broker, err := (&net.Dialer{}).DialContext(context.Background(), "tcp", address)
+	if err != nil {
+		return
+	}
+	defer broker.Close()
+	s.locked(func() { s.conns[client] = true })
+	defer s.locked(func() { delete(s.conns, client) })
+	go func() {
+		defer client.Close()
+		_, _ = io.Copy(client, broker)
+	}()
+	_, _ = io.Copy(broker, client)
+}
+
+func (s *Service) locked(do func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	do()
+}
+
+func (s *Service) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// Handle acks a message.
+func (s *Service) Handle(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+	s.locked(func() { delete(s.awaited, m.ID) })
+	return redeliver.Ack()
+}
+
+// Add runs a topic until the test ends. errs are those of opening it.
+func (s *Service) Add(c Consumer, p redeliver.Publisher, errs ...error) {
+	s.t.Helper()
+	s.must(errors.Join(errs...))
+	go func() { _ = c.Run(context.Background()) }() // Close returns the same
+	s.t.Cleanup(func() { _, _ = c.Close(), p.Close() })
+	s.Topics = append(s.Topics, Topic{c, p})
+}
+
+// Flow publishes n messages to each topic, and waits until all are handled.
+func (s *Service) Flow(topics []Topic, n int) {
+	s.t.Helper()
+	var publishing sync.WaitGroup
+	errs := make([]error, len(topics))
+	for i, topic := range topics {
+		batch := make([]redeliver.Outgoing, n)
+		for j := range batch {
+			batch[j].ID = rand.Text()
+			s.locked(func() { s.awaited[batch[j].ID] = true })
+		}
+		publishing.Go(func() { errs[i] = topic.Publisher.Publish(s.t.Context(), batch...) })
+	}
+	publishing.Wait()
+	s.must(errors.Join(errs...))
+	s.atMost(0, "messages are not handled", func() int { return len(s.awaited) })
+}
+
+func (s *Service) atMost(limit int, what string, count func() int) (n int) {
+	s.t.Helper()
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
+		if s.locked(func() { n = count() }); n <= limit {
+			return n
+		} else if time.Now().After(deadline) {
+			s.t.Fatalf("%d %s, want at most %d", n, what, limit)
+		}
+	}
+}
+
+// WantConnections waits until at most so many connections are open.
+func (s *Service) WantConnections(limit int) {
+	s.t.Helper()
+	s.t.Log(s.atMost(limit, "connections are open", func() int { return len(s.conns) }), "connections are open")
+}
+
+// WantUndisturbed checks that topics work, and have never lost a subscription.
+func (s *Service) WantUndisturbed(topics []Topic) {
+	s.t.Helper()
+	s.Flow(topics, 20)
+	for _, topic := range topics {
+		if stats := topic.Stats(); stats.SessionsLost > 0 {
+			s.t.Fatalf("a topic was disturbed: %+v", stats)
+		}
+	}
+}
+
+// Check closes the first topic, pauses the second, and has harm break the third. The others must not notice. They
+// must then outlast two lost connections, and leave none open.
+func (s *Service) Check(connections int, harm func(topic string)) {
+	s.t.Helper()
+	s.Flow(s.Topics, 20)
+	s.WantConnections(connections)
+	closed, paused, broken, others := s.Topics[0], s.Topics[1], s.Topics[2], s.Topics[3:]
+	s.must(errors.Join(closed.Close(), closed.Publisher.Close()))
+	paused.Pause()
+	s.must(paused.Publisher.Publish(s.t.Context(), make([]redeliver.Outgoing, 500)...))
+	harm(Name(2))
+	s.atMost(0, "broken topic has not noticed", func() int {
+		if broken.Stats().SessionsLost > 0 {
+			return 0
+		}
+		return 1
+	})
+	s.WantUndisturbed(others)
+	for range 2 {
+		s.locked(func() {
+			for conn := range s.conns {
+				_ = conn.Close()
+			}
+		})
+		s.Flow(others, 20)
+		s.WantConnections(connections)
+	}
+	for _, topic := range s.Topics {
+		_, _ = topic.Close(), topic.Publisher.Close() // some are broken
+	}
+	s.WantConnections(0)
+}
+
+// Name is that of a service's topic.
+func Name(i int) string { return fmt.Sprint("topic", i) }
