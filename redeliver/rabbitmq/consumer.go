@@ -9,6 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/shared"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
@@ -65,9 +66,10 @@ type Config struct {
 	// AcceptLoss lets [HandleDead] consume a dead-letter queue whose delivery limit may drop requeued messages.
 	AcceptLoss bool
 
-	// ConnectionName is the connection's name in RabbitMQ's management UI.
+	// ConnectionName is the connection's name in RabbitMQ's management UI. Topics with different names share no
+	// connection.
 	//
-	// Defaults to "redeliver:" and the topic.
+	// Defaults to "redeliver:" and the topic that opened the connection.
 	ConnectionName string
 }
 
@@ -182,6 +184,10 @@ func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*tr
 		rejectQueue = to.Name
 	}
 	return transport.NewBroker(transport.Config{
+		Key: &shared.Key{
+			Settings: append([]string{cfg.URL, m.VHost, cfg.ConnectionName}, cfg.Addresses...),
+			Objects:  []shared.Identity{shared.Pointer(cfg.TLS), shared.Func(cfg.Credentials)},
+		},
 		Check: cfg.checkDead(m, queue), LoopQueue: loopQueue, RejectQueue: rejectQueue, Log: log,
 		RejectKeepsKey: rmqtopology.RejectsByKey(m) && m.WorkQueue.Arguments[rmqtopology.ArgDeadLetterExchange] != nil,
 		URL:            cfg.URL, Credentials: credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: name,

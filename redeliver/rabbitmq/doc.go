@@ -26,14 +26,20 @@
 // strategies republish and hybrid, to park = "publish", and to a convention whose work queue has no dead-letter
 // exchange. The provider function build_permissions returns what a manifest needs.
 //
-// Copies use a second connection, or one for each shard of a sharded topic. Each target queue has a channel on it, with
+// # Connections
+//
+// Consumers and publishers share connections if they have the same URL, Addresses, vhost and ConnectionName, and the
+// very same TLS and Credentials values. One connection consumes, with a channel for each queue.
+//
+// Copies and new messages use a second connection. Each target queue of a consumer has a channel on it, with
 // up to 200 unconfirmed copies. With a larger Config.Prefetch, a busy queue uses up to five channels until it is idle,
 // and its copies can be reordered. Allow for them in the channel limit of the user or the node: the broker closes a
 // connection that exceeds it, and unconfirmed copies may be duplicated. After reaching that limit, a consumer uses one
 // channel per queue.
 //
-// If more than 64 messages wait in the consumer, it opens up to eight further connections with 16 channels each, one for about
-// 2,000 messages. If the broker refuses those, all messages stay on one channel, which is slower.
+// If more than 64 messages wait in a consumer, the process opens up to eight further connections with 16 channels
+// each, one for about 2,000 messages. If the broker refuses those, a queue's messages stay on one channel, which is
+// slower.
 //
 // # When the connection is lost
 //

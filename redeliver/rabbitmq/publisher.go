@@ -13,9 +13,9 @@ import (
 // OpenPublisher connects a publisher to the manifest's topic. It tries once, and returns a *redeliver.BindError if it
 // cannot connect. A missing exchange or permission shows at the first Publish. The context bounds opening only.
 //
-// Messages are persistent, mandatory and confirmed. The publisher has one connection, and up to five channels for each
-// exchange under load. Its user needs what build_permissions returns for the role publisher, or for delayed_publisher if
-// messages have a delay.
+// Messages are persistent, mandatory and confirmed. The publisher shares a connection, and has up to five channels
+// for each exchange under load. Its user needs what build_permissions returns for the role publisher, or for
+// delayed_publisher if messages have a delay.
 //
 // It does not use cfg.Handler or cfg.AcceptLoss, and only the Logger of cfg.Consumer.
 func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error) {

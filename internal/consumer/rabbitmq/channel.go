@@ -35,6 +35,9 @@ func (s *session) newChannel(conn *amqp.Conn, ch *amqp091.Channel, prefetch int)
 		conn: conn, ch: ch, closes: ch.NotifyClose(make(chan *amqp091.Error, 1)), cancels: ch.NotifyCancel(make(chan string, 1)),
 	}
 	c.acks = newAcks(c, conn.Flush, prefetch, &s.lastSettled)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.opened = append(s.opened, c)
 	return c
 }
 
@@ -82,6 +85,52 @@ func (s *session) closeIfDone(c *channel) {
 	if i >= 0 { // the flush can block, so it holds no lock that abandon needs
 		s.unsent.Add(int64(c.acks.close(true)))
 		time.AfterFunc(closeRetiredAfter, func() { s.closeChannel(c) })
+	}
+}
+
+// closeChannel closes a channel once. It first waits for other writers and requests: the broker ends the connection
+// over a frame that follows channel.close, and the library cannot tell two answers apart.
+func (s *session) closeChannel(c *channel) {
+	c.acks.sending.Lock()
+	defer c.acks.sending.Unlock()
+	s.consuming.Lock()
+	defer s.consuming.Unlock()
+	s.mu.Lock()
+	i := slices.Index(s.opened, c)
+	if i >= 0 {
+		s.opened = slices.Delete(s.opened, i, i+1)
+	}
+	s.mu.Unlock()
+	if i >= 0 {
+		s.trunk.closeChannel(c)
+	}
+}
+
+// closeChannels closes the newest channel first. That has the consumer, which would get the others' messages.
+func (s *session) closeChannels() {
+	for {
+		s.consuming.Lock() // a consumer that is starting may add a channel
+		s.mu.Lock()
+		opened := slices.Clone(s.opened)
+		s.mu.Unlock()
+		s.consuming.Unlock()
+		if len(opened) == 0 {
+			return
+		}
+		s.closeChannel(opened[len(opened)-1])
+	}
+}
+
+// abandon ends the session at once. On a shared connection, its channels close when the broker answers.
+func (s *session) abandon() {
+	s.over.Store(true)
+	s.markAbandoned()
+	if !s.release() {
+		go s.closeChannels()
+		return
+	}
+	for _, conn := range s.trunk.vacate() {
+		conn.Abandon()
 	}
 }
 

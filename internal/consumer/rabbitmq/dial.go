@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/shared"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -26,6 +28,8 @@ type Config struct {
 	TLS *tls.Config
 	// Name is shown for the connections in the management UI.
 	Name string
+	// Key says which brokers share connections; nil shares none.
+	Key *shared.Key
 	// Topic, VHost and Queue are the manifest's.
 	Topic, VHost, Queue string
 	// LoopQueue is the hold queue of a dead-letter loop; "" under other strategies.
@@ -54,6 +58,8 @@ type Config struct {
 type Broker struct {
 	cfg   Config
 	nodes *amqp.Broker
+	// alone gives the next session a connection of its own: see endangers.
+	alone atomic.Bool
 }
 
 // NewBroker reads the configuration. It connects to nothing.
@@ -82,9 +88,15 @@ func NewBroker(cfg Config) (*Broker, error) {
 // connection's name. The error is a *redeliver.BindError.
 func (b *Broker) Dial(ctx context.Context, purpose string) (*amqp.Conn, error) {
 	conn, err := b.nodes.Dial(ctx, purpose)
-	var failed *amqp.DialError
-	if errors.As(err, &failed) {
-		return nil, b.dialError(failed.Address, failed.Err)
+	return conn, b.connectError(err)
+}
+
+// connectError words a failure for this broker's topic, whichever topic dialed.
+func (b *Broker) connectError(err error) error {
+	if failed, ok := errors.AsType[*amqp.DialError](err); ok {
+		return b.dialError(failed.Address, failed.Err)
+	} else if err != nil {
+		return b.dialError(b.nodes.Address(), err)
 	}
-	return conn, err
+	return nil
 }

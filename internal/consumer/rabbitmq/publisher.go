@@ -39,8 +39,9 @@ type Publisher struct {
 
 // NewPublisher makes a publisher. It connects when it is first used.
 func NewPublisher(b *Broker) *Publisher {
-	dial := func(ctx context.Context) (*amqp.Conn, error) { return b.Dial(ctx, " (publisher)") }
-	return &Publisher{broker: b, out: amqp.NewPublisher(amqp.Options{Dial: dial, PerKey: true, Channels: targetChannels, OnBlocked: b.cfg.OnBlocked})}
+	return &Publisher{broker: b, out: amqp.NewPublisher(amqp.Options{
+		Dial: b.publisherDial(), PerKey: true, Channels: targetChannels, OnBlocked: b.cfg.OnBlocked,
+	})}
 }
 
 // Check implements consumer.Publisher. It fails only for a missing exchange or permission. A broker that blocks

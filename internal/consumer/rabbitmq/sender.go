@@ -21,8 +21,7 @@ var _ publisher.Transport = (*Sender)(nil)
 
 // OpenSender connects. It does not probe exchanges, because an application's exchange may route a probe to consumers.
 func OpenSender(ctx context.Context, b *Broker) (*Sender, error) {
-	dial := func(ctx context.Context) (*amqp.Conn, error) { return b.Dial(ctx, " (publisher)") }
-	out := amqp.NewPublisher(amqp.Options{Dial: dial, Channels: targetChannels})
+	out := amqp.NewPublisher(amqp.Options{Dial: b.publisherDial(), Channels: targetChannels})
 	if err := out.Connect(ctx); err != nil {
 		_ = out.Close(ctx) // it has no connection
 		if bind, ok := errors.AsType[*redeliver.BindError](err); ok {

@@ -14,6 +14,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/shared"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 )
 
@@ -26,7 +28,7 @@ var (
 )
 
 const (
-	// consumerTag names the first consumer of a session's connection. It is short because every delivery carries it.
+	// consumerTag names the first consumer of a session. It is short because every delivery carries it.
 	consumerTag = "redeliver"
 	// subscribeTimeout bounds a subscription. A queue that has no leader lets a consumer wait for ever, with a connection
 	// that is in good health.
@@ -35,19 +37,24 @@ const (
 	diagnoseTimeout = 3 * time.Second
 )
 
-// session is one subscription with a connection of its own.
+// session is one subscription with channels of its own.
 type session struct {
-	broker *Broker
-	conn   *amqp.Conn
-	queue  string
+	broker  *Broker
+	queue   string
+	trunk   *trunk
+	release shared.Release
+	// tagSuffix makes the consumer tags unique on the trunk.
+	tagSuffix string
+	// abandoned is closed when nothing may wait for the broker any more.
+	abandoned     <-chan struct{}
+	markAbandoned func()
 
-	// active is the channel that deliveries come from. channels are all that are open, oldest first.
+	// active is the channel that deliveries come from. channels may have deliveries, and opened are all that
+	// are not closed. Both begin with the oldest.
 	active   atomic.Pointer[channel]
 	mu       sync.Mutex
 	channels []*channel
-	// annexes are the session's further connections. The next one is not opened before annexAt.
-	annexes []*annex
-	annexAt time.Time
+	opened   []*channel
 	// retiredLost is why the broker closed a retired channel.
 	retiredLost atomic.Pointer[amqp091.Error]
 
@@ -98,61 +105,85 @@ type session struct {
 // Subscribe implements consumer.Transport. It asks whether the queue is there
 // and consumes it.
 func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session, error) {
-	conn, err := b.Dial(ctx, "")
+	key := b.cfg.Key
+	if b.alone.Swap(false) {
+		key = nil
+	}
+	t, release, err := b.join(ctx, key)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, subscribeTimeout)
-	defer cancel()
-	if version, _ := conn.Properties["version"].(string); b.cfg.Check != nil {
+	abandoned := make(chan struct{})
+	s := &session{
+		broker: b, queue: b.cfg.Queue, trunk: t, release: release, tagSuffix: fmt.Sprint(".", t.sessions.Add(1)),
+		abandoned: abandoned, markAbandoned: sync.OnceFunc(func() { close(abandoned) }),
+		next: make(chan successor, 1), each: b.cfg.AckEach,
+	}
+	version, _ := t.conn.Properties["version"].(string)
+	if b.cfg.Check != nil {
 		if err := b.cfg.Check(version); err != nil {
-			conn.Abandon()
+			s.abandon()
 			return nil, err
 		}
 	}
-	stop := context.AfterFunc(ctx, conn.Abandon)
-	s, err := b.subscribe(conn, prefetch)
-	if !stop() {
-		err = ctx.Err()
-	}
+	ctx, cancel := context.WithTimeout(ctx, subscribeTimeout)
+	defer cancel()
+	s.consuming.Lock()
+	err = within(ctx, func() error {
+		defer s.consuming.Unlock()
+		return s.subscribe(version, prefetch)
+	})
 	if err != nil {
-		conn.Abandon()
-		return nil, b.subscribeError(conn.Address, err)
+		s.abandon()
+		b.alone.Store(endangers(err))
+		return nil, b.subscribeError(t.conn.Address, err)
 	}
 	return s, nil
 }
 
-func (b *Broker) subscribe(conn *amqp.Conn, prefetch int) (*session, error) {
+// within runs do, and waits for it until ctx is done.
+func within(ctx context.Context, do func() error) error {
+	answer := make(chan error, 1)
+	go func() { answer <- do() }()
+	select {
+	case err := <-answer:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (s *session) subscribe(version string, prefetch int) error {
+	b, conn := s.broker, s.trunk.conn
 	// This tells a missing queue from a missing permission; a refusal to say means nothing: consuming will tell.
 	_, findErr := conn.FindQueue(b.cfg.Queue)
 	if findErr != nil && amqp.ReplyCode(findErr) != amqp091.AccessRefused {
-		return nil, findErr
+		return findErr
 	}
 	if b.cfg.LoopQueue != "" { // without it the broker would drop every retry
 		if _, err := conn.FindQueue(b.cfg.LoopQueue); amqp.ReplyCode(err) == amqp091.NotFound {
-			return nil, err // the broker's reply names the queue
+			return err // the broker's reply names the queue
 		}
 	}
-	version, _ := conn.Properties["version"].(string)
 	since43 := rmqtopology.AtLeast(version, "4.3")
-	s := &session{broker: b, conn: conn, queue: b.cfg.Queue, next: make(chan successor, 1), each: b.cfg.AckEach, quorum43: b.cfg.Quorum && since43}
+	s.quorum43 = b.cfg.Quorum && since43
 	s.releases = findErr == nil
 	if b.cfg.Quorum {
 		s.grace.Store(int64(amqp.SettleGrace))
 	}
 	ch, err := conn.Channel()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	c := s.newChannel(conn, ch, prefetch)
 	s.activate(c)
 	if s.deliveries, err = s.consume(c, consumerTag, prefetch); err != nil {
-		return nil, err
+		return err
 	}
 	if b.cfg.Quorum && !since43 && !b.cfg.SingleActive {
 		go s.watch()
 	}
-	return s, nil
+	return nil
 }
 
 // consume starts a consumer.
@@ -160,8 +191,16 @@ func (s *session) consume(c *channel, tag string, prefetch int) (*amqp.Subscript
 	if err := c.ch.Qos(prefetch, 0, false); err != nil {
 		return nil, err
 	}
+	if s.over.Load() {
+		return nil, errOver
+	}
+	tag += s.tagSuffix
 	s.cancel = func() error { return c.ch.Cancel(tag, false) }
-	return c.conn.ConsumeWith(c.ch, s.queue, tag, amqp091.Table{rmqtopology.ArgReleases: s.releases})
+	deliveries, err := c.conn.ConsumeWith(c.ch, s.queue, tag, amqp091.Table{rmqtopology.ArgReleases: s.releases})
+	if err == nil {
+		deliveries.Abandoned = s.abandoned
+	}
+	return deliveries, err
 }
 
 // Receive implements consumer.Session. A cancelled consumer's buffered
@@ -171,7 +210,11 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	delivery := s.deliveries.Next()
 	for delivery == nil && s.received < s.successors.Load() {
 		s.received++
-		next := <-s.next
+		next := successor{err: errOver}
+		select {
+		case next = <-s.next:
+		case <-s.abandoned:
+		}
 		if next.err != nil {
 			s.end()
 			return lostError(cmp.Or(s.reply(), replyOf(next.err)))
@@ -259,26 +302,32 @@ func (s *session) Diagnose(err error) error {
 	if errors.As(err, &lost) && lost.Reason == consumer.LostCancelled {
 		return s.whyCancelled()
 	}
-	// If a quorum queue is deleted while its consumer is replaced, the broker fails or answers out of turn.
 	code := amqp.ReplyCode(err)
+	s.broker.alone.Store(code == amqp091.NotAllowed) // the next topic that exceeds the channel limit would end it again
+	// If a quorum queue is deleted while its consumer is replaced, the broker fails or answers out of turn.
 	if (code == amqp091.InternalError || code == amqp091.CommandInvalid) && !s.stopped.Load() {
 		if missing := s.findQueueAnew(); amqp.ReplyCode(missing) == amqp091.NotFound {
 			return &consumer.LostError{Reason: consumer.LostQueueDeleted, Err: missing}
+		} else if lost != nil && s.trunk.sessions.Load() > 1 { // it was another topic's queue
+			lost.Reason = consumer.LostConnection
 		}
 	}
 	return err
 }
 
-// findQueueAnew asks on a new connection whether the queue is still there.
+// findQueueAnew asks on an open connection whether the queue is still there.
 func (s *session) findQueueAnew() error {
 	ctx, cancel := context.WithTimeout(context.Background(), diagnoseTimeout)
 	defer cancel()
-	conn, err := s.broker.Dial(ctx, "")
+	t, release, err := s.broker.join(ctx, s.broker.cfg.Key)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = conn.Close(ctx) }()
-	return conn.AfterCancel(s.queue)
+	err = t.conn.AfterCancel(s.queue)
+	if release() {
+		_ = t.close(ctx)
+	}
+	return err
 }
 
 // whyCancelled asks whether the queue is still there.
@@ -342,37 +391,39 @@ func (s *session) Unsent() int { return int(s.unsent.Load()) }
 func (s *session) Stop(ctx context.Context) error {
 	s.stopped.Store(true)
 	begun := time.Now()
-	answer := make(chan error, 1)
-	go func() {
+	return within(ctx, func() error {
 		s.consuming.Lock()
 		defer s.consuming.Unlock()
-		answer <- s.cancel()
-	}()
-	select {
-	case err := <-answer:
-		if grace := s.grace.Load(); grace > 0 { // a quorum queue commits the cancel: that long its settlements may take too
+		err := s.cancel()
+		// A quorum queue commits the cancel, and its settlements may take as long.
+		if grace := s.grace.Load(); grace > 0 {
 			s.grace.Store(max(grace, 4*int64(time.Since(begun))))
 		}
 		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	})
 }
 
 // Close implements consumer.Session.
 func (s *session) Close(ctx context.Context) error {
-	// A write that the network does not take must not outlast ctx.
-	defer context.AfterFunc(ctx, s.abandon)()
+	defer s.abandon()
 	alive := !s.over.Swap(true)
-	s.unsent.Add(int64(s.closeAcks(alive)))
+	_ = within(ctx, func() error { // a broken network may not take the acks
+		s.closeAcks(alive)
+		return nil
+	})
+	s.unsent.Add(int64(s.closeAcks(false)))
 	if alive {
 		s.linger(ctx)
 	}
-	var err error
-	for _, conn := range s.connections() {
-		err = errors.Join(err, conn.Close(ctx))
-	}
-	return err
+	ctx, cancel := context.WithTimeout(ctx, amqp.CloseTimeout)
+	defer cancel()
+	return within(ctx, func() error {
+		if s.release() {
+			return s.trunk.close(ctx)
+		}
+		s.closeChannels()
+		return nil
+	})
 }
 
 // linger waits until the last settlements have had amqp.SettleGrace to be
@@ -382,15 +433,5 @@ func (s *session) linger(ctx context.Context) {
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/2)
 	}
-	if wait <= 0 {
-		return
-	}
-	lost := s.conn.NotifyClose(make(chan *amqp091.Error, 1))
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-lost: //nolint:errcheck // why does not matter any more
-	case <-ctx.Done():
-	}
+	_ = sleep.For(ctx, wait)
 }

@@ -21,12 +21,11 @@ const (
 // sent to them. What tells is that further ones are ready and none is sent to who has settled everything, who loses nothing
 // by subscribing again: a wrong guess is harmless, and the broker sends the first ones again.
 func (s *session) watch() {
-	closed := s.conn.NotifyClose(make(chan *amqp091.Error, 1))
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
 	for before, doubted := uint64(0), 0; ; {
 		select {
-		case <-closed: //nolint:errcheck // Receive says why
+		case <-s.abandoned:
 			return
 		case <-ticker.C:
 		}
@@ -37,7 +36,7 @@ func (s *session) watch() {
 			doubted = 0
 			continue
 		}
-		queue, err := s.conn.FindQueue(s.queue)
+		queue, err := s.trunk.conn.FindQueue(s.queue)
 		switch {
 		case s.stopped.Load(), s.over.Load(), amqp.ReplyCode(err) == amqp091.AccessRefused:
 			return

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -19,8 +20,8 @@ import (
 const (
 	// dialTimeout bounds connecting to one node, handshakes included, unless the URL's connection_timeout does.
 	dialTimeout = 15 * time.Second
-	// closeTimeout bounds how long a broker is waited for that has been told of a connection's end.
-	closeTimeout = 3 * time.Second
+	// CloseTimeout bounds how long a broker is waited for that has been told of a connection's end.
+	CloseTimeout = 3 * time.Second
 )
 
 // Config says which broker.
@@ -125,6 +126,9 @@ type Conn struct {
 	socket  net.Conn
 	in      *wire
 	out     *batch
+	state   *atomic.Pointer[connState]
+	// release is nil unless the connection is shared.
+	release func() (last bool)
 }
 
 // Dial connects to the first node that answers, in the order of the
@@ -227,13 +231,7 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 	}
 	made.in.frameMax.Store(int64(conn.Config.FrameSize))
 	made.Connection = conn
-	// amqp091-go closes the socket of a connection that failed only when it has every channel's lock, and a write that a
-	// broken network does not take holds one until the kernel gives up, for a quarter of an hour.
-	closes := conn.NotifyClose(make(chan *amqp091.Error, 1))
-	go func() {
-		<-closes                                   //nolint:errcheck // why does not matter here
-		time.AfterFunc(flushTimeout, made.Abandon) // the answer to the broker's close may wait to be written
-	}()
+	made.follow()
 	if !expires.IsZero() {
 		go b.keepFresh(made, expires)
 	}
@@ -244,12 +242,15 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 // that writes gets its turn.
 func (c *Conn) Flush() { c.out.push() }
 
-// Abandon ends the connection at once, without a word to the broker.
+// Abandon ends the connection at once, for all its users, without a word to the broker.
 func (c *Conn) Abandon() { _ = c.socket.Close() }
 
-// Close ends the connection, before ctx does and within some seconds.
+// Close ends the connection, before ctx does and within some seconds, unless it has other users.
 func (c *Conn) Close(ctx context.Context) error {
-	deadline := time.Now().Add(closeTimeout)
+	if !c.leave() {
+		return nil
+	}
+	deadline := time.Now().Add(CloseTimeout)
 	if d, ok := ctx.Deadline(); ok && d.Before(deadline) {
 		deadline = d
 	}

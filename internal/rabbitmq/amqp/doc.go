@@ -2,6 +2,7 @@
 // over amqp091-go: the consumer's transport and internal/transfer.
 //
 //	dial.go          connections: nodes, credentials that stay out of errors
+//	share.go         a connection with several users
 //	tls.go           TLS as the configuration or the URL says
 //	wire.go          the socket: messages are read here and not by the library, and why
 //	decode.go        a message's properties and headers

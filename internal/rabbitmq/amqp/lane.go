@@ -148,6 +148,7 @@ func newLane(p *Publisher, exchange string) *lane {
 // long as the network does, and so happens here and nowhere else.
 func (l *lane) run() {
 	defer l.p.running.Done()
+	defer l.closeLinks()
 	for {
 		k, o := l.next()
 		switch {
@@ -157,6 +158,16 @@ func (l *lane) run() {
 			return
 		}
 	}
+}
+
+// closeLinks follows the last write, because a frame on a closed channel would end the connection.
+func (l *lane) closeLinks() {
+	l.p.mu.Lock()
+	defer l.p.mu.Unlock()
+	for _, k := range slices.Concat(l.retired, l.links) {
+		go k.ch.Close() // collect waits for it
+	}
+	l.retired, l.links = nil, nil
 }
 
 // next waits for a message that can be written, and puts it in flight before it
@@ -260,7 +271,7 @@ func (l *lane) widen() {
 		l.widening = false
 		switch {
 		case err != nil:
-		case l.room < l.p.opts.Window: // a message was not confirmed in time meanwhile
+		case l.p.closed, l.room < l.p.opts.Window: // or a message was not confirmed in time meanwhile
 			go ch.Close()
 		default:
 			l.add(conn, ch)
@@ -322,12 +333,15 @@ func (l *lane) open() bool {
 	conn, err := l.p.connection(l.p.ctx)
 	var ch *amqp091.Channel
 	var opening error
-	if err == nil {
+	if err == nil && !conn.blocked() {
 		ch, opening = l.p.openChannelInTime(conn)
 	}
 	l.p.mu.Lock()
 	if l.p.closed {
 		l.p.mu.Unlock()
+		if ch != nil {
+			go ch.Close()
+		}
 		return false
 	}
 	var lost []finished
@@ -338,6 +352,7 @@ func (l *lane) open() bool {
 		// The next call dials.
 	case opening != nil:
 		lost = l.queue.giveUp(nil, l.p.rest(opening))
+	case ch == nil: // next waits for the end of the alarm
 	default:
 		l.p.failures = 0
 		l.add(conn, ch)

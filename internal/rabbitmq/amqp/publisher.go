@@ -173,6 +173,9 @@ func (p *Publisher) probe(ctx context.Context, exchange string, msg amqp091.Publ
 	if err != nil {
 		return err
 	}
+	if conn.blocked() {
+		return fmt.Errorf("%w: an alarm blocks publishers", ErrUnconfirmed)
+	}
 	ch, err := p.openChannelInTime(conn)
 	if err != nil {
 		return err
@@ -199,7 +202,7 @@ func (p *Publisher) probe(ctx context.Context, exchange string, msg amqp091.Publ
 }
 
 // Close gives up what is not confirmed, calling its done with ErrClosed, and
-// closes the connection, before ctx ends.
+// closes its channels and the connection, before ctx ends.
 func (p *Publisher) Close(ctx context.Context) error {
 	p.cancel()
 	p.mu.Lock()
@@ -216,17 +219,20 @@ func (p *Publisher) Close(ctx context.Context) error {
 	conn, blocked := p.conn, p.blocked
 	p.mu.Unlock()
 
+	ctx, cancel := context.WithTimeout(ctx, CloseTimeout)
+	defer cancel()
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		tell(left)
-		p.running.Wait()
+		if tell(left); !blocked { // on a shared connection, the channels close when the alarm ends
+			p.running.Wait()
+		}
 	}()
 	var err error
 	switch {
 	case conn == nil:
 	case blocked: // it would not answer
-		conn.Abandon()
+		conn.drop()
 	default:
 		err = conn.Close(ctx)
 	}
@@ -250,6 +256,8 @@ func (p *Publisher) connection(ctx context.Context) (*Conn, error) {
 		return conn, nil
 	case rest > 0:
 		return nil, failed
+	case conn != nil:
+		conn.leave()
 	}
 	conn, err := p.opts.Dial(ctx)
 	p.mu.Lock()
@@ -257,7 +265,7 @@ func (p *Publisher) connection(ctx context.Context) (*Conn, error) {
 	switch {
 	case p.closed:
 		if err == nil {
-			conn.Abandon()
+			conn.drop()
 		}
 		return nil, ErrClosed
 	case err != nil:
@@ -268,9 +276,7 @@ func (p *Publisher) connection(ctx context.Context) (*Conn, error) {
 		return nil, p.rest(err)
 	}
 	p.conn = conn
-	blocks := conn.NotifyBlocked(make(chan amqp091.Blocking, 1))
-	p.running.Add(1)
-	go p.listen(blocks)
+	p.running.Go(func() { p.listen(conn) })
 	return conn, nil
 }
 
@@ -286,17 +292,24 @@ func (p *Publisher) rest(err error) error {
 	return p.failed
 }
 
-// listen follows what the broker says about blocking a connection, until that ends.
-func (p *Publisher) listen(blocks <-chan amqp091.Blocking) {
-	defer p.running.Done()
-	for b := range blocks {
-		p.setBlocked(b)
+// listen follows what the broker says about blocking a connection, until that or the publisher ends.
+func (p *Publisher) listen(conn *Conn) {
+	for {
+		state := conn.state.Load()
+		if p.updateBlocked(); state.outdated == nil {
+			return
+		}
+		select {
+		case <-state.outdated:
+		case <-p.ctx.Done():
+			return
+		}
 	}
-	p.setBlocked(amqp091.Blocking{})
 }
 
-func (p *Publisher) setBlocked(b amqp091.Blocking) {
+func (p *Publisher) updateBlocked() {
 	p.mu.Lock()
+	b := p.conn.state.Load().blocking
 	changed := p.blocked != b.Active
 	p.blocked, p.reason = b.Active, b.Reason
 	if changed {

@@ -2,6 +2,7 @@ package amqp
 
 import (
 	"fmt"
+	"maps"
 	"sync"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -10,6 +11,9 @@ import (
 // Subscription is what the broker delivers to one consumer. One goroutine at a
 // time receives from it.
 type Subscription struct {
+	// Abandoned, if it is set, makes Next return nil once it is closed, without waiting for the broker.
+	Abandoned <-chan struct{}
+
 	ch       *amqp091.Channel
 	tag      string
 	registry *subscriptions
@@ -35,7 +39,7 @@ type Subscription struct {
 // this connection, under a tag that no other consumer of the connection has. It
 // is used in place of the channel's Consume and Get, which cannot read every
 // message: see wire. The channel's Cancel ends it; the connection keeps its tag,
-// and what was not received, until Next has returned nil.
+// and what was not received, until Next has returned nil or the channel is closed.
 func (c *Conn) Consume(ch *amqp091.Channel, queue, tag string) (*Subscription, error) {
 	return c.ConsumeWith(ch, queue, tag, nil)
 }
@@ -66,6 +70,8 @@ func (s *Subscription) Next() *amqp091.Delivery {
 		}
 		select {
 		case <-s.more:
+		case <-s.Abandoned:
+			return nil
 		case <-s.ended:
 			s.end()
 		}
@@ -77,6 +83,8 @@ func (s *Subscription) Next() *amqp091.Delivery {
 	case <-s.closed: //nolint:errcheck // the caller has its own NotifyClose
 		s.end()
 		s.taken, s.next = nil, 0
+		return nil
+	case <-s.Abandoned:
 		return nil
 	default:
 	}
@@ -120,7 +128,7 @@ func (s *Subscription) put(d *amqp091.Delivery) {
 func (s *Subscription) end() {
 	if !s.last {
 		s.last = true
-		s.registry.remove(s.tag)
+		s.registry.remove(s)
 	}
 }
 
@@ -134,6 +142,7 @@ type subscriptions struct {
 func (r *subscriptions) add(ch *amqp091.Channel, tag string) (*Subscription, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	maps.DeleteFunc(r.byTag, func(_ string, s *Subscription) bool { return s.ch.IsClosed() })
 	if tag == "" || r.byTag[tag] != nil {
 		return nil, fmt.Errorf("the consumer tag %q is empty or in use on this connection", tag)
 	}
@@ -151,8 +160,10 @@ func (r *subscriptions) find(tag []byte) *Subscription {
 	return r.byTag[string(tag)]
 }
 
-func (r *subscriptions) remove(tag string) {
+func (r *subscriptions) remove(s *Subscription) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.byTag, tag)
+	if r.byTag[s.tag] == s {
+		delete(r.byTag, s.tag)
+	}
 }
