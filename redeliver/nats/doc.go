@@ -20,6 +20,11 @@
 // groups, push delivery or acks that are not explicit. A running consumer checks these settings every five seconds, and
 // stops until they are repaired.
 //
+// # Connections
+//
+// Consumers and publishers share connections if they have the same URL and domain, and the very same TLS and Options
+// values. One connection serves seven consumers, and another one publishes. Each is named after its first user.
+//
 // # Retries
 //
 // A retry is a delayed nak, so it waits in the stream and survives a restart. It counts toward max_ack_pending, and Health

@@ -26,17 +26,6 @@ type Config struct {
 	Manifest   topology.Manifest
 }
 
-// dial opens a connection that ends at its first failure. The caller dials again, so nothing is sent late from a buffer.
-func (cfg Config) dial(ctx context.Context) (*api.Conn, error) {
-	once := func(o *nats.Options) error {
-		o.AllowReconnect, o.RetryOnFailedConnect = false, false
-		return nil
-	}
-	c := cfg.Connection
-	c.Options = slices.Concat([]nats.Option{nats.PingInterval(15 * time.Second)}, c.Options, []nats.Option{once})
-	return api.Dial(ctx, c)
-}
-
 // Broker is one queue: a stream and its durable consumer.
 type Broker struct {
 	cfg     Config
@@ -82,7 +71,7 @@ type live struct {
 }
 
 // inspect reads the queue's live state, and refuses harmful settings.
-func (b *Broker) inspect(ctx context.Context, conn *api.Conn) (*live, error) {
+func (b *Broker) inspect(ctx context.Context, conn *api.Share) (*live, error) {
 	q := b.queue.JetStream
 	stream, err := conn.Stream(ctx, q.Stream)
 	if err != nil {
@@ -125,7 +114,7 @@ func (b *Broker) inspect(ctx context.Context, conn *api.Conn) (*live, error) {
 
 // Subscribe implements consumer.Transport.
 func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session, error) {
-	conn, err := b.cfg.dial(ctx)
+	conn, err := b.cfg.dial(ctx, forSessions)
 	if err != nil {
 		return nil, b.cfg.BindError(b.queue, err)
 	}
@@ -137,7 +126,7 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 	return s, nil
 }
 
-func (b *Broker) subscribe(ctx context.Context, conn *api.Conn, prefetch int) (*session, error) {
+func (b *Broker) subscribe(ctx context.Context, conn *api.Share, prefetch int) (*session, error) {
 	state, err := b.inspect(ctx, conn)
 	if err != nil {
 		return nil, err
@@ -159,6 +148,16 @@ func (b *Broker) subscribe(ctx context.Context, conn *api.Conn, prefetch int) (*
 func (b *Broker) pullSubject() string {
 	q := b.queue.JetStream
 	return natstopology.APIPrefix(b.cfg.Connection.Domain) + "CONSUMER.MSG.NEXT." + q.Stream + "." + q.Consumer
+}
+
+// subjects are those that a session publishes to. Acks have two formats.
+func (b *Broker) subjects(conn *api.Share) []string {
+	q := b.queue.JetStream
+	durable := q.Stream + "." + q.Consumer
+	return []string{
+		b.pullSubject(), conn.API("STREAM.INFO." + q.Stream), conn.API("CONSUMER.INFO." + durable),
+		ackPrefix + durable + ".>", ackPrefix + "*.*." + durable + ".>",
+	}
 }
 
 // Monitor implements consumer.Monitor.

@@ -25,23 +25,22 @@ var errLostTail = errors.New("the stream has lost its newest messages; set sync_
 
 // attach makes conn the session's connection, and sends what has waited for one. The inbox is new, so the server drops
 // the pull requests of the last connection. s.leases is locked.
-func (s *session) attach(conn *api.Conn) error {
-	s.conn, s.inbox, s.closed = conn, conn.NewInbox(), conn.StatusChanged(nats.CLOSED)
-	confirmations, err := conn.Subscribe(s.inbox+".c.*", s.onConfirmation)
-	if err != nil {
+func (s *session) attach(conn *api.Share) error {
+	s.conn, s.inbox = conn, conn.Inbox
+	if _, err := conn.Subscribe(s.inbox+".c.*", s.onConfirmation); err != nil {
 		return err
 	}
-	_ = confirmations.SetPendingLimits(-1, -1) // the window bounds them; this fails only on a closed connection
 	if !s.stopped {
 		pulls, err := conn.Subscribe(s.inbox+kindPull+"*", s.onPulled)
 		if err != nil {
 			return err
 		}
-		_ = pulls.SetPendingLimits(-1, -1) // the same
 		pulls.SetClosedHandler(func(string) { s.change(func() { s.drained = s.stopped }) })
 		s.pulls = pulls
 	}
-	conn.OnDenied(">", func(err error) { s.kill(&consumer.LostError{Reason: consumer.LostAccess, Err: err}) })
+	for _, subject := range s.b.subjects(conn) {
+		conn.OnDenied(subject, func(err error) { s.kill(&consumer.LostError{Reason: consumer.LostAccess, Err: err}) })
+	}
 	s.outage.Store(nil)
 	s.b.refusal.Store(nil)
 	s.pulling = pulling{}
@@ -75,7 +74,7 @@ func (s *session) watch() {
 			if _, err := s.inspect(s.conn); err != nil && s.alive.Err() == nil {
 				s.b.failed.Add(1)
 			}
-		case <-s.closed:
+		case <-s.conn.Closed():
 			s.reconnect(cmp.Or(s.conn.LastError(), nats.ErrConnectionClosed))
 		case <-s.alive.Done():
 			return
@@ -84,7 +83,7 @@ func (s *session) watch() {
 }
 
 // inspect reads the queue's live state. It ends the session if the queue is gone, recreated or unsafe.
-func (s *session) inspect(conn *api.Conn) (*live, error) {
+func (s *session) inspect(conn *api.Share) (*live, error) {
 	ctx, cancel := context.WithTimeout(s.alive, inspectEvery) // a cluster without a leader may not answer
 	defer cancel()
 	state, err := s.b.inspect(ctx, conn)
@@ -132,7 +131,7 @@ func (s *session) reconnect(err error) {
 
 // redial attaches a new connection, if a sequence still means the same message as on the last one.
 func (s *session) redial() error {
-	conn, err := s.b.cfg.dial(s.alive)
+	conn, err := s.b.cfg.dial(s.alive, forSessions)
 	if err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ type link struct {
 	// open ends with Close.
 	open  context.Context //nolint:containedctx // it is the link's lifetime
 	close context.CancelFunc
-	conn  atomic.Pointer[api.Conn]
+	conn  atomic.Pointer[api.Share]
 
 	// dialing guards the result of the last dial, which all who waited for it share.
 	dialing sync.Mutex
@@ -36,7 +36,7 @@ func newLink(cfg Config) *link {
 	return l
 }
 
-func (l *link) connect(ctx context.Context) (*api.Conn, error) {
+func (l *link) connect(ctx context.Context) (*api.Share, error) {
 	if conn := l.conn.Load(); conn != nil && !conn.IsClosed() {
 		return conn, nil
 	}
@@ -49,7 +49,7 @@ func (l *link) connect(ctx context.Context) (*api.Conn, error) {
 	if err := l.open.Err(); err != nil {
 		return nil, err
 	}
-	conn, err := l.cfg.dial(ctx)
+	conn, err := l.cfg.dial(ctx, forPublishers)
 	l.conn.Store(conn)
 	l.dialed, l.err = time.Now(), err
 	return conn, err

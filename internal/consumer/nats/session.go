@@ -25,11 +25,10 @@ type session struct {
 
 	// leases has the lock for the fields below. It also signals the last confirmation.
 	leases *leases.Table[int64, delivered]
-	// Only attach changes these four.
-	conn   *api.Conn
-	closed <-chan nats.Status
-	inbox  string
-	pulls  *nats.Subscription
+	// Only attach changes these three.
+	conn  *api.Share
+	inbox string
+	pulls *nats.Subscription
 	pulling
 	// newest is the delivery with the highest sequence.
 	newest receipt
@@ -58,7 +57,7 @@ const (
 	kindHeartbeat = ".c.h"
 )
 
-func openSession(b *Broker, conn *api.Conn, prefetch int) (*session, error) {
+func openSession(b *Broker, conn *api.Share, prefetch int) (*session, error) {
 	s := &session{b: b, leases: leases.New[int64, delivered](prefetch), unconfirmed: map[string]settlement{}}
 	s.alive, s.kill = context.WithCancelCause(context.Background())
 	s.leases.Lock()

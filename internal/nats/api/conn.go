@@ -46,7 +46,10 @@ type Conn struct {
 	Domain string
 
 	mu      sync.Mutex
+	shares  map[*Share]struct{}
 	watches map[*watch]struct{}
+	// request sends a request and waits for its reply.
+	request func(context.Context, *nats.Msg) (*nats.Msg, error)
 	// noReplies is set once the server has refused a subscription. It says so only once, and no later request is answered.
 	noReplies error
 	// callbackErr is the last error of a credentials callback.
@@ -106,7 +109,7 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Conn{Domain: cfg.Domain, watches: map[*watch]struct{}{}}
+	c := &Conn{Domain: cfg.Domain, watches: map[*watch]struct{}{}, shares: map[*Share]struct{}{}}
 	options := []nats.Option{nats.Name(cfg.Name), nats.Timeout(10 * time.Second), nats.MaxReconnects(-1), nats.ReconnectWait(250 * time.Millisecond)}
 	if cfg.Inbox != "" {
 		options = append(options, nats.CustomInboxPrefix(cfg.Inbox))
@@ -118,7 +121,7 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 	done := make(chan error)
 	go func() {
 		conn, err := nats.Connect(cfg.URL, options...)
-		c.Conn = conn
+		c.Conn, c.request = conn, conn.RequestMsgWithContext
 		select {
 		case done <- err:
 		case <-ctx.Done():
@@ -197,6 +200,7 @@ func (c *Conn) chainErrorHandler(o *nats.Options) error {
 				denied.Subject = c.API(operation) // a server removes its own domain before it checks a subject
 			}
 			c.deny(denied)
+			c.denyShares(subject, denied)
 		}
 		if theirs != nil {
 			theirs(conn, sub, err)
@@ -241,7 +245,7 @@ func (c *Conn) Send(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
 	ctx, deny := context.WithCancelCause(ctx)
 	defer deny(nil)
 	defer c.OnDenied(msg.Subject, deny)()
-	reply, err := c.RequestMsgWithContext(ctx, msg)
+	reply, err := c.request(ctx, msg)
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
