@@ -66,7 +66,8 @@ type Config struct {
 	TLS *tls.Config
 
 	// Client replaces URL and TLS, for token providers or several cluster addresses. It must
-	// send all commands to masters. Each consumer uses two of its connections. The library never closes it.
+	// send all commands to masters. Idle consumers block up to three connections of a *redis.Client together, and one
+	// each of any other client. The library never closes it.
 	//
 	// Defaults to a client of the library's own.
 	Client redis.UniversalClient

@@ -22,6 +22,12 @@
 // An entry's body field is the message's body, and its other fields are the headers. The message's ID is the field
 // x-message-id, or else the entry's id.
 //
+// # Connections
+//
+// Consumers and publishers share up to ten connections if they have the same URL and Credentials, and the very same TLS
+// value. Topics in a cluster, and publishers with WaitForReplicas, share none. An idle consumer sends about one command
+// a second, and may take 50 seconds to notice an expiry or to trim what another group has acked.
+//
 // # Retries
 //
 // A retried or deferred message stays pending in the group for up to 30 days, and survives a restart. The retry count is the

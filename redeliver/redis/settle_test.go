@@ -311,9 +311,10 @@ func TestWaitingRetryDoesNotKeepLaterEntries(t *testing.T) {
 			return o.admin.XLen(t.Context(), work).Val()
 		}
 		o.publish("retried")
-		kept := consume(pinned)
-		if n := consume(100); n != kept {
-			t.Errorf("the stream grew from %d to %d entries", kept, n)
+		consume(pinned)
+		kept := consume(100)
+		if kept > pinned {
+			t.Errorf("the stream grew to %d entries", kept)
 		}
 		o.do("xgroup", "create", work, "audit", 0)
 		if n := consume(100); n != kept+100 || len(o.pending()) != 1 {

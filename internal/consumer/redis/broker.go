@@ -57,7 +57,8 @@ var (
 func NewBroker(cfg Config, queue topology.ManifestQueue, settings redeliver.Config) *Broker {
 	settings = settings.WithDefaults()
 	return &Broker{
-		link: link{cfg: cfg}, queue: queue, workers: settings.Workers, log: settings.Logger.With("topic", cfg.Manifest.Topic, "queue", queue.Name),
+		link: link{cfg: cfg, key: cfg.key()}, queue: queue, workers: settings.Workers,
+		log:  settings.Logger.With("topic", cfg.Manifest.Topic, "queue", queue.Name),
 		work: queue.Name == cfg.Manifest.WorkQueue.Name, streams: []string{queue.Redis.Stream}, troubles: map[string]trouble{},
 	}
 }

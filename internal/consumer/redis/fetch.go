@@ -17,10 +17,10 @@ const (
 	fetchBytes = 4 << 20
 	// windowBytes is the size of the unsettled entries at which a session fetches no more.
 	windowBytes = 64 << 20
-	// claimEvery is how soon a session notices the retries and hand-backs of other consumers.
+	// claimEvery is how soon a busy session notices the retries and hand-backs of other consumers.
 	claimEvery = 500 * time.Millisecond
-	// blockFor is how long one XREAD waits.
-	blockFor = 2 * time.Second
+	// rewindEvery is how soon an idle session notices that its group was moved back to earlier entries.
+	rewindEvery = 10 * time.Second
 )
 
 // capacity is how many entries the next fetch may return. s.leases is locked.
@@ -79,7 +79,8 @@ func (s *session) claim(ctx context.Context, want int) ([]entry, error) {
 		lease = s.b.lease()
 	}
 	q := s.b.queue.Redis
-	reply, err := claimScript.Run(ctx, s.b.conn, s.b.keys(), q.Group, s.owner, want, fetchBytes, maxBatch, lease.Milliseconds(), claimEvery.Milliseconds()).Slice()
+	reply, err := claimScript.Run(ctx, s.b.conn, s.b.keys(), q.Group, s.owner, want, fetchBytes, maxBatch,
+		lease.Milliseconds(), max(claimEvery, time.Until(s.restUntil)).Milliseconds()).Slice()
 	if err != nil {
 		return nil, fmt.Errorf("claiming entries: %w", err)
 	}
@@ -88,6 +89,7 @@ func (s *session) claim(ctx context.Context, want int) ([]entry, error) {
 		s.b.degrade("foreign", troubleLasts, "another client uses group %q of stream %q as consumer %q, and may take retries early or run messages twice; "+
 			"stop it, or give it a group of its own", q.Group, q.Stream, name)
 	}
+	s.clockAhead = time.Until(time.UnixMilli(at[int64](reply, 4)))
 	pause := time.Duration(at[int64](reply, 2)) * time.Millisecond
 	s.claimAt, s.expired = time.Now().Add(pause), s.expired && pause == 0
 	return entriesOf(at[[]any](reply, 0)), nil
@@ -130,5 +132,13 @@ func (s *session) awaitEntry() error {
 	if i < 0 {
 		return noGroup(q.Group)
 	}
-	return s.b.conn.XRead(s.alive, &redis.XReadArgs{Streams: []string{q.Stream, groups[i].LastDeliveredID}, Count: 1, Block: blockFor}).Err()
+	ctx, cancel := context.WithTimeout(s.alive, jitter(rewindEvery))
+	defer cancel()
+	after := groups[i].LastDeliveredID
+	if err = s.b.watcher.await(ctx, q.Stream, after); !isReply(err) || errors.Is(err, redis.Nil) {
+		return err
+	}
+	// The server refused one of the streams, or their combination. This stream is polled while that lasts.
+	_ = sleep.For(s.alive, retryEvery)
+	return s.b.conn.XRead(s.alive, &redis.XReadArgs{Streams: []string{q.Stream, after}, Count: 1, Block: -1}).Err()
 }

@@ -46,6 +46,7 @@ func (s *session) admit(entries []entry, asked time.Time) {
 			s.lose(old)
 		}
 		s.leases.Admit(e.id, e, asked)
+		s.restUntil = time.Time{}
 		s.bytes, s.largest = s.bytes+e.size(), max(s.largest, e.size())
 	}
 }

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/shared"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -42,31 +44,74 @@ func (cfg Config) address() string {
 	return "the client's address"
 }
 
-// link is a pool of connections that outlasts failures, so that it remembers a cluster's other nodes.
+// The library's own client opens at most poolSize and pipelinePoolSize connections, for up to poolUsers links.
+const poolSize, pipelinePoolSize, poolUsers = 2 * maxReads, 4, 64
+
+// clients are those of the process.
+var clients shared.Pool[*client]
+
+// client is a pool of connections that outlasts failures, so that it remembers a cluster's other nodes.
+type client struct {
+	conn     *api.Conn
+	watcher  *watcher
+	borrowed bool
+}
+
+// Fits implements shared.Conn. A cluster cannot wait for several slots in one XREAD, so its topics share nothing.
+func (c *client) Fits(users int) bool { return !c.conn.Cluster && (c.borrowed || users <= poolUsers) }
+
+func (cfg Config) key() *shared.Key {
+	switch client := cfg.Client.(type) {
+	case nil:
+		c := cfg.Connection
+		return &shared.Key{
+			Settings: []string{c.URL, c.Username, c.Password, c.SentinelUsername, c.SentinelPassword},
+			Objects:  []shared.Identity{shared.Pointer(c.TLS)},
+		}
+	case *redis.Client:
+		return &shared.Key{Objects: []shared.Identity{shared.Pointer(client)}}
+	default: // it may spread keys over servers
+		return nil
+	}
+}
+
+func (cfg Config) newClient(ctx context.Context) (*client, error) {
+	cfg.Connection.PoolSize, cfg.Connection.PipelinePoolSize = poolSize, pipelinePoolSize
+	conn, err := cfg.Dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &client{conn: conn, watcher: newWatcher(conn), borrowed: cfg.Client != nil}, nil
+}
+
+// link is one user of a client.
 type link struct {
-	cfg  Config
-	once sync.Mutex
-	conn *api.Conn
+	*client
+	cfg    Config
+	key    *shared.Key
+	once   sync.Mutex
+	leave  shared.Release
+	closed atomic.Bool
 }
 
 // connect dials at its first call. After that, it has the client ask the cluster for its masters again.
 func (l *link) connect(ctx context.Context) error {
 	l.once.Lock()
 	defer l.once.Unlock()
-	if l.conn != nil {
+	if l.client != nil {
 		l.conn.Refresh(ctx)
 		return nil
 	}
-	conn, err := l.cfg.Dial(ctx)
-	l.conn = conn
+	var err error
+	l.client, l.leave, err = clients.Get(ctx, l.key, l.cfg.newClient)
 	return err
 }
 
-// Close disconnects.
+// Close disconnects, unless the client has other users.
 func (l *link) Close(context.Context) error {
 	l.once.Lock()
 	defer l.once.Unlock()
-	if l.conn == nil {
+	if l.closed.Swap(true) || l.client == nil || !l.leave() {
 		return nil
 	}
 	return l.conn.Close()

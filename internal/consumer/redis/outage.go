@@ -20,7 +20,8 @@ const retryEvery = 250 * time.Millisecond
 func (s *session) fail(err error) {
 	s.leases.Lock()
 	idle := s.leases.Len() == 0 && len(s.queue) == 0
-	s.sweepAt, s.loaded, s.unread = time.Time{}, false, true
+	s.sweepNow()
+	s.loaded, s.unread = false, true
 	s.leases.Unlock()
 	if idle || isPermanent(err) || s.alive.Err() != nil {
 		s.kill(lost(err))

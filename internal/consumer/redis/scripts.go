@@ -41,8 +41,9 @@ var (
 const allowedLua = `return (not redis.acl_check_cmd or redis.acl_check_cmd(unpack(ARGV))) and 1 or 0`
 
 func withCommon(source string) *redis.Script {
-	return redis.NewScript(fmt.Sprintf("local horizon, waiting, ours = %d, %q, %q\n%s%s",
-		redistopology.MaxDelay.Milliseconds(), redistopology.WaitingPrefix, redistopology.ConsumerPrefix, commonLua, source))
+	return redis.NewScript(fmt.Sprintf("local horizon, active, waiting, ours = %d, %d, %q, %q\n%s%s",
+		redistopology.MaxDelay.Milliseconds(), redistopology.ActiveWithin.Milliseconds(),
+		redistopology.WaitingPrefix, redistopology.ConsumerPrefix, commonLua, source))
 }
 
 // at returns an element of a reply, or the zero value if the reply has another shape.

@@ -49,6 +49,9 @@ var _ publisher.Transport = (*Sender)(nil)
 // before it is confirmed.
 func OpenSender(ctx context.Context, cfg Config, replicas int) (*Sender, error) {
 	s, queue := &Sender{link: link{cfg: cfg}, replicas: replicas}, cfg.Manifest.WorkQueue
+	if replicas == 0 { // WAIT would block a connection that other topics need
+		s.key = cfg.key()
+	}
 	err := s.connect(ctx)
 	if err == nil {
 		err = s.require(ctx, queue.Redis.Stream, queue.Redis.Group, mayScript, mayAdd)
@@ -131,6 +134,9 @@ func (s *Sender) send(batch []outgoing) {
 
 // add runs add.lua, and waits for the replicas. With results, an error is that of the entries that were added.
 func (s *Sender) add(ctx context.Context, args []any) (results []any, err error) {
+	if s.closed.Load() {
+		return nil, redis.ErrClosed
+	}
 	keys := []string{s.cfg.Manifest.WorkQueue.Redis.Stream}
 	if s.replicas == 0 {
 		return addScript.Run(ctx, s.conn, keys, args...).Slice()

@@ -23,6 +23,11 @@ const (
 // schedule says when a session has something to do.
 type schedule struct {
 	flushAt, claimAt, sweepAt time.Time
+	// restUntil is when a resting session sweeps again. clockAhead is the server's clock minus this machine's.
+	restUntil  time.Time
+	clockAhead time.Duration
+	// cleanedTo is the id up to which trim.lua has deleted the acked entries behind an old pending one, or "".
+	cleanedTo string
 	// unread: the group may have new entries. expired: it may have expired leases.
 	unread, expired bool
 	// claimed: the last fetch was a claim. Reads and claims take turns, so that neither starves the other.
@@ -38,9 +43,9 @@ type turn struct {
 	// owns is how many pending entries the consumer has at most before the turn, or 0 if a lost reply may have had more.
 	owns int
 	// want is how many entries to fetch, by a claim or a read.
-	want               int
-	claim, read, sweep bool
-	overlaps           bool
+	want                     int
+	claim, read, sweep, peek bool
+	overlaps                 bool
 	// failure is that of an overlapping turn. The loop takes it in place of a turn.
 	failure error
 }
@@ -81,7 +86,7 @@ func (s *session) run() {
 			overlapping.Go(func() { s.takeOverlapping(t) })
 		} else if err := s.take(s.alive, t); err != nil {
 			s.fail(err)
-		} else if t.sweep {
+		} else if t.sweep || t.peek {
 			hung.Reset(s.leaseLeft())
 		}
 	}
@@ -97,7 +102,10 @@ func (s *session) plan(now time.Time) (t turn, pause time.Duration) {
 	if t.failure, s.overlap.failure = s.overlap.failure, nil; t.failure != nil {
 		return t, 0
 	}
-	if t.sweep = !now.Before(s.sweepAt); t.sweep {
+	due := !now.Before(s.sweepAt)
+	if t.peek = due && now.Before(s.restUntil); t.peek {
+		s.sweepAt = now.Add(min(peekEvery, s.b.lease()/4))
+	} else if t.sweep = due; t.sweep {
 		s.startSweep(now)
 	} else if len(s.queue) > 0 && now.Before(s.flushAt) && !s.ripe() {
 		return t, s.flushAt.Sub(now)
@@ -111,7 +119,7 @@ func (s *session) plan(now time.Time) (t turn, pause time.Duration) {
 	}
 	t.claim = t.sweep || t.want > 0 && !now.Before(s.claimAt) && (!s.claimed || !s.unread)
 	t.read = !t.claim && t.want > 0 && s.unread
-	if len(s.queue) == 0 && !t.claim && !t.read {
+	if len(s.queue) == 0 && !t.claim && !t.read && !t.peek {
 		if pause = s.sweepAt.Sub(now); t.want > 0 {
 			pause = min(pause, s.claimAt.Sub(now))
 		}
@@ -132,10 +140,13 @@ func (s *session) ripe() bool {
 	return s.leases.Active() < s.b.workers || len(s.queue) >= min(maxBatch, (s.leases.Places()-s.b.workers)/2)
 }
 
-// startSweep queues the renewals. s.leases is locked.
+// startSweep queues the renewals, or begins a rest. s.leases is locked.
 func (s *session) startSweep(now time.Time) {
 	s.sweepAt, s.flushAt, s.expired = now.Add(min(sweepEvery, s.b.lease()/6)), now, true
 	s.renew(now)
+	if s.leases.Len() == 0 {
+		s.restUntil = now.Add(jitter(restFor))
+	}
 }
 
 // take carries out a turn. Settlements come first, so a session never owns more entries than its window allows.
@@ -185,6 +196,9 @@ func (s *session) take(ctx context.Context, t turn) error {
 	if err == nil && t.claim {
 		entries, err = s.claim(ctx, t.want)
 	}
+	if err == nil && t.peek {
+		err = s.peek(ctx)
+	}
 	if err == nil && s.outage.Load() != nil { // the claim has shown that the server is a master
 		err = s.resume(ctx)
 	}
@@ -198,12 +212,14 @@ func (s *session) sweep(ctx context.Context) error {
 		return err
 	}
 	q := s.b.queue.Redis
-	state, err := trimScript.Run(ctx, s.b.conn, s.b.keys(), q.Group, s.owner, time.Duration(q.KeepAcked).Milliseconds(), trimBatch).Text()
-	s.b.pinned.Store(state == "pinned" && q.KeepAcked == 0)
-	if state == "more" {
+	reply, err := trimScript.Run(ctx, s.b.conn, s.b.keys(), q.Group, s.owner,
+		time.Duration(q.KeepAcked).Milliseconds(), trimBatch, s.cleanedTo, fetchBytes).Slice()
+	s.cleanedTo = at[string](reply, 1)
+	s.b.pinned.Store(s.cleanedTo != "")
+	if at[string](reply, 0) == "more" {
 		s.leases.Lock()
 		defer s.leases.Unlock()
-		s.sweepAt = time.Now().Add(linger)
+		s.sweepAt, s.restUntil = time.Now().Add(linger), time.Time{}
 	}
 	return err
 }

@@ -33,6 +33,8 @@ type Config struct {
 	SentinelUsername, SentinelPassword string
 	// TLS, if set, makes TLS mandatory.
 	TLS *tls.Config
+	// PoolSize and PipelinePoolSize bound the connections outside a cluster, unless URL does. 0 is the client's default.
+	PoolSize, PipelinePoolSize int
 }
 
 // Conn is a pool of connections. It is safe for concurrent use.
@@ -69,6 +71,8 @@ func (cfg Config) Options() (*redis.Options, error) {
 	}
 	// A command that is sent twice could add an entry twice, so callers decide what to repeat.
 	o.MaxRetries, o.DialerRetries, o.DisableIdentity, o.ContextTimeoutEnabled, o.Protocol = -1, 1, true, true, 2
+	o.PoolSize = cmp.Or(o.PoolSize, cfg.PoolSize)
+	o.PipelinePoolSize = cmp.Or(o.PipelinePoolSize, cfg.PipelinePoolSize)
 	if o.ReadTimeout == 0 {
 		o.ReadTimeout = RequestTimeout
 	}

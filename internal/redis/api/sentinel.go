@@ -52,6 +52,6 @@ func (s sentinels) client(cfg Config, o *redis.Options) *redis.Client {
 		Username: o.Username, Password: o.Password, DB: o.DB, TLSConfig: o.TLSConfig, ClientName: o.ClientName,
 		DialTimeout: o.DialTimeout, ReadTimeout: o.ReadTimeout, WriteTimeout: o.WriteTimeout, PoolSize: o.PoolSize,
 		MaxRetries: o.MaxRetries, DialerRetries: o.DialerRetries, Protocol: o.Protocol,
-		DisableIdentity: true, ContextTimeoutEnabled: true, Dialer: o.Dialer,
+		DisableIdentity: true, ContextTimeoutEnabled: true, Dialer: o.Dialer, PipelinePoolSize: o.PipelinePoolSize,
 	})
 }

@@ -2,7 +2,7 @@
 -- ARGV: group, owner, the most entries and bytes to claim, the most entries to move between buckets, the lease or 0, and
 -- the longest pause. Times are in milliseconds.
 -- Returns the entries as id, fields and count; the ids of deleted entries; the pause until the next call, which is 0 if
--- work is left; and the name of another client's consumer, or "".
+-- work is left; the name of another client's consumer, or ""; and the server's time.
 local want, bytes, moves, lease = tonumber(ARGV[3]), tonumber(ARGV[4]), tonumber(ARGV[5]), tonumber(ARGV[6])
 local entries, deleted, foreign, owned, now = {}, {}, '', 0, clock()
 local again = now + ARGV[7]
@@ -62,11 +62,11 @@ for _, c in ipairs(consumers) do
         take(p, others)
       end
     end
-    if field(c, 'idle') > lease then
+    if field(c, 'idle') > math.max(lease, its and active or 0) then -- a resting consumer is seen rarely
       retire(name)
     elseif others then
       foreign = name
     end
   end
 end
-return {entries, deleted, (want == 0 or moves <= 0) and 0 or math.max(1, again - now), foreign}
+return {entries, deleted, (want == 0 or moves <= 0) and 0 or math.max(1, again - now), foreign, now}
