@@ -25,7 +25,8 @@ func Pointer[T any](p *T) Identity { return Identity{unsafe.Pointer(p)} } //noli
 func Func[F any](f F) Identity { return *(*Identity)(unsafe.Pointer(&f)) } //nolint:gosec // it is only compared
 
 func (k *Key) equal(other *Key) bool {
-	return k != nil && other != nil && slices.Equal(k.Settings, other.Settings) && slices.Equal(k.Objects, other.Objects)
+	return k != nil && other != nil &&
+		slices.Equal(k.Settings, other.Settings) && slices.Equal(k.Objects, other.Objects)
 }
 
 // Conn is a connection that can be shared.

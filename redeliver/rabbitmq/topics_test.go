@@ -111,10 +111,14 @@ func TestTopicsShareConnectionsForWaitingMessages(t *testing.T) {
 	s := newService(t, "", 1)
 	for i := range 5 {
 		cfg := s.provision(1 + i)
-		cfg.Handler = redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return waitLong })
+		cfg.Handler = redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
+			return waitLong
+		})
 		topic := s.add(cfg)
 		s.must(topic.Publisher.Publish(t.Context(), make([]redeliver.Outgoing, waiting)...))
-		brokertest.WaitFor(t, func() (bool, string) { return topic.Stats().Retried == waiting, fmt.Sprint(topic.Stats()) })
+		brokertest.WaitFor(t, func() (bool, string) {
+			return topic.Stats().Retried == waiting, fmt.Sprint(topic.Stats())
+		})
 	}
 	s.WantConnections(4)
 	for i, topic := range s.Topics[1:] {

@@ -33,7 +33,7 @@ type Config struct {
 	SentinelUsername, SentinelPassword string
 	// TLS, if set, makes TLS mandatory.
 	TLS *tls.Config
-	// PoolSize and PipelinePoolSize bound the connections outside a cluster, unless URL does. 0 is the client's default.
+	// PoolSize and PipelinePoolSize bound the connections outside a cluster, unless URL does. 0 is the default.
 	PoolSize, PipelinePoolSize int
 }
 
