@@ -278,7 +278,13 @@ func (c *Consumer) subscribeWhenUp(ctx context.Context) (Session, error) {
 
 func (c *Consumer) subscribe(ctx context.Context) (Session, error) {
 	if targets := c.policy.Targets(); len(targets) > 0 {
-		if err := c.publisher.Check(ctx, targets); err != nil {
+		err := c.publisher.Check(ctx, targets)
+		if errors.Is(err, redeliver.ErrExchangeNotFound) { // an edit may have removed the ladder; retries then wait here
+			others := c.policy
+			others.Holds = nil
+			err = c.publisher.Check(ctx, others.Targets())
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

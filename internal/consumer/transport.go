@@ -13,8 +13,8 @@ import (
 // Transport subscribes to one topic's work queue on one broker. It never
 // declares or changes anything.
 type Transport interface {
-	// Subscribe opens a session in which the broker sends up to prefetch unsettled deliveries. Each session has a
-	// connection and a channel of its own. An error is a *redeliver.BindError wherever the reason is known.
+	// Subscribe opens a session in which the broker sends up to prefetch unsettled deliveries. An error is a
+	// *redeliver.BindError wherever the reason is known.
 	Subscribe(ctx context.Context, prefetch int) (Session, error)
 }
 
@@ -46,9 +46,8 @@ type Session interface {
 type Window struct {
 	// Places are for messages that a worker has or takes next.
 	Places int
-	// Held wait for their delay to end. Overtaken are retries that wait for the end of an outage. A transport may leave
-	// them out if it knows that no new message is behind them.
-	Held, Overtaken int
+	// Held wait for something other than a worker, such as the end of their delay.
+	Held int
 	// Slack is how many more places a transport may take while messages wait, if resizing is slow.
 	Slack int
 	// Exact is true if handlers may be slow, so that a delivery beyond Slack would wait long for a worker.
@@ -136,8 +135,7 @@ type Monitored struct {
 	Down, Degraded []string
 }
 
-// Publisher publishes copies on a connection of its own. A transport whose
-// manifest publishes nothing has none.
+// Publisher publishes copies. A transport whose manifest publishes nothing has none.
 type Publisher interface {
 	// Check fails with a *redeliver.BindError when copies could not be published to the targets' exchanges, as far as that
 	// can be told without a message reaching anybody.

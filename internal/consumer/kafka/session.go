@@ -316,12 +316,12 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Durati
 func (s *session) Resize(w consumer.Window) {
 	const burst = 64
 	s.change(func() {
-		s.window = w.Places + w.Held + w.Overtaken
+		s.window = w.Places + w.Held
 		s.refillAt, s.copyCredit = s.window-1, 0
 		if w.Slack > 0 { // else the window is fixed, or narrow for a reason
 			s.copyCredit = maxCopying
 		}
-		if w.Slack > 0 && w.Held+w.Overtaken == 0 { // else waiting messages may keep the window above that
+		if w.Slack > 0 && w.Held == 0 { // else waiting messages may keep the window above that
 			s.refillAt -= min(burst, max(0, w.Places-s.b.settings.Workers)/2)
 		}
 	})

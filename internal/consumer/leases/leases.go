@@ -89,17 +89,11 @@ func (t *Table[K, M]) Len() int { return len(t.byTag) }
 // Resize sets the window.
 func (t *Table[K, M]) Resize(w consumer.Window) { t.window = w }
 
-// Free returns how many more deliveries fit into the window. Overtaken retries take no place if hasNew is true.
-func (t *Table[K, M]) Free(hasNew bool) int {
-	free := t.window.Places + t.window.Held - len(t.byTag)
-	if hasNew {
-		free += t.window.Overtaken
-	}
-	return free
-}
+// Free returns how many more deliveries fit into the window.
+func (t *Table[K, M]) Free() int { return t.window.Places + t.window.Held - len(t.byTag) }
 
 // Active counts the leases that a worker has or takes next.
-func (t *Table[K, M]) Active() int { return len(t.byTag) - t.window.Held - t.window.Overtaken }
+func (t *Table[K, M]) Active() int { return len(t.byTag) - t.window.Held }
 
 // Places is the size of the window without the waiting messages.
 func (t *Table[K, M]) Places() int { return t.window.Places }

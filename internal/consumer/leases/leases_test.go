@@ -36,19 +36,17 @@ func TestNextKeepsTheOrder(t *testing.T) {
 func TestWindow(t *testing.T) {
 	t.Parallel()
 	table := leases.New[string, struct{}](2)
-	want := func(free, freeForNew, active int) {
+	want := func(free, active int) {
 		t.Helper()
-		if got := [3]int{table.Free(false), table.Free(true), table.Active()}; got != [3]int{free, freeForNew, active} {
-			t.Fatalf("free, free for new messages and active are %v", got)
+		if got := [2]int{table.Free(), table.Active()}; got != [2]int{free, active} {
+			t.Fatalf("free and active are %v", got)
 		}
 	}
 	table.Admit("a", struct{}{}, time.Time{})
 	table.Admit("b", struct{}{}, time.Time{})
-	want(0, 0, 2)
+	want(0, 2)
 	table.Resize(consumer.Window{Places: 2, Held: 1})
-	want(1, 1, 1)
-	table.Resize(consumer.Window{Places: 2, Overtaken: 2})
-	want(0, 2, 0)
+	want(1, 1)
 }
 
 func TestLostLeaseCancelsItsHandler(t *testing.T) {

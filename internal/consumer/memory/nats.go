@@ -63,9 +63,6 @@ func (q *nats) dispatch() {
 	}
 }
 
-// hasNew reports whether a message has never been delivered. New ones are last.
-func (q *nats) hasNew() bool { return len(q.ready) > 0 && q.ready[len(q.ready)-1].count == 0 }
-
 func (q *nats) settle(_ *session, m *message, verb consumer.Verb, after time.Duration) {
 	if verb != consumer.VerbAck {
 		q.hide(m, after)

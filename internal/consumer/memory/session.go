@@ -29,9 +29,6 @@ type session struct {
 	unsettled map[uint64]*message
 	// bytes is the size of their bodies.
 	bytes int
-	// overtaken is the part of prefetch that is for overtaken retries.
-	overtaken int
-
 	// stopped: no more is sent. lost is why the session has ended, nil before that; until Close, that is activity.
 	stopped bool
 	lost    error
@@ -136,18 +133,12 @@ func (s *session) settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 func (s *session) Resize(w consumer.Window) {
 	s.lock()
 	defer s.unlock()
-	s.prefetch, s.overtaken = w.Places+w.Held+w.Overtaken, w.Overtaken
+	s.prefetch = w.Places + w.Held
 	s.queue.dispatch()
 }
 
 // free returns how many more messages the session takes.
-func (s *session) free() int {
-	free := s.prefetch - len(s.unsettled)
-	if n, ok := s.queue.model.(*nats); ok && free > 0 && free <= s.overtaken && !n.hasNew() {
-		return 0
-	}
-	return free
-}
+func (s *session) free() int { return s.prefetch - len(s.unsettled) }
 
 // Stop implements consumer.Session.
 func (s *session) Stop(context.Context) error {

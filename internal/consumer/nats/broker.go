@@ -36,9 +36,6 @@ type Broker struct {
 	session atomic.Pointer[session]
 	// live is what the server said last about the queue.
 	live atomic.Pointer[live]
-	// hasNew is true if the stream has messages that were never delivered. Only those are worth taking retries out of
-	// the way for, because a kill costs each of them a delivery.
-	hasNew atomic.Bool
 	// orphans are the naks that the last session could not send.
 	orphans atomic.Pointer[[]settlement]
 	// refusal is why the last pull was refused; nil after one that was not.
@@ -97,7 +94,6 @@ func (b *Broker) inspect(ctx context.Context, conn *api.Share) (*live, error) {
 		maxExpires: natstopology.DurationOf(settings, natstopology.MaxExpires), maxBatch: durable.Config.MaxBatch(),
 		maxBytes: natstopology.LimitOf(settings, natstopology.MaxBytes), stream: stream.State,
 	}
-	b.hasNew.Store(durable.NumPending > 0)
 	if paused := durable.Pause(); paused != "" {
 		l.degraded = append(l.degraded, paused)
 	}

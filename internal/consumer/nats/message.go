@@ -26,8 +26,6 @@ type receipt struct {
 	stream, consumer string
 	// stored is in nanoseconds since 1970.
 	deliveries, sequence, stored int64
-	// pending counts the later messages that were never delivered.
-	pending int64
 }
 
 // parseReceipt reads $JS.ACK.[DOMAIN.ACCOUNT.]STREAM.CONSUMER.DELIVERIES.SEQUENCE.DELIVERY.STORED.PENDING[.MORE].
@@ -52,7 +50,6 @@ func parseReceipt(subject string) (r receipt, ok bool) {
 		return n
 	}
 	r = receipt{stream: tokens[0], consumer: tokens[1], deliveries: number(tokens[2]), sequence: number(tokens[3]), stored: number(tokens[5])}
-	r.pending = number(tokens[6])
 	return r, ok
 }
 

@@ -18,7 +18,8 @@ import (
 const pullExpires = 5 * time.Second
 
 // pullBytes bounds one pull request. The server has no flow control for pulls, and drops a client that lags by 64 MiB.
-const pullBytes = 8 << 20
+// Several topics share that limit.
+const pullBytes = 4 << 20
 
 // pulling is the state of the pull requests.
 type pulling struct {
@@ -34,7 +35,7 @@ type pulling struct {
 
 // pull asks for the free places, once half of those that no worker needs are free. s.leases is locked.
 func (s *session) pull() {
-	free := s.leases.Free(s.b.hasNew.Load()) - s.asked
+	free := s.leases.Free() - s.asked
 	if s.stopped || s.paused || free < max(1, (s.leases.Places()-s.b.workers)/2) || len(s.unconfirmed) >= maxUnconfirmed {
 		return
 	}
@@ -76,7 +77,6 @@ func (s *session) onPulled(m *nats.Msg) {
 	}
 	if r, ok := parseReceipt(m.Reply); ok {
 		s.asked, s.size = max(0, s.asked-1), max(s.size/2, len(m.Data))
-		s.b.hasNew.Store(r.pending > 0)
 		s.admit(m, r)
 		if s.asked == 0 {
 			s.pull()

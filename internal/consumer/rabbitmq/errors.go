@@ -101,7 +101,9 @@ func (b *Broker) subscribeError(address string, err error) error {
 	switch amqp.ReplyCode(err) {
 	case amqp091.NotFound:
 		return b.bindError(redeliver.ErrQueueNotFound, address, fmt.Sprintf(
-			"the consumer declares nothing: apply the Terraform configuration that has the topic resource of %q, to this broker and vhost", b.cfg.Topic), err)
+			"the consumer declares nothing: deploy the current manifest, "+
+				"or apply the Terraform configuration that has the topic resource of %q, to this broker and vhost",
+			b.cfg.Topic), err)
 	case amqp091.AccessRefused:
 		return b.bindError(redeliver.ErrPermission, address, fmt.Sprintf(
 			"grant the user read permission on the queue (the provider function build_permissions gives the expression: role consumer for a work queue, "+
@@ -130,7 +132,8 @@ func (b *Broker) publishError(target *topology.ManifestTarget, err error) error 
 	var e *redeliver.BindError
 	if errors.Is(err, amqp.ErrNoExchange) {
 		e = b.bindError(redeliver.ErrExchangeNotFound, b.nodes.Address(), fmt.Sprintf(
-			"the consumer declares nothing: apply the Terraform configuration that has queue %q and its exchange", target.Name), err)
+			"the consumer declares nothing: deploy the current manifest, "+
+				"or apply the Terraform configuration that has queue %q and its exchange", target.Name), err)
 	} else {
 		e = b.bindError(redeliver.ErrPermission, b.nodes.Address(), fmt.Sprintf(
 			"grant the user write permission on the exchange, because messages are published to %q through it "+

@@ -41,7 +41,7 @@ func (s *session) wantedPrefetch() int {
 		return 0
 	}
 	prefetch, own := s.active.Load().acks.usage()
-	waiting, earlier := w.Held+w.Overtaken, s.unsettled()-own // the deliveries of earlier consumers take no place
+	waiting, earlier := w.Held, s.unsettled()-own // the deliveries of earlier consumers take no place
 	places := prefetch - (waiting - earlier)
 	switch {
 	case w.Exact && places >= w.Places && min(places, prefetch) <= w.Places+w.Slack:
@@ -112,7 +112,7 @@ func (s *session) replace(c *channel) {
 	tag := fmt.Sprintf("%s%05d", consumerTag, s.successors.Add(1))
 	next := successor{channel: c, prefetch: prefetch, err: s.cancel()}
 	c.acks.sending.Unlock()
-	if w := s.window.Load(); w.Held+w.Overtaken-(s.unsettled()-c.acks.len()) >= crowded {
+	if w := s.window.Load(); w.Held-(s.unsettled()-c.acks.len()) >= crowded {
 		if spare := s.spareChannel(prefetch); spare != nil {
 			next.channel = spare
 		}

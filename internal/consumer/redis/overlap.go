@@ -29,7 +29,7 @@ func (s *session) mayOverlap(now time.Time) bool {
 func (s *session) halve(t *turn) (acks int) {
 	half := min(s.leases.Places()/2, maxBatch)
 	acks = min(len(s.queue), half)
-	t.want = max(0, min(t.want, half, s.leases.Free(true)-s.overlap.places-(len(s.queue)-acks)))
+	t.want = max(0, min(t.want, half, s.leases.Free()-s.overlap.places-(len(s.queue)-acks)))
 	t.owns += s.overlap.places
 	return acks
 }

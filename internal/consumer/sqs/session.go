@@ -64,7 +64,7 @@ const maxWindow = 1 << 14
 func (s *session) Resize(w consumer.Window) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.prefetch, s.batch = min(w.Places+w.Held+w.Overtaken, cap(s.inbox)), min(w.Places, sqsapi.BatchMax)
+	s.prefetch, s.batch = min(w.Places+w.Held, cap(s.inbox)), min(w.Places, sqsapi.BatchMax)
 	s.room.Broadcast()
 }
 
