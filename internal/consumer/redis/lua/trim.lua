@@ -45,7 +45,11 @@ while #ids < many and bytes > 0 and not ended do
   end
 end
 if ended and not pinned then return {'done'} end
+local deleted = 0
 for _, id in ipairs(ids) do
-  if #redis.call('XPENDING', key, field(groups[1], 'name'), id, id, 1) == 0 then redis.call('XDEL', key, id) end
+  if #redis.call('XPENDING', key, field(groups[1], 'name'), id, id, 1) == 0 then
+    deleted = deleted + redis.call('XDEL', key, id)
+  end
 end
-return {ended and 'done' or 'more', cursor}
+-- Among many waiting retries there is little to delete, so the scan goes on at the pace of the sweeps.
+return {(ended or deleted < #ids / 2) and 'done' or 'more', cursor}
