@@ -37,7 +37,7 @@ func runSidecar(ctx context.Context, o options) error {
 	applications := []struct {
 		work time.Duration
 		echo bool
-	}{{0, true}, {time.Millisecond, true}, {0, false}, {time.Millisecond, false}, {10 * time.Millisecond, false}}
+	}{{0, true}, {0, false}, {time.Millisecond, false}, {10 * time.Millisecond, false}}
 	share := o.limit / time.Duration(len(applications))
 	for _, a := range applications {
 		app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -48,7 +48,7 @@ func runSidecar(ctx context.Context, o options) error {
 			time.Sleep(a.work)
 		}))
 		defer app.Close()
-		loops := [2]loop{t.sidecar(app.URL, !a.echo), s.bare(t.manifest.WorkQueue.JetStream, post(app.URL))}
+		loops := [2]loop{t.sidecar(app.URL), s.bare(t.manifest.WorkQueue.JetStream, post(app.URL))}
 		var all [2][]float64
 		for round, begun := 0, time.Now(); round < o.runs && time.Since(begun) < share; round++ {
 			for _, i := range []int{round % 2, 1 - round%2} {
@@ -67,7 +67,7 @@ func runSidecar(ctx context.Context, o options) error {
 }
 
 // sidecar has the command's defaults. Its time includes the shutdown, which waits for the confirmations.
-func (t topic) sidecar(url string, allowMissingID bool) loop {
+func (t topic) sidecar(url string) loop {
 	return func(ctx context.Context, n int) (time.Duration, error) {
 		running, stop := context.WithCancel(ctx)
 		defer stop()
@@ -81,10 +81,10 @@ func (t topic) sidecar(url string, allowMissingID bool) loop {
 				}
 			},
 		}
-		s, err := sidecar.New(t.manifest, sidecar.Config{
+		s, err := sidecar.New(sidecar.Config{
 			URL: url, Timeout: requestTimeout, OrderingHeader: redeliver.OrderingKeyHeader, Consumer: cfg,
-			AllowMissingID: allowMissingID,
-		})
+			Adapts: true,
+		}, t.manifest)
 		if err != nil {
 			return 0, err
 		}

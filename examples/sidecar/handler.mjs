@@ -3,7 +3,6 @@ import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
 
 createServer(async (request, response) => {
-  response.setHeader("Redeliver-Request-Id", request.headers["redeliver-request-id"] ?? ""); // an ack needs it
   const order = await json(request).catch(() => null);
   if (!order?.id) {
     response.writeHead(400, { "Redeliver-Outcome": "reject" }); // a retry would not help

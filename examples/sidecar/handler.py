@@ -8,7 +8,6 @@ class Handler(BaseHTTPRequestHandler):
     protocol_version: str = "HTTP/1.1"
 
     def do_POST(self) -> None:
-        request_id: str = self.headers["Redeliver-Request-Id"]
         body: bytes = self.rfile.read(int(self.headers["Content-Length"]))
         try:
             order_id: str = json.loads(body)["id"]
@@ -18,7 +17,6 @@ class Handler(BaseHTTPRequestHandler):
         else:
             print(f"order {order_id}, attempt {self.headers['Redeliver-Attempt']}", flush=True)
             self.send_response(200)  # after the work is done; 500 would retry
-        self.send_header("Redeliver-Request-Id", request_id)  # an ack or a reject needs it
         self.send_header("Content-Length", "0")
         self.end_headers()
 

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,14 +21,17 @@ import (
 const consumeLong = `Consume posts each message of a topic to an application over HTTP, and follows the manifest's retry
 policy. It needs only the permissions of the role consumer, and no management API.
 
-The application must copy the request's Redeliver-Request-Id header into its answer. A 2xx without
-it acknowledges nothing. The answer decides what happens to the message:
+One process can serve several manifests; {topic} in --url stands for each topic's name. The answer
+decides what happens to the message:
 
     2xx                       It is acknowledged.
     429                       It is deferred. If a deferral counts on this topic, it is retried.
     any other status          It is retried. So it is after --timeout.
     Redeliver-Outcome: WORD   The header overrides the status: retry, defer, reject or park.
     Retry-After: SECONDS      The header sets the delay of a retry or deferral.
+
+An application may copy the request's Redeliver-Request-Id header into its answers. From then on, a
+2xx without it is a failure, so a placeholder page acknowledges nothing.
 
 While the application is down or not ready, messages wait and keep their attempts. A request that
 loses its connection is sent once more, alone, before it counts.
@@ -40,11 +45,12 @@ func (a *app) consumeCommand() *cobra.Command {
 		Consumer: redeliver.Config{DrainTimeout: redeliver.DefaultDrainTimeout, WaitForBroker: time.Minute},
 	}
 	var listen, secretFile string
+	var headers headerFlags
 	cmd := &cobra.Command{
-		Use: "consume MANIFEST --url URL", Short: "Post a topic's messages to an application over HTTP, with retries",
-		Long: consumeLong, Args: manifestArgs(1, 1),
+		Use: "consume MANIFEST... --url URL", Short: "Post a topic's messages to an application over HTTP, with retries",
+		Long: consumeLong, Args: manifestArgs(1, 0),
 		Example: `  redeliver consume orders.json --url http://127.0.0.1:8080/orders
-  redeliver consume orders.json --url http://127.0.0.1:8080/orders --ready-url /healthz \
+  redeliver consume manifests/*.json --url 'http://127.0.0.1:8080/{topic}' --ready-url /healthz \
     --listen :9090 --output json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("secret-file") {
@@ -54,19 +60,33 @@ func (a *app) consumeCommand() *cobra.Command {
 				}
 				cfg.Secret = &secret
 			}
-			return a.consume(cmd.Context(), args[0], cfg, listen)
+			if !cmd.Flags().Changed("content-type") {
+				cfg.ContentType = ""
+			}
+			cfg.Adapts = !cmd.Flags().Changed("workers")
+			var err error
+			if cfg.Headers, err = headers.read(); err != nil {
+				return err
+			}
+			return a.consume(cmd.Context(), args, cfg, listen)
 		},
 	}
 	f, c := cmd.Flags(), &cfg.Consumer
-	f.StringVar(&cfg.URL, "url", "", "`URL` that gets one POST for each attempt")
+	f.StringVar(&cfg.URL, "url", "", "`URL` that gets one POST for each attempt; {topic} stands for the topic")
 	f.StringVar(&cfg.ReadyURL, "ready-url", "",
 		"`URL` or path that answers 2xx while the application is ready (default: its port accepts connections)")
 	f.StringVar(&cfg.Socket, "unix-socket", "", "connect to this socket `file`, whatever the URL's host")
 	f.BoolVar(&cfg.AllowRemote, "allow-remote", false, "allow URLs that are not loopback")
 	f.BoolVar(&cfg.AllowMissingID, "allow-missing-id", false,
-		"trust answers without Redeliver-Request-Id; a 2xx from a wrong route or a proxy can then lose messages")
+		"trust answers without Redeliver-Request-Id, even after the application has echoed it")
+	f.BoolVar(&cfg.RequireID, "require-request-id", false, "treat a 2xx without Redeliver-Request-Id as a failure")
+	f.BoolVar(&cfg.KeepEncoding, "keep-encoding", false, "post gzip messages without decompressing them")
+	f.StringArrayVar(&headers.texts, "header", nil, "add a header to every request, as `'NAME: VALUE'`")
+	f.StringArrayVar(&headers.files, "header-file", nil, "add a header whose secret value is in a file, as `NAME=FILE`")
+	f.StringArrayVar(&headers.variables, "header-env", nil,
+		"add a header whose secret value is in the environment, as `NAME=VARIABLE`")
 	f.StringVar(&cfg.ContentType, "content-type", sidecar.DefaultContentType,
-		"media `type` of messages that name none, such as application/json")
+		"media `type` of messages that name none; without this flag, JSON is recognized")
 	f.StringVar(&secretFile, "secret-file", "", "`file` with a base64 secret that signs requests (Standard Webhooks)")
 	f.Var((*durationFlag)(&cfg.Timeout), "timeout", "time limit of one request")
 	f.IntSliceVar(&cfg.RejectOn, "reject-on", nil, "4xx `statuses` that dead-letter a message at once, such as 422")
@@ -74,8 +94,9 @@ func (a *app) consumeCommand() *cobra.Command {
 	f.StringVar(&cfg.OrderingHeader, "ordering-header", redeliver.OrderingKeyHeader,
 		"message `header` with the key of a sequenced topic on RabbitMQ")
 	f.IntVar(&c.Workers, "workers", redeliver.DefaultWorkers,
-		"concurrent requests, for each shard; no more than the server handles at once, or they time out in its queue")
-	f.BoolVar(&c.NoPrefetch, "no-prefetch", false, "take a message only for a free worker, so that replicas share slow jobs")
+		"concurrent requests, for each topic and shard; without this flag, fewer if the server queues them")
+	f.BoolVar(&c.NoPrefetch, "no-prefetch", false,
+		"take a message only for a free worker, so that replicas share slow jobs")
 	f.Float64Var(&c.RateLimit, "rate", 0, "most requests per second, for each shard (default: no limit)")
 	f.IntVar(&c.MaxMessageSize, "max-message-size", redeliver.DefaultMaxMessageSize, "park bodies above this many `bytes`")
 	f.Var((*durationFlag)(&c.DrainTimeout), "drain-timeout",
@@ -88,10 +109,14 @@ func (a *app) consumeCommand() *cobra.Command {
 	return a.connects(cmd)
 }
 
-func (a *app) consume(ctx context.Context, file string, cfg sidecar.Config, listen string) error {
-	m, err := a.manifest(ctx, file)
+func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, listen string) error {
+	manifests, err := a.manifests(ctx, files)
 	if err != nil {
 		return err
+	}
+	if len(manifests) > len(files) && !strings.Contains(cfg.URL, sidecar.TopicPlaceholder) {
+		return usagef("a file has several manifests, so one route would get the messages of %d topics: "+
+			"select one with --topic, or put {topic} into --url", len(manifests))
 	}
 	log := slog.New(slog.NewTextHandler(a.err, nil))
 	if a.json() {
@@ -99,11 +124,11 @@ func (a *app) consume(ctx context.Context, file string, cfg sidecar.Config, list
 		log = slog.New(slog.NewJSONHandler(a.err, nil))
 	}
 	cfg.Consumer.Logger = log
-	s, err := sidecar.New(m, cfg)
+	s, err := sidecar.New(cfg, manifests...)
 	if err != nil {
 		return usagef("%w", err)
 	}
-	broker, err := brokers.Opener(ctx, a.brokers, m)
+	openers, err := brokers.Openers(ctx, a.brokers, manifests)
 	if err != nil {
 		return err
 	}
@@ -121,5 +146,37 @@ func (a *app) consume(ctx context.Context, file string, cfg sidecar.Config, list
 		go func() { _ = server.Serve(listener) }() // if it ends early, the liveness probe fails
 		log.Info("serving /readyz, /livez and /metrics", "address", listener.Addr().String())
 	}
-	return s.Run(ctx, broker)
+	slog.SetDefault(log) // net/http logs stray answers
+	return s.Run(ctx, openers...)
+}
+
+// headerFlags are the values of --header, --header-file and --header-env.
+type headerFlags struct{ texts, files, variables []string }
+
+// read quotes no flag's value in its errors, because a user may have put the secret there.
+func (f headerFlags) read() (headers []sidecar.Header, _ error) {
+	for _, text := range f.texts {
+		name, value, ok := strings.Cut(text, ":")
+		if !ok {
+			return nil, usagef("--header has no colon: write 'NAME: VALUE'")
+		}
+		headers = append(headers, sidecar.Header{Name: name, Value: value})
+	}
+	for _, text := range f.files {
+		name, file, _ := strings.Cut(text, "=")
+		value, err := config.ReadSecret(file)
+		if err != nil {
+			return nil, usagef("--header-file: %w: write NAME=FILE", err)
+		}
+		headers = append(headers, sidecar.Header{Name: name, Value: value, Secret: true})
+	}
+	for _, text := range f.variables {
+		name, variable, _ := strings.Cut(text, "=")
+		value, ok := os.LookupEnv(variable)
+		if !ok {
+			return nil, usagef("--header-env names a variable that is not set: write NAME=VARIABLE, and export it")
+		}
+		headers = append(headers, sidecar.Header{Name: name, Value: value, Secret: true})
+	}
+	return headers, nil
 }

@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -21,16 +22,23 @@ const (
 	maxResponse = 64 << 10
 )
 
-// application is the HTTP server that handles the messages.
+// application is the HTTP server that handles the messages of all topics.
 type application struct {
 	// ready is nil without a readiness URL.
 	url, ready *url.URL
 	dialer     *dialer
-	// client posts the messages. requestStart has the lines that each of its requests begins with.
-	client       client
-	requestStart string
+	// client posts the messages, each with header.
+	client  client
+	header  http.Header
+	queue   serverQueue
+	resends resends
 	// probes is used without an http.Client, so it follows no redirect and its errors quote no URL.
 	probes *http.Transport
+
+	// probing is held during a probe, and guards the end and the result of the last one.
+	probing  sync.Mutex
+	probed   time.Time
+	notReady error
 }
 
 func newApplication(cfg Config) (*application, error) {
@@ -52,17 +60,9 @@ func newApplication(cfg Config) (*application, error) {
 		DialContext: a.dialer.dial, TLSHandshakeTimeout: probeTimeout, DisableCompression: true, DisableKeepAlives: true,
 		MaxResponseHeaderBytes: maxResponse,
 	}
-	var empty strings.Builder
-	if newRequest(http.MethodPost, a.url).Write(&empty) != nil {
-		return nil, errors.New("--url has an invalid host: write http://127.0.0.1:PORT/PATH")
-	}
-	a.requestStart, _, _ = strings.Cut(empty.String(), "Content-Length: ")
-	a.client.dial, a.client.reuse = a.connect, !cfg.AllowMissingID
-	return a, nil
-}
-
-func newRequest(method string, to *url.URL) *http.Request {
-	return &http.Request{Method: method, URL: to, Header: http.Header{"User-Agent": {userAgent}}}
+	a.client.dial = a.connect
+	a.header, err = staticHeader(cfg.Headers)
+	return a, err
 }
 
 // parseURL quotes nothing of a URL in its errors, because any part may be a secret.
@@ -71,7 +71,7 @@ func parseURL(flag, text string, anyHost bool) (*url.URL, error) {
 	switch {
 	case strings.Contains(text, "@"):
 		return nil, fmt.Errorf("%s contains credentials, which other users can see in the process list: "+
-			"sign requests with --secret-file instead, and write any other @ as %%40", flag)
+			"use --header-file or --secret-file instead, and write any other @ as %%40", flag)
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || !validPort(u.Port()) ||
 		strings.Contains(u.RawQuery, " "):
 		return nil, fmt.Errorf("%s is not an HTTP URL: write http://127.0.0.1:PORT/PATH", flag)
@@ -90,6 +90,21 @@ func validPort(port string) bool {
 // String is the URL without its path and query, which may hold a secret.
 func (a *application) String() string { return a.url.Scheme + "://" + a.url.Host }
 
+// probeWithin returns the result of a probe that has ended within maxAge, so that topics share their probes.
+func (a *application) probeWithin(ctx context.Context, maxAge time.Duration) error {
+	since := time.Now().Add(-maxAge)
+	a.probing.Lock()
+	defer a.probing.Unlock()
+	if !a.probed.After(since) || maxAge == 0 && a.notReady == nil { // a success may precede the caller's failure
+		err := a.probe(ctx)
+		if ctx.Err() != nil {
+			return err
+		}
+		a.probed, a.notReady = time.Now(), err
+	}
+	return a.notReady
+}
+
 // probe returns nil if the application accepts a connection, and its readiness URL answers 2xx.
 func (a *application) probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
@@ -103,7 +118,11 @@ func (a *application) probe(ctx context.Context) error {
 			return nil
 		}
 	}
-	response, err := a.probes.RoundTrip(newRequest(http.MethodGet, a.ready).WithContext(ctx))
+	request := http.Request{Method: http.MethodGet, URL: a.ready, Header: http.Header{"User-Agent": {userAgent}}}
+	if a.ready.Scheme == a.url.Scheme && a.ready.Host == a.url.Host {
+		request.Header, request.Host = a.header, a.header.Get("Host")
+	}
+	response, err := a.probes.RoundTrip(request.WithContext(ctx))
 	if err != nil {
 		return err
 	}

@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
-	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -20,20 +18,11 @@ const (
 	decided result = iota
 	// unsent: the application is down, and has seen nothing.
 	unsent
-	// unavailable: the application is not ready, and the answer is a 502, a 503 or an unmatched ack.
+	// unavailable: the application is not ready, and the answer is a 502 or a 503.
 	unavailable
-	// lost: the connection ended without a complete answer to this request.
+	// lost: the connection ended without an answer.
 	lost
-	// unmatched: the answer may belong to another request, or come from another server.
-	unmatched
-	// unmatchedAck: the same, for an answer that would ack.
-	unmatchedAck
-	// unmatchedOnReuse: a failure would have counted on a new connection.
-	unmatchedOnReuse
 )
-
-// proxyPause lets a proxy notice that an idle connection to the application has ended, or has a stray answer.
-const proxyPause = 50 * time.Millisecond
 
 var notAttempted = redeliver.Retry(consumer.ErrNotAttempted)
 
@@ -41,15 +30,19 @@ var notAttempted = redeliver.Retry(consumer.ErrNotAttempted)
 //
 // A restart, or a crash that one message causes, interrupts every open request. Each of those is sent once more while
 // no other starts, and that result counts. So a message pays for its own crashes only. A request that is still open has
-// outlived the interruption, and is not waited for. Behind a proxy, an unmatched answer is such an interruption.
+// outlived the interruption, and is not waited for.
 func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-chan struct{}) redeliver.Outcome {
-	if !s.resends.await(ctx, closing) {
+	if err := s.decode(m); err != nil {
+		return redeliver.Park(err)
+	}
+	if !s.limiter.acquire(ctx, closing) {
 		return notAttempted
 	}
-	outcome, first := s.post(ctx, &s.app.client, m)
-	if first == unmatchedOnReuse {
-		outcome, first = s.post(ctx, &client{dial: s.app.connect}, m)
+	defer s.limiter.release()
+	if !s.app.resends.await(ctx, closing) {
+		return notAttempted
 	}
+	outcome, first := s.post(ctx, m)
 	if first == decided || first == unsent {
 		return outcome
 	}
@@ -57,51 +50,32 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 		s.lastAttempts.Add(1)
 		defer s.lastAttempts.Add(-1)
 	}
-	if first == lost || first == unavailable {
-		// A placeholder page may have replaced the application.
-		if outcome, first = s.resendWhenUp(ctx, m, outcome, first, closing); first != unmatchedAck {
-			return outcome
-		}
-	}
-	if first == unmatchedAck && !s.awaitEcho(ctx, m, outcome.Err(), closing) {
-		return notAttempted
-	}
-	outcome, _ = s.resendWhenUp(ctx, m, outcome, first, closing)
-	return outcome
-}
-
-// resendWhenUp waits for the application and resends a message. outcome and first are those of the request before.
-func (s *Sidecar) resendWhenUp(
-	ctx context.Context, m *redeliver.Message, outcome redeliver.Outcome, first result, closing <-chan struct{},
-) (redeliver.Outcome, result) {
 	// Only a request that was interrupted alone, before a shutdown, can be blamed without a second try.
-	alone := s.resends.add(1) == 1 && s.open.Load() == 0 && !isClosed(closing)
-	defer s.resends.add(-1)
+	alone := s.app.resends.add(1) == 1 && s.app.queue.idleFor(0) && !isClosed(closing)
+	defer s.app.resends.add(-1)
 	for {
 		select {
 		case <-s.whenUp():
 		case <-ctx.Done():
-			return outcome, decided
+			return outcome
 		case <-closing:
-			if first == lost && alone && s.resends.add(0) == 1 {
-				return outcome, decided // uncounted, a message that also stops this process would never end
+			if first == lost && alone && s.app.resends.add(0) == 1 {
+				return outcome // uncounted, a message that also stops this process would never end
 			}
-			return notAttempted, unsent
+			return notAttempted
 		}
-		if again, second := s.resend(ctx, m, first); second != unsent {
-			return again, second
+		if again, second := s.resend(ctx, m); second != unsent {
+			return again
 		}
 	}
 }
 
-// resend posts a message on a connection of its own, because the application may be closing one that was idle.
-func (s *Sidecar) resend(ctx context.Context, m *redeliver.Message, after result) (redeliver.Outcome, result) {
-	s.resends.turn.Lock()
-	defer s.resends.turn.Unlock()
-	if after == unmatched || after == unmatchedAck {
-		_ = sleep.For(ctx, proxyPause) // post reports the end of ctx
-	}
-	return s.post(ctx, &client{dial: s.app.connect}, m)
+// resend posts a message on a new connection, because the application may be closing one that was idle.
+func (s *Sidecar) resend(ctx context.Context, m *redeliver.Message) (redeliver.Outcome, result) {
+	s.app.resends.turn.Lock()
+	defer s.app.resends.turn.Unlock()
+	s.app.client.closeIdle()
+	return s.post(ctx, m)
 }
 
 // resends are the interrupted requests that are to be sent again.
@@ -155,23 +129,26 @@ func (r *resends) await(ctx context.Context, closing <-chan struct{}) bool {
 }
 
 // post sends a message, unless the application is down. It pauses the consumer if it finds that out.
-func (s *Sidecar) post(ctx context.Context, via *client, m *redeliver.Message) (redeliver.Outcome, result) {
+func (s *Sidecar) post(ctx context.Context, m *redeliver.Message) (redeliver.Outcome, result) {
 	if s.downReason() != nil {
 		return notAttempted, unsent
 	}
 	s.open.Add(1)
 	defer s.open.Add(-1)
-	begun := time.Now()
-	limited, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
+	limited, cancel := context.WithCancel(ctx)
 	defer cancel()
-	deadline, _ := limited.Deadline()
-	r, connected, err := via.do(limited, s.head(m, deadline), m.Body)
+	timing := s.app.queue.add(s.cfg.Timeout, s.cfg.Adapts, cancel)
+	r, connected, err := s.app.client.do(s.request(limited, m, timing.sent.Add(s.cfg.Timeout)))
+	took := s.app.queue.remove(timing, err == nil)
 	if connected {
-		s.durations.observe(time.Since(begun))
+		s.durations.observe(took)
+	}
+	if err == nil && s.cfg.Adapts {
+		s.limiter.observe(timing, took)
 	}
 	switch {
 	case err == nil:
-		return s.answered(ctx, m, r)
+		return s.answered(ctx, r)
 	case ctx.Err() != nil:
 		return redeliver.Retry(context.Cause(ctx)), decided
 	case !connected:
@@ -179,7 +156,7 @@ func (s *Sidecar) post(ctx context.Context, via *client, m *redeliver.Message) (
 		return notAttempted, unsent
 	case limited.Err() != nil:
 		s.timedOut.Add(1)
-		s.check(ctx)
+		s.check(ctx, 0)
 		err = &redeliver.TimeoutError{Timeout: s.cfg.Timeout}
 		if r.status != 0 {
 			err = fmt.Errorf("%w: the body of its %s did not end; send Content-Length", err, statusText(r.status))
@@ -187,6 +164,8 @@ func (s *Sidecar) post(ctx context.Context, via *client, m *redeliver.Message) (
 			err = fmt.Errorf("%w: raise --timeout, or lower --workers to what the server handles at once", err)
 		}
 		return redeliver.Retry(err), decided
+	case r.status != 0:
+		return redeliver.Retry(fmt.Errorf("the body of its %s is incomplete: %w", statusText(r.status), brief(err))), decided
 	default:
 		err = fmt.Errorf("the connection to the application ended without a valid answer: %w", brief(err))
 		s.setDown(err)
@@ -195,20 +174,16 @@ func (s *Sidecar) post(ctx context.Context, via *client, m *redeliver.Message) (
 }
 
 // answered decides what a complete answer means.
-func (s *Sidecar) answered(ctx context.Context, m *redeliver.Message, r response) (redeliver.Outcome, result) {
+func (s *Sidecar) answered(ctx context.Context, r response) (redeliver.Outcome, result) {
 	outcome := s.outcome(r)
-	got := s.trust(r, outcome, m.RetryCount >= s.policy.MaxRetries)
-	if got != decided {
-		outcome = redeliver.Retry(s.mismatchError(r))
-		s.log.Warn("an answer does not match its request", "message_id", m.ID, "error", outcome.Err())
-	} else if outcome.Kind() == redeliver.OutcomeAck {
-		s.mismatches.reset(maxMismatches)
+	if err := s.checkID(r, outcome); err != nil {
+		outcome = redeliver.Retry(err)
 	}
 	mayBeDown := r.outcome == "" && (r.status == http.StatusServiceUnavailable || r.status == http.StatusBadGateway)
-	if (mayBeDown || got == unmatchedAck) && !s.check(ctx) {
-		got = unavailable
+	if mayBeDown && !s.check(ctx, 0) {
+		return outcome, unavailable
 	}
-	return outcome, got
+	return outcome, decided
 }
 
 // brief shortens an error that quotes a malformed response.

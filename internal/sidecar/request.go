@@ -1,12 +1,15 @@
 package sidecar
 
 import (
+	"bytes"
 	"cmp"
+	"context"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
 	"errors"
+	"io"
 	"maps"
 	"net/http"
 	"regexp"
@@ -19,7 +22,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// DefaultContentType is the default of --content-type.
+// DefaultContentType is that of a message that names none and is not JSON.
 const DefaultContentType = "application/octet-stream"
 
 const (
@@ -36,10 +39,24 @@ var (
 	traceParent = regexp.MustCompile(`^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$`)
 )
 
-// head returns a message's request line and headers.
-func (s *Sidecar) head(m *redeliver.Message, deadline time.Time) []byte {
-	h := headers{bytes: maxHeaderBytes, lines: maxHeaderLines, text: append(make([]byte, 0, 512), s.app.requestStart...)}
-	h.line("Content-Length", strconv.Itoa(len(m.Body)))
+// request returns the request for one attempt.
+func (s *Sidecar) request(ctx context.Context, m *redeliver.Message, deadline time.Time) *http.Request {
+	r := http.Request{Method: http.MethodPost, URL: s.url, Host: s.app.header.Get("Host"), Header: s.header(m, deadline)}
+	if r.ContentLength = int64(len(m.Body)); r.ContentLength > 0 {
+		r.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(m.Body)), nil }
+		r.Body, _ = r.GetBody()
+	}
+	return r.WithContext(ctx)
+}
+
+func (s *Sidecar) header(m *redeliver.Message, deadline time.Time) http.Header {
+	const usual = 14
+	h := headers{bytes: maxHeaderBytes, lines: maxHeaderLines, all: make(http.Header, usual)}
+	maps.Copy(h.all, s.app.header)
+	h.line(requestID, rand.Text())
+	if m.Body == nil && s.policy.Journals {
+		h.line("Redeliver-Tombstone", "true")
+	}
 	h.line("Redeliver-Topic", percentEncode(m.Topic))
 	h.line("Redeliver-Attempt", strconv.Itoa(m.Attempt()))
 	h.line("Redeliver-Max-Attempts", strconv.Itoa(s.policy.MaxRetries+1))
@@ -49,7 +66,7 @@ func (s *Sidecar) head(m *redeliver.Message, deadline time.Time) []byte {
 	}
 	id := h.encode("Redeliver-Message-Id", m.ID)
 	if !h.verbatim("Content-Type", contentType(m)) {
-		h.line("Content-Type", cmp.Or(s.cfg.ContentType, DefaultContentType))
+		h.line("Content-Type", cmp.Or(s.cfg.ContentType, detectType(m.Body)))
 	}
 	h.encode("Redeliver-Content-Encoding", m.ContentEncoding)
 	if s.orderingKey != nil {
@@ -63,13 +80,21 @@ func (s *Sidecar) head(m *redeliver.Message, deadline time.Time) []byte {
 		h.verbatim("Traceparent", parent)
 		h.verbatim("Tracestate", topology.HeaderText(m.Headers["tracestate"]))
 	}
+	var underscored []string
 	for _, name := range slices.Sorted(maps.Keys(m.Headers)) {
 		values, ok := headerValues(m.Headers[name])
 		if !ok || !headerName.MatchString(name) {
 			h.omitted++
 			continue
 		}
-		h.add(http.CanonicalHeaderKey("Redeliver-Header-"+name), values...)
+		if name = http.CanonicalHeaderKey("Redeliver-Header-" + name); h.add(name, values...) && strings.Contains(name, "_") {
+			underscored = append(underscored, name)
+		}
+	}
+	for _, name := range underscored { // gunicorn and nginx drop these
+		if dashed := http.CanonicalHeaderKey(strings.ReplaceAll(name, "_", "-")); h.all[dashed] == nil {
+			h.add(dashed, h.all[name]...)
+		}
 	}
 	if h.omitted > 0 {
 		h.line("Redeliver-Headers-Omitted", strconv.Itoa(h.omitted))
@@ -78,29 +103,18 @@ func (s *Sidecar) head(m *redeliver.Message, deadline time.Time) []byte {
 		// A dot would make the signed text ambiguous.
 		h.sign(s.secret, cmp.Or(strings.ReplaceAll(id, ".", "%2E"), rand.Text()), time.Now(), m.Body)
 	}
-	return h.text
-}
-
-// contentType returns a message's property, which only RabbitMQ has, or one of the usual headers.
-func contentType(m *redeliver.Message) string {
-	text := m.ContentType
-	for _, name := range [...]string{"content-type", "Content-Type", "contentType", "ContentType", "content_type"} {
-		text = cmp.Or(text, topology.HeaderText(m.Headers[name]))
-	}
-	return text
+	return h.all
 }
 
 // headers are the lines of a request. bytes and lines are what is left for a publisher's text.
 type headers struct {
-	text                  []byte
+	all                   http.Header
 	bytes, lines, omitted int
 }
 
 // line adds a header, whose name and value must be legal.
 func (h *headers) line(name, value string) {
-	for _, part := range [...]string{name, ": ", value, "\r\n"} {
-		h.text = append(h.text, part...)
-	}
+	h.all[name] = append(h.all[name], value)
 }
 
 // add adds all values of a publisher, or none if they do not fit.

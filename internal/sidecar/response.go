@@ -1,11 +1,9 @@
 package sidecar
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"net/http"
 	"slices"
 	"strconv"
@@ -26,39 +24,25 @@ const (
 // response is an application's complete answer.
 type response struct {
 	status int
-	match  match
+	// wrongID is true if it has the id of another request.
+	wrongID bool
 	// id, outcome and retryAfter are the values of its headers.
 	id, outcome, retryAfter string
 	body                    string
 }
 
-// readResponse reads a response from in, which reads from limit. It does not wait for more than maxResponse bytes of
-// the body. reusable is true if the connection can carry another request.
-func readResponse(in *bufio.Reader, limit *io.LimitedReader) (read response, reusable bool, err error) {
-	r, err := http.ReadResponse(in, nil) //nolint:bodyclose // Close would read a body of any size
-	for err == nil && r.StatusCode/100 == 1 && r.StatusCode != http.StatusSwitchingProtocols {
-		r, err = http.ReadResponse(in, nil) //nolint:bodyclose // as above
-	}
-	if err != nil {
-		if limit.N == 0 {
-			err = fmt.Errorf("its headers exceed %d bytes", maxResponse)
-		}
-		return response{}, false, err
-	}
+// readResponse reads at most maxResponse bytes of the body.
+func readResponse(r *http.Response) (read response, err error) {
 	read = response{
 		status: r.StatusCode, outcome: strings.ToLower(strings.Join(r.Header["Redeliver-Outcome"], ",")),
 		id: r.Header.Get(requestID), retryAfter: r.Header.Get("Retry-After"),
 	}
 	if r.ContentLength != 0 {
-		limit.N = math.MaxInt64
 		var body []byte
 		body, err = io.ReadAll(io.LimitReader(r.Body, maxResponse))
 		read.body = string(body)
 	}
-	// After a failure, a handler may have left the body unread, or go on to send a second answer.
-	plain := isSuccess(r.StatusCode) && (read.outcome == "" || read.outcome == "ack")
-	complete := err == nil && len(read.body) < maxResponse
-	return read, plain && complete && !r.Close && in.Buffered() == 0, err
+	return read, err
 }
 
 // StatusError is the reason of a message that the application did not acknowledge.
@@ -66,15 +50,11 @@ type StatusError struct{ text string }
 
 func (e *StatusError) Error() string { return e.text }
 
-// failure describes a response on one line. Error pages often quote the URL, so its query is removed.
+// failure describes a response on one line. Error pages often quote the request, so its secrets are removed.
 func (s *Sidecar) failure(r response) error {
 	body := r.body
-	if query := s.app.url.RawQuery; query != "" {
-		for parameter := range strings.SplitSeq(query, "&") {
-			if parameter != "" {
-				body = strings.ReplaceAll(body, parameter, "...")
-			}
-		}
+	for _, secret := range s.secrets {
+		body = strings.ReplaceAll(body, secret, "...")
 	}
 	body = strings.ToValidUTF8(body[:min(len(body), maxErrorText)], "?")
 	words := strings.FieldsFunc(body, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
@@ -106,13 +86,10 @@ func (s *Sidecar) outcome(r response) redeliver.Outcome {
 	return redeliver.RetryAfter(delay, err)
 }
 
-// longestDelay is the limit of Retry-After. The consumer dead-letters a message whose delay is too long or
-// outlasts the retention, so a maintenance page could otherwise empty the queue.
+// longestDelay is the limit of Retry-After. The consumer dead-letters a message whose delay outlasts the retention,
+// so a maintenance page could otherwise empty the queue.
 func (s *Sidecar) longestDelay() time.Duration {
 	p, longest := &s.policy, maxRetryAfter
-	if len(p.Holds) == 0 {
-		longest = min(longest, p.MaxUnacked)
-	}
 	if p.Retention > 0 {
 		share := p.Retention / time.Duration(p.MaxRetries+1)
 		longest = min(longest, slices.Max(append([]time.Duration{share}, p.Delays...)))

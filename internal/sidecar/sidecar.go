@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -47,9 +48,13 @@ type Broker struct {
 
 // Config has the flags of "redeliver consume", whose help describes them.
 type Config struct {
-	URL, ReadyURL, Socket string
-	AllowRemote           bool
-	AllowMissingID        bool
+	URL, ReadyURL, Socket     string
+	AllowRemote               bool
+	AllowMissingID, RequireID bool
+	KeepEncoding              bool
+	// Adapts is true unless --workers is set.
+	Adapts  bool
+	Headers []Header
 	// Secret signs the requests, unless it is nil.
 	Secret           *string
 	RejectOn, ParkOn []int
@@ -66,12 +71,15 @@ type Sidecar struct {
 	manifest    topology.Manifest
 	policy      consumer.Policy
 	app         *application
+	url         *url.URL
 	secret      []byte
+	secrets     []string                        // no error quotes these
 	orderingKey func(*redeliver.Message) string // nil unless the topic is sequenced
 	log         *slog.Logger
 
-	resends    resends
-	mismatches mismatches
+	limiter limiter
+	// echoed is true once an answer has had its request's id.
+	echoed atomic.Bool
 	// open counts the requests that wait for their answers.
 	open atomic.Int64
 	// lastAttempts counts the interrupted requests whose messages have no retry left.
@@ -90,16 +98,20 @@ type Sidecar struct {
 	ended    redeliver.Stats
 }
 
-// New checks the configuration. It connects to nothing.
-func New(m topology.Manifest, cfg Config) (*Sidecar, error) {
+func newSidecar(m topology.Manifest, cfg Config, app *application) (*Sidecar, error) {
 	s := &Sidecar{
 		cfg: cfg, manifest: m, log: cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic),
-		policy:   consumer.NewPolicy(m, brokers.All.Capabilities(m, topology.RoleWork), cfg.Consumer),
+		policy: consumer.NewPolicy(m, brokers.All.Capabilities(m, topology.RoleWork), cfg.Consumer),
+		app:    app, limiter: limiter{patience: min(cfg.Timeout, cfg.Consumer.DrainTimeout) / 4},
 		wentDown: make(chan struct{}, 1), down: errors.New("it was not probed yet"), up: make(chan struct{}),
 	}
 	err := s.validate()
 	if err == nil {
-		s.app, err = newApplication(cfg)
+		name := strings.ReplaceAll(url.QueryEscape(m.Topic), "+", "%20")
+		s.url, err = parseURL("--url", strings.ReplaceAll(cfg.URL, TopicPlaceholder, name), true)
+	}
+	if err == nil {
+		s.secrets = secretsOf(s.url, cfg.Headers)
 	}
 	if err == nil && cfg.Secret != nil {
 		s.secret, err = parseSecret(*cfg.Secret)
@@ -130,9 +142,8 @@ func (s *Sidecar) validate() error {
 		return errors.New("--drain-timeout or --max-message-size is not positive: use more than 0")
 	case cfg.ContentType != "" && (!isPrintable(cfg.ContentType) || !strings.Contains(cfg.ContentType, "/")):
 		return fmt.Errorf("--content-type is %q: use a media type, such as application/json", cfg.ContentType)
-	case cfg.OrderingHeader != redeliver.OrderingKeyHeader && (!s.policy.Sequenced || s.policy.NativeOrderKey):
-		return fmt.Errorf("--ordering-header has no effect, because topic %q is not ordered by a header: remove it",
-			s.manifest.Topic)
+	case cfg.AllowMissingID && cfg.RequireID:
+		return errors.New("--allow-missing-id contradicts --require-request-id: remove one")
 	}
 	return checkFinalStatuses(cfg.RejectOn, cfg.ParkOn)
 }
@@ -213,15 +224,14 @@ func (s *Sidecar) consume(ctx context.Context, open Open) (released bool, err er
 func (s *Sidecar) watch(ctx context.Context, c Consumer) {
 	ticker := time.NewTicker(probeInterval)
 	defer ticker.Stop()
-	for handled := uint64(0); ; {
+	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
 			// A busy application may be too slow for a probe, and its answers say more.
-			before := handled
-			if handled = c.Stats().Handled; handled == before && s.open.Load() == 0 {
-				s.check(ctx)
+			if s.app.queue.idleFor(probeInterval) {
+				s.check(ctx, probeInterval/2)
 			}
 		case <-s.wentDown:
 			since := time.Now()
@@ -247,7 +257,7 @@ func (s *Sidecar) mayClose(c Consumer) bool {
 // awaitReady probes until the application is ready, beginning after a pause. It returns false if it gives up first.
 func (s *Sidecar) awaitReady(ctx context.Context, pause time.Duration, giveUp func() bool) bool {
 	for logged := ""; sleep.For(ctx, pause) == nil; pause = min(max(2*pause, firstProbe), probeInterval) {
-		err := s.app.probe(ctx)
+		err := s.app.probeWithin(ctx, pause/2)
 		switch {
 		case ctx.Err() != nil:
 			return false
@@ -269,9 +279,11 @@ func (s *Sidecar) awaitReady(ctx context.Context, pause time.Duration, giveUp fu
 }
 
 // check probes the application once, and pauses the consumer unless it is ready.
-func (s *Sidecar) check(ctx context.Context) (ready bool) {
-	err := s.app.probe(ctx)
-	if err == nil || ctx.Err() != nil {
+func (s *Sidecar) check(ctx context.Context, maxAge time.Duration) (ready bool) {
+	begun := time.Now()
+	err := s.app.probeWithin(ctx, maxAge)
+	queued := errors.Is(err, context.DeadlineExceeded) && !s.app.queue.idleFor(time.Since(begun)) // behind requests
+	if err == nil || queued || ctx.Err() != nil {
 		return true
 	}
 	s.setDown(err)
@@ -289,7 +301,6 @@ func (s *Sidecar) setDown(why error) {
 		s.consumer.Pause()
 	}
 	s.app.client.closeIdle()
-	s.mismatches.reset(0) // another version may come up
 	s.log.Warn("the application is down; messages wait and keep their attempts", "error", why)
 	select {
 	case s.wentDown <- struct{}{}:
@@ -352,9 +363,6 @@ func (s *Sidecar) Health() redeliver.Health {
 		h.Reasons = []string{"the consumer is not connected to the broker"}
 	default:
 		h = s.consumer.Health()
-		if err := s.mismatches.err(); err != nil && h.Status != redeliver.HealthDown {
-			h.Status, h.Reasons = redeliver.HealthDegraded, append(h.Reasons, err.Error())
-		}
 	}
 	return h
 }

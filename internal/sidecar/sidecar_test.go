@@ -18,7 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-func newSidecar(t testing.TB, change func(*Config)) (*Sidecar, error) {
+func configured(t testing.TB, change func(*Config)) (*Sidecar, error) {
 	t.Helper()
 	m, err := rmqtopology.Spec{
 		Identity: rmqtopology.Identity{Topic: "orders", VHost: "shop"}, DeadLetterQueue: "orders-dlq",
@@ -32,12 +32,16 @@ func newSidecar(t testing.TB, change func(*Config)) (*Sidecar, error) {
 		RejectOn: []int{422}, ParkOn: []int{415}, Consumer: redeliver.Config{}.WithDefaults(),
 	}
 	change(&cfg)
-	return New(m, cfg)
+	g, err := New(cfg, m)
+	if err != nil {
+		return nil, err
+	}
+	return g[0], nil
 }
 
 func valid(t testing.TB) *Sidecar {
 	t.Helper()
-	s, err := newSidecar(t, func(*Config) {})
+	s, err := configured(t, func(*Config) {})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,10 +71,14 @@ func TestBadSettingsAreRefused(t *testing.T) {
 		{"--timeout is 1h0m0s", func(c *Config) { c.Timeout = time.Hour }},
 		{"--content-type is", func(c *Config) { c.ContentType = "json" }},
 		{"--content-type is", func(c *Config) { c.ContentType = "a/b\r\nHost: other" }},
+		{"contradicts", func(c *Config) { c.AllowMissingID, c.RequireID = true, true }},
+		{"invalid name", func(c *Config) { c.Headers = []Header{{Name: "Bearer hunter2"}} }},
+		{"not one line", func(c *Config) { c.Headers = []Header{{Name: "Key", Value: "hunter2\r\nHost: other"}} }},
+		{"set for each message", func(c *Config) { c.Headers = []Header{{Name: "redeliver-attempt", Value: "1"}} }},
 		{"--workers is 0", func(c *Config) { c.Consumer.Workers = 0 }},
 		{"--ordering-header has no effect", func(c *Config) { c.OrderingHeader = "customer" }},
 	} {
-		_, err := newSidecar(t, c.change)
+		_, err := configured(t, c.change)
 		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("got %v, want %q and no secret", err, c.want)
 		}
@@ -94,8 +102,8 @@ func TestOutcome(t *testing.T) {
 		{status: 599, retryAfter: "7"}:  "retry after 7s: HTTP 599",
 		{status: 599, retryAfter: "-7"}: "retry: HTTP 599",
 
-		{status: 599, retryAfter: "99999999999999999999"}:          "retry after 22m30s: HTTP 599",
-		{status: 599, retryAfter: "Fri, 31 Dec 9999 23:59:59 GMT"}: "retry after 22m30s: HTTP 599",
+		{status: 599, retryAfter: "99999999999999999999"}:          "retry after 24h0m0s: HTTP 599",
+		{status: 599, retryAfter: "Fri, 31 Dec 9999 23:59:59 GMT"}: "retry after 24h0m0s: HTTP 599",
 		{status: 599, retryAfter: "Sun, 06 Nov 1994 08:49:37 GMT"}: "retry: HTTP 599",
 		{status: 599, body: "\x1b[0m a\r\n\xff /?key=hunter2"}:     "retry: HTTP 599: [0m a ? /?...",
 	} {
@@ -118,7 +126,7 @@ func TestRetryAfterFitsTheRetention(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := New(m, valid(t).cfg)
+	s, err := newSidecar(m, valid(t).cfg, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,7 +145,7 @@ func FuzzOutcome(f *testing.F) {
 	f.Fuzz(func(t *testing.T, status int, outcome, retryAfter, body string) {
 		o := s.outcome(response{status: status, outcome: outcome, retryAfter: retryAfter, body: body})
 		text := o.String()
-		if o.Kind() == redeliver.OutcomeAck && (status < 200 || status > 299) || o.Delay() > s.policy.MaxUnacked ||
+		if o.Kind() == redeliver.OutcomeAck && (status < 200 || status > 299) || o.Delay() > maxRetryAfter ||
 			len(text) > maxErrorText+200 || !utf8.ValidString(text) || strings.ContainsAny(text, "\r\n\x1b") {
 			t.Errorf("the outcome is %q", text)
 		}
@@ -160,7 +168,11 @@ func FuzzHeader(f *testing.F) {
 		for i := range min(count, 500) {
 			m.Headers[name+strings.Repeat("x", i)] = value
 		}
-		wire := append(s.head(m, time.Now()), "\r\n"...)
+		var written bytes.Buffer
+		if err := s.request(t.Context(), m, time.Now()).Write(&written); err != nil {
+			t.Fatal(err)
+		}
+		wire := written.Bytes()
 		request, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(wire)))
 		if err != nil {
 			t.Fatalf("%v:\n%s", err, wire)

@@ -10,6 +10,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -60,27 +61,17 @@ func (a twice) serve(f *fixture) {
 
 func TestSecondAnswerAcksNoOtherMessage(t *testing.T) {
 	t.Parallel()
-	for name, application := range map[string]twice{"without an id": {}, "with the earlier id": {echo, echo}} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			onEachBroker(t, func(t *testing.T, on broker) {
-				f := newFixture(t, on, spec{retries: 1})
-				var bad []string
-				for _, n := range numbers(0, 5) {
-					f.publish("good"+n, "good-too"+n, "bad"+n)
-					bad = append(bad, "bad"+n)
-				}
-				application.serve(f)
-				f.start("--workers", "1", fmt.Sprint("--allow-missing-id=", application.first == ""))
-				f.until("all messages have ended", func() bool { return f.metric("acked_total")+len(f.dead()) >= 15 })
-				if n := f.metric("acked_total"); n != 10 {
-					t.Fatalf("%d messages were acked, and the application accepted 10", n)
-				}
-				f.untilDead(bad...)
-				f.stop()
-			})
-		})
+	f := newFixture(t, onRedis, spec{retries: 0})
+	var bad []string
+	for _, n := range numbers(0, 5) {
+		f.publish("good"+n, "bad"+n)
+		bad = append(bad, "bad"+n)
 	}
+	twice{echo, echo}.serve(f)
+	f.start("--workers", "1")
+	f.untilMetric("acked_total", 5)
+	f.untilDead(bad...)
+	f.stop()
 }
 
 // proxy returns the URL of a proxy that keeps its connection to the application, and closes those of its clients. A
@@ -126,24 +117,30 @@ func TestSecondAnswerBehindAProxyEndsNoOtherMessage(t *testing.T) {
 	}
 }
 
-// The application echoes the id only on success. One request is repeated, and no attempt is lost or added.
-func TestFailureWithoutTheIDIsRepeatedOnce(t *testing.T) {
+// counting counts the connections that it accepts.
+type counting struct {
+	net.Listener
+	accepted atomic.Int64
+}
+
+func (l *counting) Accept() (net.Conn, error) {
+	l.accepted.Add(1)
+	return l.Listener.Accept()
+}
+
+func TestConnectionsAreReusedWithoutTheID(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, onNATS, spec{retries: 0})
-	for _, body := range []string{"good1", "good2", "bad1", "good3", "good4", "bad2"} {
-		f.publish(body)
-	}
-	f.serve(func(w http.ResponseWriter, r request) {
-		if strings.HasPrefix(r.body, "bad") {
-			w.Header().Del(requestID)
-			w.WriteHeader(http.StatusInternalServerError)
-		}
-	})
-	f.start("--workers", "1")
-	f.untilDead("bad1", "bad2")
-	f.untilMetric("acked_total", 4)
+	const messages = 500
+	f := newFixture(t, onRedis, spec{})
+	f.publish(numbers(0, messages)...)
+	plain, err := new(net.ListenConfig).Listen(t.Context(), "tcp", f.address)
+	must(t, err)
+	listener := &counting{Listener: plain}
+	f.serveOn(listener, withoutID)
+	f.start()
+	f.untilMetric("acked_total", messages)
 	f.stop()
-	if strings.Count(f.log(), "does not match") != 1 || strings.Contains(f.log(), "is down") || len(f.seen()) != 7 {
-		t.Errorf("%d requests:\n%s", len(f.seen()), tail(f.log()))
+	if n := listener.accepted.Load(); n > messages/5 {
+		t.Errorf("%d connections", n)
 	}
 }

@@ -26,7 +26,7 @@ func TestLedgerApplication(t *testing.T) {
 	}
 	answer := func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
-		echoes := flag.Arg(1) != "--allow-missing-id"
+		echoes := flag.Arg(1) == "--require-request-id"
 		if echoes {
 			echoID(w, r)
 		}
@@ -50,12 +50,12 @@ func TestLedgerApplication(t *testing.T) {
 
 func TestLedger(t *testing.T) {
 	t.Parallel()
-	onEachBroker(t, func(t *testing.T, on broker) { runLedger(t, on) })
+	onEachBroker(t, func(t *testing.T, on broker) { runLedger(t, on, "--require-request-id") })
 }
 
 func TestLedgerWithoutIDs(t *testing.T) {
 	t.Parallel()
-	onEachBroker(t, func(t *testing.T, on broker) { runLedger(t, on, "--allow-missing-id") })
+	onEachBroker(t, func(t *testing.T, on broker) { runLedger(t, on) })
 }
 
 // runLedger kills the application and the command in turn, and then finds every id acked, dead-lettered or parked.

@@ -20,16 +20,16 @@ func TestRestartCostsNoAttempt(t *testing.T) {
 
 func TestRestartCostsNoAttemptWithoutIDs(t *testing.T) {
 	t.Parallel()
-	restartCostsNoAttempt(t, withoutID, "--allow-missing-id")
+	restartCostsNoAttempt(t, withoutID)
 }
 
-func restartCostsNoAttempt(t *testing.T, answer func(http.ResponseWriter, request), flags ...string) {
+func restartCostsNoAttempt(t *testing.T, answer func(http.ResponseWriter, request)) {
 	t.Helper()
 	onEachBroker(t, func(t *testing.T, on broker) {
 		const messages, workers = 40, 8
 		f := newFixture(t, on, spec{retries: 0})
 		f.publish(numbers(0, messages)...)
-		f.start(slices.Concat(flags, []string{"--release-after", "0s", "--timeout", "10m"})...)
+		f.start("--release-after", "0s", "--timeout", "10m")
 		f.untilLog("waiting for the application")
 		f.untilReadiness(http.StatusServiceUnavailable)
 		if status, _ := f.get("/livez"); status != http.StatusOK || strings.Contains(f.log(), "subscribed") {

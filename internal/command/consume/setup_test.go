@@ -58,9 +58,9 @@ type fixture struct {
 }
 
 type request struct {
-	body    string
-	attempt int
-	header  http.Header
+	body, path string
+	attempt    int
+	header     http.Header
 }
 
 func newFixture(t *testing.T, on broker, s spec) *fixture {
@@ -113,7 +113,7 @@ func (f *fixture) serveOn(listener net.Listener, answer func(http.ResponseWriter
 	server := &http.Server{ReadHeaderTimeout: patience}
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		got := request{body: string(body), header: r.Header}
+		got := request{body: string(body), path: r.URL.Path, header: r.Header}
 		got.attempt, _ = strconv.Atoi(r.Header.Get("Redeliver-Attempt"))
 		if r.Method == http.MethodPost {
 			f.mu.Lock()

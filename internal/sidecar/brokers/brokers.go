@@ -31,40 +31,55 @@ import (
 )
 
 // opener reads the connection settings of one kind of broker.
-type opener func(context.Context, opsbrokers.Broker, redeliver.Manifest) (sidecar.Broker, error)
+type opener func(context.Context, opsbrokers.Broker, redeliver.Manifest) (forTopic, error)
+
+// forTopic applies those settings to a topic. Topics share connections only if they have the very same settings.
+type forTopic func(redeliver.Manifest) sidecar.Broker
 
 var openers = map[string]opener{
 	rmqtopology.Name: onRabbitMQ, sqstopology.Name: onSQS, natstopology.Name: onNATS, redistopology.Name: onRedis,
 	kafkatopology.Name: onKafka,
 }
 
-// Opener checks the connection settings of a manifest's broker. It connects to nothing.
-func Opener(ctx context.Context, all opsbrokers.Brokers, doc topology.Manifest) (sidecar.Broker, error) {
-	m, err := redeliver.ParseManifest(doc.Encode())
-	if err != nil {
-		return sidecar.Broker{}, err
+// Openers checks the connection settings of each manifest's broker. It connects to nothing.
+func Openers(ctx context.Context, all opsbrokers.Brokers, docs []topology.Manifest) (out []sidecar.Broker, _ error) {
+	places := map[[4]string]forTopic{}
+	for _, doc := range docs {
+		m, err := redeliver.ParseManifest(doc.Encode())
+		if err != nil {
+			return nil, err
+		}
+		open, known := openers[doc.Broker]
+		if !known {
+			return nil, fmt.Errorf("this version of redeliver cannot consume from broker %q: upgrade redeliver", doc.Broker)
+		}
+		place := [4]string{doc.Broker, doc.VHost, doc.WorkQueue.URL}
+		if doc.Broker == natstopology.Name {
+			place[3] = natstopology.DomainOf(doc)
+		}
+		if places[place] == nil {
+			if places[place], err = open(ctx, all[doc.Broker], m); err != nil {
+				return nil, err
+			}
+		}
+		out = append(out, places[place](m))
 	}
-	open, known := openers[doc.Broker]
-	if !known {
-		return sidecar.Broker{}, fmt.Errorf(
-			"this version of redeliver cannot consume from broker %q: upgrade redeliver", doc.Broker)
-	}
-	return open(ctx, all[doc.Broker], m)
+	return out, nil
 }
 
 // tokenReread is how long an access token is used at most before its file is read again.
 const tokenReread = time.Minute
 
-func onRabbitMQ(ctx context.Context, b opsbrokers.Broker, m redeliver.Manifest) (sidecar.Broker, error) {
+func onRabbitMQ(ctx context.Context, b opsbrokers.Broker, m redeliver.Manifest) (forTopic, error) {
 	to, err := b.(*opsrabbitmq.Broker).AMQPConfig(ctx, m.VHost())
 	if err != nil {
-		return sidecar.Broker{}, err
+		return nil, err
 	}
-	cfg := rabbitmq.Config{URL: to.URL, Addresses: to.Addresses, TLS: to.TLS, Manifest: m}
+	cfg := rabbitmq.Config{URL: to.URL, Addresses: to.Addresses, TLS: to.TLS}
 	var login amqp091.Authentication
 	if to.SASL != nil {
 		if login, err = to.SASL(); err != nil {
-			return sidecar.Broker{}, err
+			return nil, err
 		}
 	}
 	switch first := login.(type) {
@@ -91,64 +106,80 @@ func onRabbitMQ(ctx context.Context, b opsbrokers.Broker, m redeliver.Manifest) 
 			return c, nil
 		}
 	}
-	open := func(ctx context.Context, c redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
-		cfg.Consumer, cfg.Handler = c, h
-		return rabbitmq.Open(ctx, cfg)
-	}
-	return sidecar.Broker{Open: open, Login: loginRabbitMQ(cfg)}, nil
+	return func(m redeliver.Manifest) sidecar.Broker {
+		cfg := cfg
+		cfg.Manifest = m
+		open := func(ctx context.Context, c redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
+			cfg.Consumer, cfg.Handler = c, h
+			return rabbitmq.Open(ctx, cfg)
+		}
+		return sidecar.Broker{Open: open, Login: loginRabbitMQ(cfg)}
+	}, nil
 }
 
-func onSQS(ctx context.Context, b opsbrokers.Broker, m redeliver.Manifest) (sidecar.Broker, error) {
+func onSQS(ctx context.Context, b opsbrokers.Broker, m redeliver.Manifest) (forTopic, error) {
 	settings, access, err := b.(*opssqs.Broker).AWSConfig(ctx, m.Contract())
-	cfg := sqs.Config{AWS: &settings, Region: access.Region, Endpoint: access.Endpoint, Manifest: m}
-	open := func(ctx context.Context, c redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
-		cfg.Consumer, cfg.Handler = c, h
-		return sqs.Open(ctx, cfg)
-	}
-	return sidecar.Broker{Open: open, Login: loginSQS(cfg)}, err
+	cfg := sqs.Config{AWS: &settings, Region: access.Region, Endpoint: access.Endpoint}
+	return func(m redeliver.Manifest) sidecar.Broker {
+		cfg := cfg
+		cfg.Manifest = m
+		open := func(ctx context.Context, c redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
+			cfg.Consumer, cfg.Handler = c, h
+			return sqs.Open(ctx, cfg)
+		}
+		return sidecar.Broker{Open: open, Login: loginSQS(cfg)}
+	}, err
 }
 
-func onNATS(_ context.Context, b opsbrokers.Broker, m redeliver.Manifest) (sidecar.Broker, error) {
+func onNATS(_ context.Context, b opsbrokers.Broker, m redeliver.Manifest) (forTopic, error) {
 	domain := natstopology.DomainOf(m.Contract())
 	to, err := b.(*opsnats.Broker).Config(domain)
 	if err == nil && to.Domain != domain {
 		err = fmt.Errorf("the JetStream domain is set to %q, but the manifest has %q, and a consumer follows its "+
 			"manifest: remove --nats-domain and REDELIVER_NATS_DOMAIN", to.Domain, domain)
 	}
-	open := func(ctx context.Context, c redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
-		return nats.Open(ctx, nats.Config{
-			URL: to.URL, TLS: to.TLS, Options: to.Options, Manifest: m, Consumer: c, Handler: h,
-		})
-	}
-	return sidecar.Broker{Open: open, Login: loginNATS(m.Contract(), to)}, err
+	return func(m redeliver.Manifest) sidecar.Broker {
+		open := func(ctx context.Context, c redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
+			return nats.Open(ctx, nats.Config{
+				URL: to.URL, TLS: to.TLS, Options: to.Options, Manifest: m, Consumer: c, Handler: h,
+			})
+		}
+		return sidecar.Broker{Open: open, Login: loginNATS(m.Contract(), to)}
+	}, err
 }
 
-func onRedis(_ context.Context, b opsbrokers.Broker, m redeliver.Manifest) (sidecar.Broker, error) {
+func onRedis(_ context.Context, b opsbrokers.Broker, _ redeliver.Manifest) (forTopic, error) {
 	to, err := b.(*opsredis.Broker).Config()
 	if err != nil {
-		return sidecar.Broker{}, err
+		return nil, err
 	}
-	cfg := redis.Config{URL: to.URL, TLS: to.TLS, Manifest: m}
+	cfg := redis.Config{URL: to.URL, TLS: to.TLS}
 	cfg.Credentials = redis.Credentials{
 		Username: to.Username, Password: to.Password,
 		SentinelUsername: to.SentinelUsername, SentinelPassword: to.SentinelPassword,
 	}
-	open := func(ctx context.Context, c redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
-		cfg.Consumer, cfg.Handler = c, h
-		return redis.Open(ctx, cfg)
-	}
-	return sidecar.Broker{Open: open, Login: loginRedis(m.Contract(), to)}, nil
+	return func(m redeliver.Manifest) sidecar.Broker {
+		cfg := cfg
+		cfg.Manifest = m
+		open := func(ctx context.Context, c redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
+			cfg.Consumer, cfg.Handler = c, h
+			return redis.Open(ctx, cfg)
+		}
+		return sidecar.Broker{Open: open, Login: loginRedis(m.Contract(), to)}
+	}, nil
 }
 
-func onKafka(_ context.Context, b opsbrokers.Broker, m redeliver.Manifest) (sidecar.Broker, error) {
+func onKafka(_ context.Context, b opsbrokers.Broker, _ redeliver.Manifest) (forTopic, error) {
 	to, err := b.(*opskafka.Broker).Config()
 	login := kafka.SASL{
 		Mechanism: to.Mechanism, Username: to.Username, Password: to.Password, Token: to.Token, AWS: to.AWS,
 	}
-	open := func(ctx context.Context, c redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
-		return kafka.Open(ctx, kafka.Config{
-			Brokers: to.Brokers, TLS: to.TLS, SASL: login, Options: to.Options, Manifest: m, Consumer: c, Handler: h,
-		})
-	}
-	return sidecar.Broker{Open: open, Login: loginKafka(m.Contract(), to)}, err
+	return func(m redeliver.Manifest) sidecar.Broker {
+		open := func(ctx context.Context, c redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
+			return kafka.Open(ctx, kafka.Config{
+				Brokers: to.Brokers, TLS: to.TLS, SASL: login, Options: to.Options, Manifest: m, Consumer: c, Handler: h,
+			})
+		}
+		return sidecar.Broker{Open: open, Login: loginKafka(m.Contract(), to)}
+	}, err
 }

@@ -1,0 +1,64 @@
+package sidecar
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// TopicPlaceholder stands for the topic's name in --url.
+const TopicPlaceholder = "{topic}"
+
+// Group has the topics of one process. They share the application.
+type Group []*Sidecar
+
+// New checks the configuration, and returns a sidecar for each manifest. It connects to nothing.
+func New(cfg Config, manifests ...topology.Manifest) (Group, error) {
+	app, err := newApplication(cfg)
+	if err != nil {
+		return nil, err
+	}
+	g := make(Group, len(manifests))
+	for i, m := range manifests {
+		if g[i], err = newSidecar(m, cfg, app); err != nil {
+			return nil, err
+		}
+	}
+	byHeader := func(s *Sidecar) bool { return s.cfg.Consumer.Sequence != nil }
+	if cfg.OrderingHeader != redeliver.OrderingKeyHeader && !slices.ContainsFunc(g, byHeader) {
+		return nil, errors.New("--ordering-header has no effect, because no topic is ordered by a header: remove it")
+	}
+	return g, nil
+}
+
+// Run runs each sidecar on its broker. They shut down together, also if one fails.
+func (g Group) Run(ctx context.Context, brokers ...Broker) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	errs := make([]error, len(g))
+	var running sync.WaitGroup
+	for i, s := range g {
+		running.Go(func() {
+			errs[i] = s.Run(ctx, brokers[i])
+			stop()
+		})
+	}
+	running.Wait()
+	return errors.Join(errs...)
+}
+
+// Health is that of the one topic, or of all.
+func (g Group) Health() redeliver.Health {
+	parts := make([]redeliver.Health, len(g))
+	for i, s := range g {
+		parts[i] = s.Health()
+	}
+	if len(parts) == 1 {
+		return parts[0]
+	}
+	return redeliver.JoinHealth("", parts...)
+}
