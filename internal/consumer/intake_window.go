@@ -65,6 +65,9 @@ func (in *intake) surplus() int {
 		return 0
 	}
 	w := in.window()
+	if in.paused {
+		return in.ready.len() - w.Places
+	}
 	return min(in.ready.len(), in.busy+in.ready.len()-w.Places-w.Slack)
 }
 
@@ -93,6 +96,9 @@ func (in *intake) window() Window {
 			w.Places, w.Slack, w.Exact = min(w.Places, in.busy+int(math.Ceil(rate*bufferTime.Seconds()))), 0, false
 		}
 		w.Places += min(1, in.outage.probes) // a new message can overtake retries that occupy every worker
+		if in.paused {                       // AMQP has no window of 0
+			w.Places, w.Slack, w.Exact = 1, 0, true
+		}
 	}
 	if in.suspects.isNarrow() {
 		if w.Places, w.Slack = 1, 0; !in.adapts {

@@ -108,3 +108,24 @@ func TestOneSuccessInAnOutageDeadLettersNothing(t *testing.T) {
 		r.mustStop(t)
 	})
 }
+
+func TestPausedConsumerTakesOneMessage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := backlog(100)
+		r := run(t, setup{broker: b, handler: quickThenSlow()})
+		synctest.Wait()
+		r.Pause()
+		for i := range 20 {
+			b.publish(message(fmt.Sprint("later", i)))
+		}
+		if pass(time.Minute); r.Stats().Delivered != 101 {
+			t.Errorf("while it is paused: %+v", r.Stats())
+		}
+		r.Resume()
+		if pass(time.Second); r.Stats().Acked != 120 {
+			t.Errorf("afterwards: %+v", r.Stats())
+		}
+		r.mustStop(t)
+	})
+}

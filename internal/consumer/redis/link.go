@@ -45,7 +45,7 @@ func (cfg Config) address() string {
 }
 
 // The library's own client opens at most poolSize and pipelinePoolSize connections, for up to poolUsers links.
-const poolSize, pipelinePoolSize, poolUsers = 2 * maxReads, 4, 64
+const poolSize, pipelinePoolSize, poolUsers = maxReads + 9, 4, 64
 
 // clients are those of the process.
 var clients shared.Pool[*client]

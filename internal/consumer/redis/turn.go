@@ -72,7 +72,8 @@ func (s *session) run() {
 	defer hung.Stop()
 	timer := time.NewTimer(0)
 	for s.alive.Err() == nil {
-		t, pause := s.plan(time.Now())
+		begun := time.Now()
+		t, pause := s.plan(begun)
 		if pause > 0 {
 			timer.Reset(pause)
 			select {
@@ -88,7 +89,17 @@ func (s *session) run() {
 			s.fail(err)
 		} else if t.sweep || t.peek {
 			hung.Reset(s.leaseLeft())
+			s.yieldToReads(time.Since(begun))
 		}
+	}
+}
+
+// yieldToReads puts off the next sweep by the time that the last one took. Slow sweeps would otherwise take every turn.
+func (s *session) yieldToReads(took time.Duration) {
+	s.leases.Lock()
+	defer s.leases.Unlock()
+	if at := time.Now().Add(min(took, s.b.lease()/6)); at.After(s.sweepAt) {
+		s.sweepAt = at
 	}
 }
 

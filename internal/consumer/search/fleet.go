@@ -39,6 +39,8 @@ type Counts struct {
 	NoHeadroom bool
 	// LateLosses is true if the long poll of a dead process can still receive a later message.
 	LateLosses bool
+	// Partitions is true if only one instance can get a given message.
+	Partitions bool
 }
 
 // Instance is a consumer.
@@ -316,7 +318,7 @@ var fixedCounts = map[string]Counts{
 	"sqs":   {Losses: 1, Shutdowns: 1, Deferrals: true, NoHeadroom: true, LateLosses: true},
 	"nats":  {Losses: 1, Shutdowns: 1},
 	"redis": {Losses: 1},
-	"kafka": {},
+	"kafka": {Partitions: true},
 }
 
 // CountsOf returns the exceptions of a scenario's topic.

@@ -81,7 +81,7 @@ func (r *run) canShare() bool {
 		return true
 	case r.failing > 0: // each instance keeps its retries, and one new message
 		return false
-	case r.Topic.Broker == "kafka", r.Topic.Sequenced && r.Version != "": // a partition or shard has one consumer
+	case r.broker.Counts().Partitions, r.Topic.Sequenced && r.Version != "": // a partition or shard has one consumer
 		return false
 	default: // a consumer keeps what it has prefetched for quick handlers, if a requeue counts
 		return quick <= 3 && r.stopping == 0 || r.requeuesFreely()
@@ -89,7 +89,7 @@ func (r *run) canShare() bool {
 }
 
 func (r *run) requeuesFreely() bool {
-	return r.Topic.Broker == "redis" || r.Topic.QueueType == "classic" ||
+	return r.Version == "" && r.broker.Counts().Shutdowns == 0 || r.Topic.QueueType == "classic" ||
 		r.Version == "4.3" && r.Topic.Strategy != "broker_delayed"
 }
 
