@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // slowListener keeps its backlog full.
@@ -43,7 +45,7 @@ func TestFullListenBacklogFailsNoRequest(t *testing.T) {
 				func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) })}
 			go func() { _ = server.Serve(listener) }()
 			defer server.Close()
-			s, err := newSidecar(t, func(c *Config) {
+			s, err := configured(t, func(c *Config) {
 				if network == "unix" {
 					c.Socket = address
 				} else {
@@ -61,7 +63,7 @@ func TestFullListenBacklogFailsNoRequest(t *testing.T) {
 					for answered := 0; answered < 10; {
 						ctx, cancel := context.WithTimeout(all, 30*time.Second)
 						begun := time.Now()
-						r, connected, err := s.app.client.do(ctx, []byte(emptyRequest), nil)
+						r, connected, err := s.app.client.do(s.request(ctx, &redeliver.Message{}, begun))
 						cancel()
 						// A busy machine can outlast the dial's limit. That pauses the consumer, and costs no attempt.
 						if !connected && time.Since(begun) >= probeTimeout {

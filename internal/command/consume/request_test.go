@@ -31,7 +31,7 @@ func TestFrameworksCanReadTheRequest(t *testing.T) {
 	encoded, bomb := map[string]any{"content-encoding": "gzip"}, zipped(t, strings.Repeat("x", 10_001))
 	must(t, f.publisher.Publish(t.Context(),
 		redeliver.Outgoing{Body: []byte(`{"id":1}`), Headers: map[string]any{"tenant_id": "7"}},
-		redeliver.Outgoing{Body: []byte("[INFO] text")}, redeliver.Outgoing{OrderingKey: "deleted"},
+		redeliver.Outgoing{Body: []byte("[INFO] text")}, redeliver.Outgoing{ID: "deleted"},
 		redeliver.Outgoing{Body: zipped(t, " [2]"), Headers: encoded},
 		redeliver.Outgoing{Body: bomb, Headers: encoded}, redeliver.Outgoing{Body: bomb[:20], Headers: encoded}))
 	f.serve(func(w http.ResponseWriter, r request) {
