@@ -5,6 +5,7 @@ project_name: terraform-provider-redeliver
 before:
   hooks:
     - bash scripts/completions.sh
+    - make image VERSION={{ .Version }} 'ARCHS={{ envOrDefault "IMAGE_ARCHS" "amd64 arm64" }}'
 
 builds:
   - &build
@@ -41,6 +42,11 @@ archives:
       - CHANGELOG.md
       - { src: bin/completions/*, dst: completions, strip_parent: true }
       - { src: docs/man/*.1, dst: man/man1, strip_parent: true }
+  - id: image
+    meta: true
+    name_template: "redeliver_{{ .Version }}_image"
+    formats: [tar]
+    files: [{ src: bin/image, dst: . }]
 
 # The registry reads every line of this file as a part of the provider, so the command's archives are signed one by one.
 checksum:
@@ -56,7 +62,7 @@ signs:
     args: &gpg [--batch, --local-user, "{{ .Env.GPG_FINGERPRINT }}", --output, "${signature}", --detach-sign, "${artifact}"]
   - id: cli
     artifacts: archive
-    ids: [cli]
+    ids: [cli, image]
     args: *gpg
 
 snapshot:

@@ -18,6 +18,8 @@ BUILDFLAGS = -trimpath -ldflags '-X main.version=$(VERSION)'
 PLUGIN_DIR ?= $(if $(filter Windows_NT,$(OS)),$(APPDATA)/terraform.d,$(HOME)/.terraform.d)/plugins
 # The platforms that dist builds. Empty means all in .goreleaser.yml.
 TARGETS :=
+# The architectures of the image.
+ARCHS = $(shell go env GOHOSTARCH)
 # Installed programs to use instead of the pinned ones in tools/, which take minutes to build.
 export GORELEASER ?=
 ACTIONLINT ?= go tool -modfile=tools/actionlint/go.mod actionlint
@@ -55,6 +57,13 @@ uninstall: ## remove every version of the provider from the local plugin mirror
 .PHONY: dist
 dist: ## build the release files into dist/; TARGETS=linux_amd64 builds one platform
 	scripts/dist.sh '$(VERSION)' $(TARGETS)
+
+.PHONY: image
+image: ## build the OCI image of redeliver as bin/image.tar, without Docker; ARCHS='amd64 arm64' builds both
+	go build -C tools/image -o ../../bin/build-image .
+	rm -rf bin/image
+	bin/build-image bin/image '$(VERSION)' $(sort $(ARCHS))
+	cd bin/image && tar -cf ../image.tar *
 
 # The SQS emulators, from npm at pinned versions: 230 MB the first time, most of it Node.
 .PHONY: emulators
@@ -120,8 +129,12 @@ test-kafka: ## the Kafka packages on three nodes, and on the oldest supported Ka
 	test -z "$$failed" || { echo "make: failed on Kafka with$$failed" >&2; exit 1; }
 
 .PHONY: test-interop
-test-interop: need-npm withbroker ## RabbitKit, shove, queuey and Spring on our queues; needs Python, Cargo and Maven
+test-interop: need-npm withbroker ## other libraries, web frameworks and the image; needs Python, Cargo and Maven
 	REDELIVER_TEST_INTEROP=1 PACKAGES=./internal/interop $(NEWEST) -count 1 -timeout 60m
+
+.PHONY: test-image
+test-image: ## build and unpack the image, and consume a message with it (Linux); test-interop includes it
+	REDELIVER_TEST_INTEROP=1 go test -count 1 -timeout 30m -run '^TestImage$$' $(TESTFLAGS) ./internal/interop
 
 .PHONY: test-tofu
 test-tofu: need-npm withbroker ## the provider's acceptance tests on OpenTofu, which it builds first

@@ -14,6 +14,7 @@ flags=(--snapshot --clean)
 
 # The free goreleaser has no flag that selects the targets of a release.
 targets=$*
+[ -z "$targets" ] || export IMAGE_ARCHS="${*#*_}"
 sed "${targets:+s/^\( *targets:\).*/\1 [${targets// /, }]/}" .goreleaser.yml |
 	"$goreleaser" release --config - "${flags[@]}"
 

@@ -83,8 +83,10 @@ for file in "$platform.zip" manifest.json; do
 	prints "${name}_${version}_$file: OK" env LC_ALL=C sha256sum -c "$sums"
 done
 prints 2 grep -c '' "$sums"
-cli=redeliver_${version}_$platform.tar.gz
-prints 'Good signature' env LC_ALL=C gpg --verify "$cli.sig" "$cli"
+for file in "redeliver_${version}_"{"$platform.tar.gz",image.tar}; do
+	prints 'Good signature' env LC_ALL=C gpg --verify "$file.sig" "$file"
+done
+prints "redeliver:$version" tar -xOf "redeliver_${version}_image.tar" index.json
 
 new_user developer
 mkdir "$work/app"

@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [bash .ci/run, make test-install, make test-amqp]
+        command: [bash .ci/run, make test-install, make test-amqp, make test-image]
     container:
       image: golang:1.26-bookworm
       # The tests run newer RabbitMQ versions in a chroot with its own mount namespace.

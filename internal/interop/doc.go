@@ -9,4 +9,6 @@
 //   - Its handler prints "attempt ID" for the body {"id":"ID"}, and then reads one line from standard input. The line
 //     "ok" means success. Any other line is the text of the error to fail with.
 //   - It may print other lines, which a failed test shows. It runs until it is killed.
+//
+// The package also runs "redeliver consume" with web frameworks (frameworks_test.go), and from its image.
 package interop
