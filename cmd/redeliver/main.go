@@ -4,6 +4,7 @@ package main
 
 import (
 	"os"
+	_ "time/tzdata" // the image has no zone files
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/buildversion"
 	"github.com/redeliver/terraform-provider-redeliver/internal/command"

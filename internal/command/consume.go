@@ -3,6 +3,8 @@ package command
 import (
 	"context"
 	"fmt"
+	"io"
+	stdlog "log"
 	"log/slog"
 	"net"
 	"net/http"
@@ -81,6 +83,8 @@ func (a *app) consumeCommand() *cobra.Command {
 		"trust answers without Redeliver-Request-Id, even after the application has echoed it")
 	f.BoolVar(&cfg.RequireID, "require-request-id", false, "treat a 2xx without Redeliver-Request-Id as a failure")
 	f.BoolVar(&cfg.KeepEncoding, "keep-encoding", false, "post gzip messages without decompressing them")
+	f.BoolVar(&cfg.KeepUnderscores, "keep-underscores", false,
+		"do not repeat a header such as tenant_id as Tenant-Id; some servers join the two")
 	f.StringArrayVar(&headers.texts, "header", nil, "add a header to every request, as `'NAME: VALUE'`")
 	f.StringArrayVar(&headers.files, "header-file", nil, "add a header whose secret value is in a file, as `NAME=FILE`")
 	f.StringArrayVar(&headers.variables, "header-env", nil,
@@ -146,7 +150,7 @@ func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, l
 		go func() { _ = server.Serve(listener) }() // if it ends early, the liveness probe fails
 		log.Info("serving /readyz, /livez and /metrics", "address", listener.Addr().String())
 	}
-	slog.SetDefault(log) // net/http logs stray answers
+	stdlog.SetOutput(io.Discard) // net/http would log stray answers, which can quote a message
 	return s.Run(ctx, openers...)
 }
 

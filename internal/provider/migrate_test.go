@@ -617,7 +617,8 @@ func TestPlanOfAMigration(t *testing.T) {
 	b.publish("orders", 1)
 	bounded += "max_priority = 5\n"
 	c.configure(b.provider + shovePair(bounded+`on_argument_change = "migrate"`))
-	expect(t, c.planFails(), "x-max-length-bytes = 16 the queue drops its oldest", "To accept an overflow, set delete_non_empty = true")
+	expect(t, c.planFails(), "x-max-length-bytes = 16 the queue drops its oldest",
+		"To accept an overflow, set delete_non_empty = true")
 	overflowing := bounded + migrateIt + "\n delete_non_empty = true"
 	c.configure(b.provider + shovePair(overflowing))
 	expect(t, c.planFails(), "it has no bindings for publishers", "set allow_default_exchange_loss = true")

@@ -56,7 +56,8 @@ resource "redeliver_rabbitmq_policy" "limit" {
 
 func TestHarmlessSettingsPlanQuietly(t *testing.T) {
 	b := setup(t)
-	config := strings.Replace(pair(`extra_arguments = { "x-overflow" = "reject-publish" }`), `"5s"`, `"1s", "1s", "40s"`, 1)
+	config := strings.Replace(pair(`extra_arguments = { "x-overflow" = "reject-publish" }`),
+		`"5s"`, `"1s", "1s", "40s"`, 1)
 	c := b.commandLine(b.provider + config + `
 resource "redeliver_rabbitmq_policy" "ttl" {
   name       = "ttl"
@@ -96,7 +97,8 @@ func TestPreviewVHostIsDestroyed(t *testing.T) {
 	b := setup(t)
 	preview := &bundle{t: t, broker: b.broker, vhost: b.vhost + "-preview"}
 	config := func(more string) string {
-		return b.provider + fmt.Sprintf("resource \"redeliver_rabbitmq_vhost\" \"p\" {\nname = %q\n%s\n}", preview.vhost, more)
+		return b.provider + fmt.Sprintf("resource \"redeliver_rabbitmq_vhost\" \"p\" {\nname = %q\n%s\n}",
+			preview.vhost, more)
 	}
 	c := b.commandLine(config(""))
 	create := func() {

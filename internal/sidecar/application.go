@@ -32,6 +32,7 @@ type application struct {
 	header  http.Header
 	queue   serverQueue
 	resends resends
+	limiter limiter
 	// probes is used without an http.Client, so it follows no redirect and its errors quote no URL.
 	probes *http.Transport
 
@@ -60,7 +61,7 @@ func newApplication(cfg Config) (*application, error) {
 		DialContext: a.dialer.dial, TLSHandshakeTimeout: probeTimeout, DisableCompression: true, DisableKeepAlives: true,
 		MaxResponseHeaderBytes: maxResponse,
 	}
-	a.client.dial = a.connect
+	a.client.dial, a.limiter.patience = a.connect, min(cfg.Timeout, cfg.Consumer.DrainTimeout)/4
 	a.header, err = staticHeader(cfg.Headers)
 	return a, err
 }

@@ -35,10 +35,10 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 	if err := s.decode(m); err != nil {
 		return redeliver.Park(err)
 	}
-	if !s.limiter.acquire(ctx, closing) {
+	if !s.app.limiter.acquire(ctx, closing) {
 		return notAttempted
 	}
-	defer s.limiter.release()
+	defer s.app.limiter.release()
 	if !s.app.resends.await(ctx, closing) {
 		return notAttempted
 	}
@@ -64,16 +64,21 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 			}
 			return notAttempted
 		}
-		if again, second := s.resend(ctx, m); second != unsent {
+		if again, second := s.resend(ctx, m, closing); second != unsent {
 			return again
 		}
 	}
 }
 
 // resend posts a message on a new connection, because the application may be closing one that was idle.
-func (s *Sidecar) resend(ctx context.Context, m *redeliver.Message) (redeliver.Outcome, result) {
+func (s *Sidecar) resend(
+	ctx context.Context, m *redeliver.Message, closing <-chan struct{},
+) (redeliver.Outcome, result) {
 	s.app.resends.turn.Lock()
 	defer s.app.resends.turn.Unlock()
+	if isClosed(closing) || !s.check(ctx, 0) { // another topic's resend may have crashed the application
+		return notAttempted, unsent
+	}
 	s.app.client.closeIdle()
 	return s.post(ctx, m)
 }
@@ -144,7 +149,7 @@ func (s *Sidecar) post(ctx context.Context, m *redeliver.Message) (redeliver.Out
 		s.durations.observe(took)
 	}
 	if err == nil && s.cfg.Adapts {
-		s.limiter.observe(timing, took)
+		s.app.limiter.observe(timing, took)
 	}
 	switch {
 	case err == nil:
@@ -165,9 +170,10 @@ func (s *Sidecar) post(ctx context.Context, m *redeliver.Message) (redeliver.Out
 		}
 		return redeliver.Retry(err), decided
 	case r.status != 0:
-		return redeliver.Retry(fmt.Errorf("the body of its %s is incomplete: %w", statusText(r.status), brief(err))), decided
+		err = fmt.Errorf("the body of its %s is incomplete: %w", statusText(r.status), s.brief(err))
+		return redeliver.Retry(err), decided
 	default:
-		err = fmt.Errorf("the connection to the application ended without a valid answer: %w", brief(err))
+		err = fmt.Errorf("the connection to the application ended without a valid answer: %w", s.brief(err))
 		s.setDown(err)
 		return redeliver.Retry(err), lost
 	}
@@ -187,9 +193,6 @@ func (s *Sidecar) answered(ctx context.Context, r response) (redeliver.Outcome, 
 }
 
 // brief shortens an error that quotes a malformed response.
-func brief(err error) error {
-	if len(err.Error()) <= maxErrorText {
-		return err
-	}
-	return fmt.Errorf("%.*s", maxErrorText, err.Error())
+func (s *Sidecar) brief(err error) error {
+	return fmt.Errorf("%.*s", maxErrorText, s.redact(err.Error()))
 }

@@ -10,7 +10,7 @@ import (
 // leastLimit lets one request overtake another, which shows that the server handles several at once.
 const leastLimit = 2
 
-// limiter adapts a topic's concurrent requests to the server. Requests in the server's queue cannot be taken back at a
+// limiter adapts the concurrent requests to the server. Requests in the server's queue cannot be taken back at a
 // shutdown, so they would run twice.
 type limiter struct {
 	// patience is how long a request may wait in that queue.

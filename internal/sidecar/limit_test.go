@@ -86,7 +86,7 @@ func TestConcurrencyFitsTheServer(t *testing.T) {
 				}
 				close(jobs)
 				workers.Wait()
-				limit := s.limiter.limit
+				limit := s.app.limiter.limit
 				if runs.Load() != messages || time.Since(begun) > ideal*13/10 || c.mostOpen > 0 && cmp.Or(limit, 8) > c.mostOpen {
 					t.Errorf("%d runs in %s (ideal %s), and the limit is %d", runs.Load(), time.Since(begun), ideal, limit)
 				}
@@ -107,6 +107,24 @@ func TestOvertakenRequestsTimeOutTogether(t *testing.T) {
 		q.remove(q.add(time.Minute, true, nil), true)
 		if time.Sleep(time.Minute); expired.Load() != 3 {
 			t.Errorf("%d of 3 have timed out", expired.Load())
+		}
+	})
+}
+
+func TestRequestsToAHangingServerEndSoon(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var q serverQueue
+		for range 100 {
+			expired := make(chan struct{})
+			request := q.add(time.Minute, true, func() { close(expired) })
+			go func() {
+				<-expired
+				q.remove(request, false)
+			}()
+		}
+		if time.Sleep(hangsAfter*time.Minute + time.Second); !q.idleFor(0) {
+			t.Error("requests are still open")
 		}
 	})
 }

@@ -9,6 +9,9 @@ import (
 // sentTogether is the time within which requests may reach a server in any order.
 const sentTogether = 100 * time.Millisecond
 
+// hangsAfter is how many requests in a row must go unanswered before the server counts as hanging.
+const hangsAfter = 2
+
 // serverQueue has the open requests. A server with few workers keeps some of them waiting, and does not say so. But it
 // takes them in order: a request starts when an earlier one ends, and has started once a later one is answered.
 type serverQueue struct {
@@ -16,6 +19,8 @@ type serverQueue struct {
 	open []*timing
 	// ended is when the last one ended.
 	ended time.Time
+	// unanswered counts those in a row that ended without an answer.
+	unanswered int
 }
 
 // timing is what is known about one request.
@@ -28,8 +33,9 @@ type timing struct {
 	timeout *time.Timer
 }
 
-// add adds a request, and calls expire after the timeout. With fromStart, time in the server's queue does not count.
-func (q *serverQueue) add(timeout time.Duration, fromStart bool, expire func()) *timing {
+// add adds a request, and calls expire after the timeout. With excludeQueue, time in the server's queue does not count,
+// unless the server hangs.
+func (q *serverQueue) add(timeout time.Duration, excludeQueue bool, expire func()) *timing {
 	now := time.Now()
 	t := &timing{sent: now, started: now}
 	q.mu.Lock()
@@ -38,12 +44,12 @@ func (q *serverQueue) add(timeout time.Duration, fromStart bool, expire func()) 
 	t.timeout = time.AfterFunc(timeout, func() {
 		q.mu.Lock()
 		defer q.mu.Unlock()
-		left := timeout - time.Since(t.started)
-		if !t.overtaken && t.timeout != nil && q.open[0] != t { // the first one's end decides when this one starts
-			left = max(left, sentTogether)
+		if t.timeout == nil {
+			return
 		}
-		if t.timeout != nil && fromStart && left > 0 {
-			t.timeout.Reset(left)
+		mayWait := !t.overtaken && q.open[0] != t // the first one's end decides when this one starts
+		if excludeQueue && q.unanswered < hangsAfter && (mayWait || time.Since(t.started) < timeout) {
+			t.timeout.Reset(sentTogether)
 		} else {
 			expire()
 		}
@@ -57,6 +63,9 @@ func (q *serverQueue) remove(t *timing, answered bool) time.Duration {
 	defer q.mu.Unlock()
 	t.timeout.Stop()
 	t.timeout, q.ended = nil, time.Now()
+	if q.unanswered++; answered {
+		q.unanswered = 0
+	}
 	q.open = slices.DeleteFunc(q.open, func(other *timing) bool { return other == t })
 	for _, other := range q.open {
 		switch isEarlier := t.sent.Sub(other.sent) > sentTogether; {

@@ -92,7 +92,8 @@ func (s *Sidecar) header(m *redeliver.Message, deadline time.Time) http.Header {
 		}
 	}
 	for _, name := range underscored { // gunicorn and nginx drop these
-		if dashed := http.CanonicalHeaderKey(strings.ReplaceAll(name, "_", "-")); h.all[dashed] == nil {
+		dashed := http.CanonicalHeaderKey(strings.ReplaceAll(name, "_", "-"))
+		if h.all[dashed] == nil && !s.cfg.KeepUnderscores {
 			h.add(dashed, h.all[name]...)
 		}
 	}

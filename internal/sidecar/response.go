@@ -52,16 +52,20 @@ func (e *StatusError) Error() string { return e.text }
 
 // failure describes a response on one line. Error pages often quote the request, so its secrets are removed.
 func (s *Sidecar) failure(r response) error {
-	body := r.body
-	for _, secret := range s.secrets {
-		body = strings.ReplaceAll(body, secret, "...")
-	}
+	body := s.redact(r.body)
 	body = strings.ToValidUTF8(body[:min(len(body), maxErrorText)], "?")
 	words := strings.FieldsFunc(body, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
 	if len(words) == 0 {
 		return &StatusError{statusText(r.status)}
 	}
 	return &StatusError{statusText(r.status) + ": " + strings.Join(words, " ")}
+}
+
+func (s *Sidecar) redact(text string) string {
+	for _, secret := range s.secrets {
+		text = strings.ReplaceAll(text, secret, "...")
+	}
+	return text
 }
 
 // outcome decides what a response means.

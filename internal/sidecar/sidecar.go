@@ -48,10 +48,10 @@ type Broker struct {
 
 // Config has the flags of "redeliver consume", whose help describes them.
 type Config struct {
-	URL, ReadyURL, Socket     string
-	AllowRemote               bool
-	AllowMissingID, RequireID bool
-	KeepEncoding              bool
+	URL, ReadyURL, Socket         string
+	AllowRemote                   bool
+	AllowMissingID, RequireID     bool
+	KeepEncoding, KeepUnderscores bool
 	// Adapts is true unless --workers is set.
 	Adapts  bool
 	Headers []Header
@@ -77,7 +77,6 @@ type Sidecar struct {
 	orderingKey func(*redeliver.Message) string // nil unless the topic is sequenced
 	log         *slog.Logger
 
-	limiter limiter
 	// echoed is true once an answer has had its request's id.
 	echoed atomic.Bool
 	// open counts the requests that wait for their answers.
@@ -101,8 +100,8 @@ type Sidecar struct {
 func newSidecar(m topology.Manifest, cfg Config, app *application) (*Sidecar, error) {
 	s := &Sidecar{
 		cfg: cfg, manifest: m, log: cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic),
-		policy: consumer.NewPolicy(m, brokers.All.Capabilities(m, topology.RoleWork), cfg.Consumer),
-		app:    app, limiter: limiter{patience: min(cfg.Timeout, cfg.Consumer.DrainTimeout) / 4},
+		policy:   consumer.NewPolicy(m, brokers.All.Capabilities(m, topology.RoleWork), cfg.Consumer),
+		app:      app,
 		wentDown: make(chan struct{}, 1), down: errors.New("it was not probed yet"), up: make(chan struct{}),
 	}
 	err := s.validate()

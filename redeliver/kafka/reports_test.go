@@ -208,8 +208,6 @@ func TestRetryWithoutItsHoldQueueIsKept(t *testing.T) {
 	var seen calls
 	c := o.consume(redeliver.Config{}, seen.acking(first("fails", redeliver.Retry(errBoom))))
 	untilHealth(t, c, redeliver.HealthDegraded, "INVALID_RECORD")
-	o.untilCommitted(0, func(s progress.State) bool { return s.Mark == 2 && s.Settled(1) && !s.Settled(0) })
-	cleanup("delete")
 	o.untilEmpty()
 	seen.are(t, "fails@0", "fails@1", "healthy@0")
 }

@@ -2,6 +2,7 @@ package kafka_test
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
 	"fmt"
 	"testing"
@@ -39,9 +40,12 @@ func TestQueuesWithoutSpaceForHeaders(t *testing.T) {
 	body := make([]byte, 10_000)
 	_, _ = rand.Read(body)
 	must(t, o.client.ProduceSync(t.Context(), &kgo.Record{Topic: o.work, Value: body}).FirstErr())
-	var seen calls
-	o.consume(redeliver.Config{}, seen.acking(first("", redeliver.Retry(errBoom))))
-	o.untilEmpty()
+	c := o.consume(redeliver.Config{MaxRetries: 1}, func(context.Context, *redeliver.Message) redeliver.Outcome {
+		return redeliver.Retry(errBoom)
+	})
+	if o.untilEmpty(); c.Stats().Handled != 2 {
+		t.Errorf("the message lost its retry: %+v", c.Stats())
+	}
 	if dead := o.records(o.dlq); len(dead) != 1 || !bytes.Equal(dead[0].Value, body) {
 		t.Errorf("%d dead letters, or another body", len(dead))
 	}

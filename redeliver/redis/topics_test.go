@@ -38,7 +38,7 @@ func (o *topic) service(client goredis.UniversalClient) *sharedtest.Service {
 func TestTopicsShareConnections(t *testing.T) {
 	t.Parallel()
 	o := newTopic(t, redistest.Options{}, orders())
-	o.service(nil).Check(10, func(topic string) { o.do("set", topic, "no stream") })
+	o.service(nil).Check(16, func(topic string) { o.do("set", topic, "no stream") })
 }
 
 func TestIdleTopicsAreCheap(t *testing.T) {

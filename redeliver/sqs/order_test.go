@@ -197,7 +197,7 @@ func TestGroupWaitsTooLong(t *testing.T) {
 			time.Sleep(8 * time.Hour)
 			return redeliver.Retry(errBoom)
 		}))
-		pass(13 * time.Hour)
+		pass(15 * time.Hour)
 		if s := l.Stats(); !slices.Equal(counts, []int{0, 1}) || o.done != 4 || s.Acked != 4 || s.SessionsLost != 1 || s.LeasesLost != 0 {
 			t.Errorf("counts %v, done %d, %+v", counts, o.done, s)
 		}

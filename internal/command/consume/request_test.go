@@ -45,7 +45,7 @@ func TestFrameworksCanReadTheRequest(t *testing.T) {
 	f.stop()
 	want := map[string]string{
 		`{"id":1}`: "application/json77", " [2]": "application/json",
-		"[INFO] text": "application/octet-stream", "": "application/octet-streamtrue",
+		"[INFO] text": "application/octet-stream", "": "application/octet-stream" + "true",
 	}
 	for _, r := range f.seen() {
 		got := r.header.Get("Content-Type")

@@ -33,7 +33,8 @@ func (s *session) countConsumers() int {
 	if s.stopped.Load() || s.replacing.Load() {
 		return 0
 	}
-	defer time.AfterFunc(subscribeTimeout, s.abandon).Stop()                                    // Stop and replace wait for the lock
+	// Stop and replace wait for the lock.
+	defer time.AfterFunc(subscribeTimeout, s.abandon).Stop()
 	queue, _ := s.active.Load().ch.QueueDeclarePassive(s.queue, true, false, false, false, nil) // Receive reports errors
 	return queue.Consumers
 }

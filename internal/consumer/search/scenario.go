@@ -153,11 +153,13 @@ func Generator(scale Scale, broker string, versions ...string) *rapid.Generator[
 	})
 }
 
+var canSequence = map[string]bool{"rabbitmq": true, "sqs": true, "kafka": true}
+
 // drawOrdinaryDay replaces a scenario's crashes and outages by quick and slow jobs, deploys, edits and scaling.
 func (s *Scenario) drawOrdinaryDay(t *rapid.T, scale Scale) {
 	s.ScaleAt = pick(t, scale.Times[:4]...)
 	inPlace := cmp.Or(s.Topic.Strategy, "in_place") == "in_place" && s.Topic.QueueType != "classic"
-	if scale.Virtual && inPlace && s.Topic.Broker != "nats" && s.Topic.Broker != "redis" {
+	if scale.Virtual && inPlace && canSequence[s.Topic.Broker] {
 		s.Topic.Sequenced = pick(t, true, false, false, false)
 	}
 	for i := range s.Bursts {

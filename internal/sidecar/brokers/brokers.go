@@ -43,7 +43,8 @@ var openers = map[string]opener{
 
 // Openers checks the connection settings of each manifest's broker. It connects to nothing.
 func Openers(ctx context.Context, all opsbrokers.Brokers, docs []topology.Manifest) (out []sidecar.Broker, _ error) {
-	places := map[[4]string]forTopic{}
+	type location struct{ broker, vhost, url, domain string }
+	places := map[location]forTopic{}
 	for _, doc := range docs {
 		m, err := redeliver.ParseManifest(doc.Encode())
 		if err != nil {
@@ -53,10 +54,7 @@ func Openers(ctx context.Context, all opsbrokers.Brokers, docs []topology.Manife
 		if !known {
 			return nil, fmt.Errorf("this version of redeliver cannot consume from broker %q: upgrade redeliver", doc.Broker)
 		}
-		place := [4]string{doc.Broker, doc.VHost, doc.WorkQueue.URL}
-		if doc.Broker == natstopology.Name {
-			place[3] = natstopology.DomainOf(doc)
-		}
+		place := location{doc.Broker, doc.VHost, doc.WorkQueue.URL, natstopology.DomainOf(doc)}
 		if places[place] == nil {
 			if places[place], err = open(ctx, all[doc.Broker], m); err != nil {
 				return nil, err

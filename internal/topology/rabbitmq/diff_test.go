@@ -25,7 +25,6 @@ func TestDiffArguments(t *testing.T) {
 		"width of JSON":          {topology.Arguments{ArgMessageTTL: int64(5000)}, topology.Arguments{ArgMessageTTL: json.Number("5000")}, nil, ""},
 		"text is no number":      {topology.Arguments{ArgMessageTTL: int64(5000)}, topology.Arguments{ArgMessageTTL: "5000"}, []string{`x-message-ttl 5000 "5000" changes_behaviour`}, `after "5000" instead of 5s`},
 		"ttl":                    {topology.Arguments{ArgMessageTTL: int64(5000)}, topology.Arguments{ArgMessageTTL: int64(90_000)}, []string{"x-message-ttl 5000 90000 changes_behaviour"}, "leave this queue after 1m30s instead of 5s"},
-		"ttl missing":            {topology.Arguments{ArgMessageTTL: int64(5000)}, nil, []string{"x-message-ttl 5000 - changes_behaviour"}, "instead of expiring after 5s"},
 		"ttl added":              {nil, topology.Arguments{ArgMessageTTL: int64(5000)}, []string{"x-message-ttl - 5000 changes_behaviour"}, "expire after 5s: they are dead-lettered"},
 		"classic and none":       {topology.Arguments{ArgQueueType: "classic"}, nil, []string{`x-queue-type "classic" - equal_in_effect`}, "right type with or without the argument"},
 		"none and classic":       {nil, topology.Arguments{ArgQueueType: "classic"}, []string{`x-queue-type - "classic" equal_in_effect`}, "right type with or without the argument"},
@@ -49,6 +48,10 @@ func TestDiffArguments(t *testing.T) {
 			topology.Arguments{"x-a": int64(1), "x-c": int64(1)},
 			[]string{`x-a - 1 unknown_argument`, `x-b 1 - changes_behaviour`, `x-c - 1 unknown_argument`, `x-overflow "reject-publish" - changes_behaviour`},
 			"",
+		},
+		"ttl missing": {
+			topology.Arguments{ArgMessageTTL: int64(5000)}, nil,
+			[]string{"x-message-ttl 5000 - changes_behaviour"}, "instead of expiring after 5s",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -13,8 +13,10 @@ import (
 const (
 	// PulseConsumers is how many consumers a pulse adds.
 	PulseConsumers = 5
-	// PulsePoll is how often a consumer reads the count. PulseStep is how long the migration keeps each count.
-	PulsePoll, PulseStep = 500 * time.Millisecond, 600 * time.Millisecond
+	// PulsePoll is how often a consumer reads the count.
+	PulsePoll = 500 * time.Millisecond
+	// PulseStep is how long the migration keeps each count.
+	PulseStep = 600 * time.Millisecond
 	// ArgReleases is a consumer argument. It says that the consumer keeps no waiting message during a pulse.
 	ArgReleases = "x-redeliver-releases"
 )

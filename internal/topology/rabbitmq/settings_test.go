@@ -132,7 +132,8 @@ func TestDiffPolicy(t *testing.T) {
 		t.Errorf("it differs from itself: %v", d)
 	}
 	gone := DiffPolicy(own, nil)
-	if len(gone) != 5 || !strings.Contains(gone[3].String(), "message-ttl: want 5000, live absent: messages stay in the queue instead of expiring after 5s") {
+	if len(gone) != 5 || !strings.Contains(gone[3].String(),
+		"message-ttl: want 5000, live absent: messages stay in the queue instead of expiring after 5s") {
 		t.Errorf("without it: %v", gone)
 	}
 	live := own.Canonical()

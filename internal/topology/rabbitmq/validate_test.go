@@ -74,7 +74,6 @@ func TestValidateRefuses(t *testing.T) {
 
 		"strategy":            {topology.Redeliver, func(s *Spec) { s.Retry.Strategy = "wait" }, []string{`"wait"`, `"in_place", "broker_delayed", "republish", "hybrid"`}},
 		"no delays":           {topology.Redeliver, func(s *Spec) { s.HoldDelays = nil }, []string{`"orders"`, "retries 3 times", "no delays", "hold_queues", "max_retries = 0"}},
-		"bad retry delays":    {topology.Redeliver, func(s *Spec) { s.HoldDelays, s.Retry.Delays = nil, topologytest.Durations(t, "5s 1s") }, []string{"retry.delays", "shortest first"}},
 		"other retry delays":  {topology.Redeliver, func(s *Spec) { s.Retry.Delays = topologytest.Durations(t, "5s 30s") }, []string{"(5s, 30s)", "(5s, 30s, 2m)", "remove retry.delays"}},
 		"negative retries":    {topology.Redeliver, func(s *Spec) { s.Retry.MaxRetries = -1 }, []string{"max_retries -1", "0 (never retry)"}},
 		"too few hold queues": {topology.RabbitKit, func(s *Spec) { s.Retry.MaxRetries = 5 }, []string{"rabbitkit", "5 retries need 5 delays", "there are 3", "last_delay_repeats = true"}},
@@ -163,6 +162,10 @@ func TestValidateRefuses(t *testing.T) {
 		"extra, queue type": {topology.Shove, func(s *Spec) {
 			s.Extra = map[topology.Role]topology.Arguments{topology.RoleDeadLetter: {ArgQueueType: "quorum"}}
 		}, []string{`"x-queue-type"`, `queue "orders-dlq"`, `"classic"`}},
+		"bad retry delays": {
+			topology.Redeliver, func(s *Spec) { s.HoldDelays, s.Retry.Delays = nil, topologytest.Durations(t, "5s 1s") },
+			[]string{"retry.delays", "shortest first"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
