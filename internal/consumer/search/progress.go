@@ -77,6 +77,8 @@ func (r *run) canShare() bool {
 		return false
 	case r.Topic.Strategy == "broker_delayed" && r.shutdowns > 0: // the broker delays what a shutdown requeues
 		return false
+	case r.shutdowns*r.broker.Counts().Shutdowns >= r.maxRetries()+3: // that many requeues look like crashes
+		return false
 	case r.Instances == 1:
 		return true
 	case r.failing > 0: // each instance keeps its retries, and one new message
