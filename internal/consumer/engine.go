@@ -158,7 +158,9 @@ func (c *Consumer) newScheduler(o Options) *scheduler {
 	}}
 	if p.Counts == topology.CountsDeliveries && p.DeliveryLimit == 0 && !o.Dead { // the broker dead-letters the next one
 		q.lastDelivery = c.manifest.Retry.MaxRetries
-		q.suspects.lastFrom = int64(max(2, q.lastDelivery-1))
+		if !p.PublishFinal { // else the queue has spare deliveries
+			q.suspects.lastFrom = int64(max(2, q.lastDelivery-1))
+		}
 	}
 	q.widens = p.Sequenced && !p.StopKeepsOrder && isDefault
 	if o.Clock == nil {

@@ -73,6 +73,7 @@ func (q *scheduler) mayWiden(now time.Time) bool {
 	isOld := func(t *task) bool { return t.Message.Redelivered || now.Sub(t.Received) >= blockedAfter }
 	isSpent := func(t *task) bool { return t.Count > q.policy.NativeLimit/2 }
 	isSlow := func(t *task) bool { return t != nil && now.Sub(t.started) >= blockedAfter }
-	return slices.ContainsFunc(waiting, isOld) && !slices.ContainsFunc(waiting, isSpent) &&
+	isBlocked := slices.ContainsFunc(waiting, isOld) || len(waiting) > q.session.prefetch/4 // many keys fail in turn
+	return isBlocked && !slices.ContainsFunc(waiting, isSpent) &&
 		!slices.ContainsFunc(q.running, isSlow) && q.lanes.failedKeys() == 0
 }

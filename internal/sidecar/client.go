@@ -63,11 +63,23 @@ func (c *client) take() *connection {
 	conn.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 		conn.dialing.Store(true)
 		dialed, err := c.dial(ctx)
-		conn.dialing.Store(err != nil)
-		return dialed, err
+		if err != nil {
+			return nil, err
+		}
+		conn.dialing.Store(false)
+		return answerFirst{dialed}, nil
 	}
 	conn.DialTLSContext = conn.DialContext
 	return conn
+}
+
+// answerFirst leaves it to the reads to report a closed connection. A server may answer 413 and close during an upload,
+// and net/http would report the failed write in place of that answer.
+type answerFirst struct{ net.Conn }
+
+func (c answerFirst) Write(p []byte) (int, error) {
+	_, _ = c.Conn.Write(p)
+	return len(p), nil
 }
 
 func (c *client) closeIdle() {

@@ -22,6 +22,9 @@ func New(cfg Config, manifests ...topology.Manifest) (Group, error) {
 	if err != nil {
 		return nil, err
 	}
+	if cfg.Adapts { // one busy topic leaves a place for each other one
+		app.limiter.limit = cfg.Consumer.Workers + len(manifests) - 1
+	}
 	g := make(Group, len(manifests))
 	for i, m := range manifests {
 		if g[i], err = newSidecar(m, cfg, app); err != nil {

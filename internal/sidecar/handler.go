@@ -35,7 +35,10 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 	if err := s.decode(m); err != nil {
 		return redeliver.Park(err)
 	}
-	if !s.app.limiter.acquire(ctx, closing) {
+	s.inLine <- struct{}{}
+	admitted := s.app.limiter.acquire(ctx, closing)
+	<-s.inLine
+	if !admitted {
 		return notAttempted
 	}
 	defer s.app.limiter.release()

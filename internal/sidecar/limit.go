@@ -17,7 +17,7 @@ type limiter struct {
 	patience time.Duration
 
 	mu sync.Mutex
-	// limit is 0 until requests have waited. waiting has a channel for each worker without a turn, oldest first.
+	// limit is 0 if --workers is set. waiting has a channel for each worker without a turn, oldest first.
 	limit, used int
 	waiting     []chan struct{}
 	// usual is the time of the last request that did not wait.

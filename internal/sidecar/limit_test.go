@@ -2,7 +2,6 @@ package sidecar
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"io"
 	"net"
@@ -87,7 +86,7 @@ func TestConcurrencyFitsTheServer(t *testing.T) {
 				close(jobs)
 				workers.Wait()
 				limit := s.app.limiter.limit
-				if runs.Load() != messages || time.Since(begun) > ideal*13/10 || c.mostOpen > 0 && cmp.Or(limit, 8) > c.mostOpen {
+				if runs.Load() != messages || time.Since(begun) > ideal*13/10 || c.mostOpen > 0 && limit > c.mostOpen {
 					t.Errorf("%d runs in %s (ideal %s), and the limit is %d", runs.Load(), time.Since(begun), ideal, limit)
 				}
 			})
@@ -95,18 +94,21 @@ func TestConcurrencyFitsTheServer(t *testing.T) {
 	}
 }
 
-func TestOvertakenRequestsTimeOutTogether(t *testing.T) {
+// One process of the server is busy with an earlier request, while another answers a later one.
+func TestOvertakenRequestMayStillWait(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var q serverQueue
-		var expired atomic.Int64
-		for range 3 {
-			q.add(time.Minute, true, func() { expired.Add(1) })
-		}
+		expired := make(chan time.Time)
+		first := q.add(time.Minute, true, nil)
+		q.add(time.Minute, true, func() { expired <- time.Now() })
 		time.Sleep(time.Second)
 		q.remove(q.add(time.Minute, true, nil), true)
-		if time.Sleep(time.Minute); expired.Load() != 3 {
-			t.Errorf("%d of 3 have timed out", expired.Load())
+		time.Sleep(50 * time.Second)
+		q.remove(first, true)
+		started := time.Now()
+		if got := (<-expired).Sub(started).Truncate(time.Second); got != time.Minute {
+			t.Errorf("it timed out %s after its start", got)
 		}
 	})
 }

@@ -13,7 +13,8 @@ const sentTogether = 100 * time.Millisecond
 const hangsAfter = 2
 
 // serverQueue has the open requests. A server with few workers keeps some of them waiting, and does not say so. But it
-// takes them in order: a request starts when an earlier one ends, and has started once a later one is answered.
+// takes them in order: a request has started once all earlier ones have ended. An answer to a later one is only a hint,
+// because each of its processes may have a queue.
 type serverQueue struct {
 	mu   sync.Mutex
 	open []*timing
@@ -47,7 +48,7 @@ func (q *serverQueue) add(timeout time.Duration, excludeQueue bool, expire func(
 		if t.timeout == nil {
 			return
 		}
-		mayWait := !t.overtaken && q.open[0] != t // the first one's end decides when this one starts
+		mayWait := q.open[0] != t // the first one's end decides when this one starts
 		if excludeQueue && q.unanswered < hangsAfter && (mayWait || time.Since(t.started) < timeout) {
 			t.timeout.Reset(sentTogether)
 		} else {
@@ -71,7 +72,7 @@ func (q *serverQueue) remove(t *timing, answered bool) time.Duration {
 		switch isEarlier := t.sent.Sub(other.sent) > sentTogether; {
 		case isEarlier && answered:
 			other.overtaken, t.overtook = true, true
-		case !isEarlier && !other.overtaken:
+		case !isEarlier && (answered || !other.overtaken):
 			other.started = q.ended
 		}
 	}

@@ -52,6 +52,7 @@ func (s *Sidecar) request(ctx context.Context, m *redeliver.Message, deadline ti
 func (s *Sidecar) header(m *redeliver.Message, deadline time.Time) http.Header {
 	const usual = 14
 	h := headers{bytes: maxHeaderBytes, lines: maxHeaderLines, all: make(http.Header, usual)}
+	h.values = make([]string, 0, usual)
 	maps.Copy(h.all, s.app.header)
 	h.line(requestID, rand.Text())
 	if m.Body == nil && s.policy.Journals {
@@ -111,11 +112,14 @@ func (s *Sidecar) header(m *redeliver.Message, deadline time.Time) http.Header {
 type headers struct {
 	all                   http.Header
 	bytes, lines, omitted int
+	// values backs those of line, to save allocations.
+	values []string
 }
 
-// line adds a header, whose name and value must be legal.
+// line sets a header, whose name and value must be legal.
 func (h *headers) line(name, value string) {
-	h.all[name] = append(h.all[name], value)
+	h.values = append(h.values, value)
+	h.all[name] = slices.Clip(h.values[len(h.values)-1:])
 }
 
 // add adds all values of a publisher, or none if they do not fit.
@@ -129,9 +133,7 @@ func (h *headers) add(name string, values ...string) bool {
 		return false
 	}
 	h.bytes, h.lines = h.bytes-size, h.lines-len(values)
-	for _, value := range values {
-		h.line(name, value)
-	}
+	h.all[name] = append(h.all[name], values...)
 	return true
 }
 

@@ -77,6 +77,8 @@ type Sidecar struct {
 	orderingKey func(*redeliver.Message) string // nil unless the topic is sequenced
 	log         *slog.Logger
 
+	// inLine admits one worker at a time to the limiter, so that topics take turns.
+	inLine chan struct{}
 	// echoed is true once an answer has had its request's id.
 	echoed atomic.Bool
 	// open counts the requests that wait for their answers.

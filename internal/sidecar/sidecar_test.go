@@ -3,7 +3,9 @@ package sidecar
 import (
 	"bufio"
 	"bytes"
+	"io"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"slices"
 	"strings"
@@ -201,4 +203,24 @@ func FuzzHeader(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestAnswerDuringAnUploadCounts(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		conn, _, _ := http.NewResponseController(w).Hijack()
+		_, _ = io.WriteString(conn, "HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n")
+		_ = conn.Close()
+	}))
+	defer server.Close()
+	s, err := configured(t, func(c *Config) { c.URL = server.URL })
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := &redeliver.Message{Body: make([]byte, 5<<20)}
+	for range 30 {
+		if r, _, err := s.app.client.do(s.request(t.Context(), m, time.Now())); r.status != 413 {
+			t.Fatalf("got status %d and %v", r.status, err)
+		}
+	}
 }

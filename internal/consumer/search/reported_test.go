@@ -110,6 +110,9 @@ func reported() map[string]Scenario {
 		"other keys behind one that fails": {sequenced: true, maxRetries: 3, bursts: []Burst{
 			{N: 100, Kind: Flaky, Times: 2, Takes: ms, Key: "a"}, {N: 5, Kind: Healthy, Takes: ms},
 		}},
+		"other keys behind many that fail once": {sequenced: true, bursts: []Burst{
+			{N: 600, Kind: Flaky, Times: 1, Takes: ms}, {N: 5, Kind: Healthy, Takes: ms},
+		}},
 		"other keys behind many that fail": {sequenced: true, maxRetries: 3, bursts: []Burst{
 			{N: 200, Kind: Bad, Takes: ms}, {N: 5, Kind: Healthy, Takes: ms},
 		}},
