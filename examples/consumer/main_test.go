@@ -35,7 +35,7 @@ func TestBuilds(t *testing.T) {
 		module + "internal/topology/kafka": true,
 		module + "internal/rabbitmq/amqp":  true, module + "internal/rabbitmq/transfer": true, module + "internal/transfer": true,
 		module + "internal/publisher": true, module + "internal/sleep": true, module + "internal/tlsconfig": true,
-		module + "internal/topology/rabbitmq/routes": true,
+		module + "internal/topology/rabbitmq/routes": true, module + "internal/shared": true,
 
 		"github.com/rabbitmq/amqp091-go": true, "github.com/hashicorp/go-version": true, "golang.org/x/time/rate": true,
 	}

@@ -104,6 +104,7 @@ func newSidecar(m topology.Manifest, cfg Config, app *application) (*Sidecar, er
 		cfg: cfg, manifest: m, log: cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic),
 		policy:   consumer.NewPolicy(m, brokers.All.Capabilities(m, topology.RoleWork), cfg.Consumer),
 		app:      app,
+		inLine:   make(chan struct{}, 1),
 		wentDown: make(chan struct{}, 1), down: errors.New("it was not probed yet"), up: make(chan struct{}),
 	}
 	err := s.validate()
