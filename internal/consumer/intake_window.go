@@ -95,8 +95,8 @@ func (in *intake) window() Window {
 		if rate := in.limit.rate; rate > 0 && rate < float64(in.workers) { // idle workers could not start more
 			w.Places, w.Slack, w.Exact = min(w.Places, in.busy+int(math.Ceil(rate*bufferTime.Seconds()))), 0, false
 		}
-		w.Places += min(1, in.outage.probes) // a new message can overtake retries that occupy every worker
-		if in.paused {                       // AMQP has no window of 0
+		w.Places += in.overtakingPlaces()
+		if in.paused { // AMQP has no window of 0
 			w.Places, w.Slack, w.Exact = 1, 0, true
 		}
 	}
@@ -106,6 +106,16 @@ func (in *intake) window() Window {
 		}
 	}
 	return w
+}
+
+// overtakingPlaces returns the extra places that let new messages overtake retries in an outage. A worker does not
+// wait for a delivery. So if retries are slow, its next new message must have arrived before it is free.
+func (in *intake) overtakingPlaces() int {
+	n := min(1, in.outage.probes)
+	if in.handlerTime >= bufferTime && in.policy.MaxRetries > 0 && !in.noPrefetch {
+		n = max(n, min(in.workers, in.overtaken.len()))
+	}
+	return n
 }
 
 // waiting counts the messages that wait for something other than a worker, and their bodies.

@@ -50,8 +50,10 @@ func TestDiffArguments(t *testing.T) {
 			"",
 		},
 		"ttl missing": {
-			topology.Arguments{ArgMessageTTL: int64(5000)}, nil,
-			[]string{"x-message-ttl 5000 - changes_behaviour"}, "instead of expiring after 5s",
+			topology.Arguments{ArgMessageTTL: int64(5000)},
+			nil,
+			[]string{"x-message-ttl 5000 - changes_behaviour"},
+			"instead of expiring after 5s",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -115,12 +115,11 @@ func open(t *testing.T, node *brokertest.Broker, e search.Estate) *broker {
 }
 
 func (b *broker) addHostPolicy(t *testing.T, kind string) {
-	overflow := `, "overflow": "reject-publish"`
-	if kind == "operator-policies" && strings.HasPrefix(b.node.Version(), "3.") {
-		overflow = "" // RabbitMQ 3.10 refuses the key.
+	if strings.HasPrefix(b.node.Version(), "3.") {
+		kind = "policies" // An operator policy of RabbitMQ 3.10 cannot set overflow.
 	}
 	policy := json.RawMessage(`{"pattern": ".*", "apply-to": "queues", "priority": -1,
-		"definition": {"max-length": 8000000` + overflow + `}}`)
+		"definition": {"max-length": 8000000, "overflow": "reject-publish"}}`)
 	status, answer := brokertest.Request(t, b.node, http.MethodPut, "/api/"+kind+"/"+b.vhosts[0]+"/host", policy)
 	if status > 299 {
 		t.Fatalf("creating the host's policy: %d %s", status, answer)
