@@ -98,7 +98,8 @@ RABBITMQ_PACKAGES := ./bench/... ./internal/brokertest/... ./internal/command ./
 	./internal/ops/... ./internal/provider ./internal/rabbitmq/... ./internal/topology/rabbitmq/... ./redeliver/rabbitmq
 .PHONY: test-full
 test-full: need-npm withbroker ## all tests, also the long ones, on each supported RabbitMQ series and on the oldest Kafka
-	@export REDELIVER_TEST_MOTO=$$(scripts/moto.sh) REDELIVER_TEST_FULL=1; failed= skip=; \
+	@elasticmq=$$(scripts/elasticmq.sh); \
+	export REDELIVER_TEST_ELASTICMQ=$$elasticmq REDELIVER_TEST_MOTO=$$(scripts/moto.sh) REDELIVER_TEST_FULL=1; failed= skip=; \
 	for version in $(VERSIONS); do \
 		echo "=== RabbitMQ $$version"; \
 		bin/withbroker -version $$version -- scripts/test.sh -timeout 80m $$skip $(TESTFLAGS) || failed="$$failed $$version"; \

@@ -1,4 +1,4 @@
-// Package sqstest gives tests an Amazon SQS without an AWS account: three emulators, and a small double of the service for
+// Package sqstest gives tests an Amazon SQS without an AWS account: four emulators, and a double of the service for
 // what no emulator does (package fake).
 //
 // No emulator is faithful enough to be the only judge, so a test says what it runs against. [Local] (local-aws-sqs) is
@@ -8,6 +8,7 @@
 // [Service.SkipDeviation].
 //
 // [Moto] is an independent check in "make test-full": it is written in Python and comes from conda-forge (scripts/moto.sh).
+// [ElasticMQ] is another, which many teams develop against (scripts/elasticmq.sh).
 //
 // Another one, kumo, was tried for batches of FIFO messages (v0.33.1) and cannot judge them: what it gives out has no
 // MessageGroupId, so that no consumer knows a group, and its long polls do not end when a group is free again.

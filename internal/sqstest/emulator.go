@@ -14,9 +14,10 @@ type Name string
 
 // The emulators.
 const (
-	LocalAWSSQS Name = "local-aws-sqs"
-	FauxQS      Name = "fauxqs"
-	MotoServer  Name = "moto"
+	LocalAWSSQS     Name = "local-aws-sqs"
+	FauxQS          Name = "fauxqs"
+	MotoServer      Name = "moto"
+	ElasticMQServer Name = "elasticmq"
 )
 
 // emulator is how an emulator is run.
@@ -24,7 +25,7 @@ type emulator struct {
 	name Name
 	// account is that of its queues.
 	account string
-	// script is its program: below npm/, or moto/ of this package.
+	// script is its program: below npm/, moto/ or elasticmq/ of this package.
 	script string
 	// apiOptions help clients of the AWS SDK where the emulator does not understand them.
 	apiOptions []func(*middleware.Stack) error
@@ -36,6 +37,7 @@ func emulators() []*emulator {
 		{name: LocalAWSSQS, account: "000000000000", script: "local.mjs", apiOptions: []func(*middleware.Stack) error{askTheOldWay}},
 		{name: FauxQS, account: "000000000000", script: "faux.mjs"},
 		{name: MotoServer, account: "123456789012", script: "serve.py"},
+		{name: ElasticMQServer, account: "000000000000", script: "Serve.java"},
 	}
 }
 

@@ -38,7 +38,11 @@ func Start(ctx context.Context, name Name) (*Service, error) {
 		return nil, err
 	}
 	command := []string{nodeIn(dir), "--no-warnings", e.script}
-	if name == MotoServer {
+	switch name {
+	case ElasticMQServer:
+		dir = filepath.Join(dir, "..", "elasticmq")
+		command = []string{"java", "-XX:TieredStopAtLevel=1", "-cp", filepath.Join(os.Getenv(envElasticMQ), "*"), e.script}
+	case MotoServer:
 		dir = filepath.Join(dir, "..", "moto")
 		command = []string{filepath.Join(os.Getenv(envMoto), "bin", "python"), e.script}
 	}
@@ -56,9 +60,10 @@ func (s *Service) Stop() error { return s.process.stop() }
 //
 //nolint:gochecknoglobals // one process for all tests of a binary
 var shared = map[Name]func() (*Service, error){
-	LocalAWSSQS: sync.OnceValues(func() (*Service, error) { return startShared(LocalAWSSQS) }),
-	FauxQS:      sync.OnceValues(func() (*Service, error) { return startShared(FauxQS) }),
-	MotoServer:  sync.OnceValues(func() (*Service, error) { return Start(context.Background(), MotoServer) }),
+	LocalAWSSQS:     sync.OnceValues(func() (*Service, error) { return startShared(LocalAWSSQS) }),
+	FauxQS:          sync.OnceValues(func() (*Service, error) { return startShared(FauxQS) }),
+	MotoServer:      sync.OnceValues(func() (*Service, error) { return Start(context.Background(), MotoServer) }),
+	ElasticMQServer: sync.OnceValues(func() (*Service, error) { return Start(context.Background(), ElasticMQServer) }),
 }
 
 func startShared(name Name) (*Service, error) {
@@ -91,6 +96,18 @@ func Moto(t testing.TB) *Service {
 		t.Skip("moto is not installed: run make test-full")
 	}
 	return use(t, MotoServer)
+}
+
+// envElasticMQ is the directory that scripts/elasticmq.sh prints.
+const envElasticMQ = "REDELIVER_TEST_ELASTICMQ"
+
+// ElasticMQ returns ElasticMQ. It skips the test unless "make test-full" has installed it.
+func ElasticMQ(t testing.TB) *Service {
+	t.Helper()
+	if os.Getenv(envElasticMQ) == "" {
+		t.Skip("ElasticMQ is not installed: run make test-full")
+	}
+	return use(t, ElasticMQServer)
 }
 
 func use(t testing.TB, name Name) *Service {
