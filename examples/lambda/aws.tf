@@ -57,7 +57,7 @@ resource "aws_lambda_event_source_mapping" "subscriber" {
   event_source_arn = redeliver_sqs_topic.subscriber[each.key].arn
   function_name    = aws_lambda_function.subscriber[each.key].arn
 
-  # Without it, Lambda polls more slowly while messages fail.
+  # main.go declares this too. Without it, Lambda would delete failed records.
   function_response_types = ["ReportBatchItemFailures"]
 
   depends_on = [aws_iam_role_policy.queue]

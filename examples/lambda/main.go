@@ -23,6 +23,8 @@ func main() {
 	function, err := sqslambda.Open(context.Background(), sqslambda.Config{
 		Manifest: manifest,
 		Handler:  redeliver.JSON(handle),
+
+		ReportBatchItemFailures: true, // as the mapping in aws.tf says
 	})
 	if err != nil {
 		log.Fatal(err)

@@ -127,6 +127,9 @@ func (b *Batches) Handle(ctx context.Context, from BatchSession) (finished []str
 	left := time.Until(r.deadline) - reserve/10
 	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(left, closeTimeout))
 	defer cancel()
+	if r.returning.Err() != nil { // the call may outlast its deadline, and then returns nothing
+		from.Flush(closing)
+	}
 	_ = from.Close(closing) // the session logs what it could not settle
 
 	awaitGroup(ctx, &r.handlers)

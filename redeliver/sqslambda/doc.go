@@ -11,7 +11,8 @@
 // # Failed records
 //
 // The function deletes each finished record itself. If any record must stay in the queue, the invocation fails with
-// [ErrUnfinished]. That is safe under every mapping. See [Config].Mappings for partial batch responses.
+// [ErrUnfinished]. That is safe under every mapping. If the mapping has the response type ReportBatchItemFailures, set
+// that field of [Config] for partial batch responses.
 //
 // # The deadline
 //

@@ -39,6 +39,13 @@ type Config struct {
 	// Defaults to the defaults of redeliver.Config.
 	Consumer redeliver.Config
 
+	// ReportBatchItemFailures declares that every event source mapping of the queue has that response type. The
+	// function then lists unfinished records in a partial batch response, and Lambda deletes the others. Mappings is not
+	// used. A mapping without that response type deletes the unfinished records too, so they are lost.
+	//
+	// Defaults to false: the function deletes finished records itself.
+	ReportBatchItemFailures bool
+
 	// Mappings is a Lambda client, such as lambda.NewFromConfig returns. If it is set, unfinished records are listed in a
 	// partial batch response, so that retries do not count as errors of the function. Before each one, the function
 	// checks that every event source mapping of the queue has the response type ReportBatchItemFailures. That needs the
@@ -103,7 +110,7 @@ func open(ctx context.Context, cfg Config) (*Function, error) {
 	}
 	f := &Function{queue: doc.WorkQueue}
 	log := cfg.Consumer.WithDefaults().Logger.With("topic", doc.Topic, "queue", f.queue.Name)
-	f.mappings = mappings{client: cfg.Mappings, queueARN: f.queue.ARN, log: log}
+	f.mappings = mappings{declared: cfg.ReportBatchItemFailures, client: cfg.Mappings, queueARN: f.queue.ARN, log: log}
 	f.broker = transport.NewBroker(transport.Config{
 		Client: client, Topic: doc.Topic, Queue: f.queue, Headers: doc.Headers, AckEach: cfg.Consumer.AckEach,
 		MaxReceives: sqstopology.MaxReceiveCount(doc), Log: log,
@@ -150,7 +157,7 @@ func (f *Function) Handle(ctx context.Context, event events.SQSEvent) (events.SQ
 		return response, err
 	}
 	omit := make(map[string]bool, len(messages))
-	for _, id := range f.batches.Handle(ctx, f.broker.Adopt(messages)) {
+	for _, id := range f.batches.Handle(ctx, f.broker.Adopt(messages, f.mappings.declared)) {
 		omit[id] = true
 	}
 	for _, record := range event.Records {

@@ -22,6 +22,8 @@ const (
 
 // mappings knows whether the event source mappings of a queue read a partial batch response.
 type mappings struct {
+	// declared is true if the user says so.
+	declared bool
 	client   lambda.ListEventSourceMappingsAPIClient
 	queueARN string
 	log      *slog.Logger
@@ -31,6 +33,9 @@ type mappings struct {
 
 // readFailures reports false on any doubt. It never reuses a yes, because a mapping can be edited at any time.
 func (m *mappings) readFailures(ctx context.Context) bool {
+	if m.declared {
+		return true
+	}
 	if m.client == nil || time.Now().Unix() < m.restUntil.Load() {
 		return false
 	}

@@ -2,6 +2,7 @@ package sqslambda_test
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/lambda"
 
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqslambda"
 )
 
@@ -97,4 +99,42 @@ func TestDoubtfulMappingsFailTheInvocation(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestDeclaredMappingGetsAPartialResponse(t *testing.T) {
+	inFake(t, func(t *testing.T, w *world) {
+		w.reports = true
+		w.publish("ack", "retry", "reject")
+		w.open(sqslambda.Config{ReportBatchItemFailures: true}, obey)
+		batch := must(receive(t.Context(), w.role, w.doc.WorkQueue.URL, 0))(t)
+		response := must(w.function.Handle(t.Context(), w.event(batch)))(t)
+		w.expect(w.work(), "ack", "reject", "retry") // the function has deleted nothing
+		if again := must(receive(t.Context(), w.role, w.doc.WorkQueue.URL, 1))(t); len(again) > 0 {
+			t.Errorf("%d records were released", len(again))
+		}
+		w.succeed(batch, response)
+		w.expect(w.work(), "retry")
+		w.drain()
+		w.expect(w.dead(), "reject", "retry")
+	})
+}
+
+func TestDeclaredMappingRepeatsNoSuccessAfterATimeout(t *testing.T) {
+	inFake(t, func(t *testing.T, w *world) {
+		w.reports = true
+		w.publish("ack", "hang")
+		release := make(chan struct{})
+		defer close(release)
+		cfg := sqslambda.Config{ReportBatchItemFailures: true}
+		w.open(cfg, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+			if string(m.Body) == "hang" {
+				<-release
+			}
+			return redeliver.Ack()
+		})
+		if _, err := w.invoke(); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("error %v, want a timeout", err)
+		}
+		w.expect(w.work(), "hang")
+	})
 }
