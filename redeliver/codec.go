@@ -30,14 +30,20 @@ type CodecFunc[T any] func(msg *Message) (T, error)
 func (f CodecFunc[T]) Decode(msg *Message) (T, error) { return f(msg) }
 
 // JSONCodec decodes each body as JSON into a new T. It ignores unknown fields and rejects text after the value. It also
-// rejects an Amazon SNS envelope, unless T has the field Message or TopicArn: see [UnwrapSNS].
+// rejects an Amazon SNS envelope, unless T has the field Message or TopicArn: see [UnwrapSNS]. For Amazon
+// EventBridge events and Kafka tombstones, see [UnwrapEventBridge] and [OnTombstone].
 type JSONCodec[T any] struct{}
 
 // Decode implements [Codec].
 func (JSONCodec[T]) Decode(msg *Message) (value T, err error) {
-	if missesEnvelope[T](msg.Body) {
+	switch {
+	case msg.Tombstone && len(msg.Body) == 0:
+		err = ErrTombstone
+	case missesEnvelope[T](msg.Body):
 		err = ErrSNSEnvelope
-	} else {
+	case missesBridgeEvent[T](msg.Body):
+		err = ErrEventBridgeEnvelope
+	default:
 		err = json.Unmarshal(msg.Body, &value)
 	}
 	if err != nil {

@@ -51,6 +51,8 @@ type Message struct {
 	// Redelivered reports whether the broker has delivered this message before. On RabbitMQ 4 it stays set through
 	// dead-lettering, so it cannot identify the first delivery from a queue.
 	Redelivered bool
+	// Tombstone reports whether the message is a Kafka record without a value, which deletes its key: see [OnTombstone].
+	Tombstone bool
 	// FirstSeen is when a consumer first received the message, or its Timestamp if that was not recorded. It is zero if
 	// unknown. AMQP timestamps are in seconds; a timestamp in a smaller unit is recognised by its magnitude.
 	FirstSeen time.Time

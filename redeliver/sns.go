@@ -64,9 +64,14 @@ func missesEnvelope[T any](body []byte) bool {
 	if !ok {
 		return false
 	}
-	var empty, read T
 	core, err := json.Marshal(map[string]string{"TopicArn": e.TopicArn, "Message": *e.Message})
-	if errors.Join(err, json.Unmarshal([]byte("{}"), &empty), json.Unmarshal(core, &read)) != nil {
+	return err == nil && ignores[T](core)
+}
+
+// ignores reports whether T has fields, and a JSON object sets none of them.
+func ignores[T any](object []byte) bool {
+	var empty, read T
+	if errors.Join(json.Unmarshal([]byte("{}"), &empty), json.Unmarshal(object, &read)) != nil {
 		return false
 	}
 	value := fmt.Sprintf("%#v", read)

@@ -167,6 +167,9 @@ func (a *app) printMessage(n int, v *ops.MessageView, body []byte, full, byKey b
 		}
 		body, what = d.Body, fmt.Sprintf("%s, shown decoded from %s (%s)", what, d.Encoding, size)
 	}
+	if v.Tombstone {
+		what = "none: a tombstone, which deletes its key"
+	}
 	line("body", what)
 	a.printf("%s", t.render(a))
 	for text := range strings.Lines(bodyText(body, full)) {

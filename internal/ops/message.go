@@ -82,6 +82,7 @@ type MessageView struct {
 	ContentEncoding    string         `json:"content_encoding,omitempty"`
 	CorrelationID      string         `json:"correlation_id,omitempty"`
 	AppID              string         `json:"app_id,omitempty"`
+	Tombstone          bool           `json:"tombstone,omitempty"`
 	Headers            map[string]any `json:"headers"`
 	BodyView
 	// Decoded is the content of a compressed body. BodyView always describes the body as it is stored.
@@ -121,7 +122,7 @@ func NewMessageView(msg *Message, full bool) MessageView {
 		OriginalExchange: msg.OriginalExchange, OriginalRoutingKey: msg.OriginalRoutingKey, Group: msg.Group,
 		SetAsideAt: timeOrNil(msg.FailedAt), FirstSeen: timeOrNil(msg.FirstSeen), Timestamp: timeOrNil(msg.Timestamp),
 		Type: msg.Type, ContentType: msg.ContentType, ContentEncoding: msg.ContentEncoding, CorrelationID: msg.CorrelationID, AppID: msg.AppID,
-		Headers: texts(msg.Headers), BodyView: newBodyView(msg.Body, full),
+		Headers: texts(msg.Headers), BodyView: newBodyView(msg.Body, full), Tombstone: msg.Tombstone,
 	}
 	if msg.LastError != msg.Reason {
 		v.Error = msg.LastError

@@ -55,7 +55,7 @@ func (s *Sidecar) header(m *redeliver.Message, deadline time.Time) http.Header {
 	h.values = make([]string, 0, usual)
 	maps.Copy(h.all, s.app.header)
 	h.line(requestID, rand.Text())
-	if m.Body == nil && s.policy.Journals {
+	if m.Tombstone {
 		h.line("Redeliver-Tombstone", "true")
 	}
 	h.line("Redeliver-Topic", percentEncode(m.Topic))

@@ -10,6 +10,7 @@ import (
 // MessageOf is a record as a handler gets it. The routing key is the record's key. The body of a tombstone is nil.
 func MessageOf(r *kgo.Record) (m redeliver.Message) {
 	fill(&m, r)
+	m.Tombstone = r.Value == nil
 	return m
 }
 

@@ -29,7 +29,8 @@ async function copy(m) {
 export function message(m) {
   const headers = Object.entries(m.headers);
   const about = [
-    count(m.size, 'byte'), m.encoding && `decoded from ${m.encoding}`, m.body_base64 && 'shown as Base64',
+    m.tombstone ? 'a tombstone' : count(m.size, 'byte'),
+    m.encoding && `decoded from ${m.encoding}`, m.body_base64 && 'shown as Base64',
     m.body_truncated && 'truncated: export the message to see all of it',
   ];
   const facts = Object.entries(properties).filter(([key]) => m[key]).map(([key, title]) => [title, m[key]]);
