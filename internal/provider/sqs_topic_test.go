@@ -188,15 +188,24 @@ func TestSQSOnFaux(t *testing.T) {
 	c.apply("-destroy")
 }
 
-// TestSQSOnMoto is the life of a topic on an emulator that has no code in common with the others, and drops redrive-allow policies.
 func TestSQSOnMoto(t *testing.T) {
 	t.Parallel()
-	b := sqsOn(t, sqstest.Moto(t))
+	lifeOnEmulator(t, sqstest.Moto(t))
+}
+
+func TestSQSOnElasticMQ(t *testing.T) {
+	t.Parallel()
+	lifeOnEmulator(t, sqstest.ElasticMQ(t))
+}
+
+// lifeOnEmulator is the life of a topic on an emulator that drops some attributes.
+func lifeOnEmulator(t *testing.T, service *sqstest.Service) {
+	t.Helper()
+	b := sqsOn(t, service)
 	config := func(more string) string {
 		return b.config(`
 resource "redeliver_sqs_dead_letter_queue" "orders" {
-  topic           = "TOPIC"
-  allowed_sources = "unmanaged"
+  topic = "TOPIC"
 }
 resource "redeliver_sqs_topic" "orders" {
   name              = "TOPIC"
@@ -208,12 +217,13 @@ resource "redeliver_sqs_topic" "orders" {
 `)
 	}
 	c := b.commandLine(config(""))
-	c.apply()
+	expectNot(t, c.apply(), "could not be confirmed", "acknowledge_warnings = [")
 	expect(t, c.plan(), "No changes")
 	b.set(b.topic, map[string]string{"VisibilityTimeout": "50"})
 	expect(t, c.plan(), `"VisibilityTimeout"`, `"50" -> "30"`)
 	c.configure(config(`retention = "5d"`))
 	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
+	expect(t, c.plan(), "No changes")
 	b.send(b.topic)
 	expect(t, c.planFails("-destroy"), "holds messages")
 	c.configure(config("delete_non_empty = true"))

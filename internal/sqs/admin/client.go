@@ -41,6 +41,8 @@ type Client struct {
 		id  string
 		err error
 	}
+	// dropped names the attributes that an emulator drops. It is nil on AWS.
+	dropped atomic.Pointer[[]string]
 }
 
 // pace is how long is waited between reads.

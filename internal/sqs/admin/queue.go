@@ -91,7 +91,8 @@ func (c *Client) attributes(ctx context.Context, q Address) (sqstopology.Attribu
 	if err != nil {
 		return nil, refused("read", q.ARN, sqstopology.ActionGetAttributes, err)
 	}
-	return answer.Attributes, nil
+	c.noteServer(answer.ResultMetadata)
+	return answer.Attributes, c.readDropped(ctx, q, answer.Attributes)
 }
 
 // Missing says that there is no such queue, and that the caller may read all of one that is: what is made and cannot be
@@ -118,7 +119,9 @@ func (c *Client) tags(ctx context.Context, q Address) (map[string]string, error)
 	}
 	c.unconfirmed.Store(false) // SQS shows tags to the queue's own account only
 	tags := maps.Clone(answer.Tags)
-	maps.DeleteFunc(tags, func(key, _ string) bool { return strings.HasPrefix(key, "aws:") || c.cfg.IgnoreTags.Match(key) })
+	maps.DeleteFunc(tags, func(key, _ string) bool {
+		return strings.HasPrefix(key, "aws:") || strings.HasPrefix(key, attributeTag) || c.cfg.IgnoreTags.Match(key)
+	})
 	return tags, nil
 }
 

@@ -81,6 +81,10 @@ func (c *Client) Create(ctx context.Context, q Queue) (made bool, err error) {
 					"or use credentials of the configured account",
 					object(q.ARN), url)
 			}
+			c.noteServer(answer.ResultMetadata)
+			if _, err := c.writeDropped(ctx, q.Address, in.Attributes); err != nil {
+				return true, err
+			}
 			return true, c.awaitWritten(ctx, q)
 		case errors.As(err, &taken):
 			return false, &Error{Op: "create", Queue: object(q.ARN), Reason: reason(err), Advice: errTaken.Error(), cause: err}
@@ -153,6 +157,9 @@ func (c *Client) Update(ctx context.Context, q Queue) error {
 	set := q.Attributes.Repair(live.Attributes)
 	if len(set) == 0 && maps.Equal(q.Tags, live.Tags) {
 		return nil
+	}
+	if set, err = c.writeDropped(ctx, q.Address, set); err != nil {
+		return err
 	}
 	if len(set) > 0 {
 		err := c.settle(ctx, q.ARN, set, func(ctx context.Context) error {
