@@ -37,10 +37,8 @@ func TestSQSStandingWarnings(t *testing.T) {
 	acknowledged := strings.Replace(few, "retry ", "acknowledge_warnings = [\"few_receives\"]\n  retry ", 1)
 	expectNot(t, b.commandLine(b.config(acknowledged)).plan(), "Every receive counts")
 
-	// With room for crashes it is said once.
 	c := b.commandLine(b.config(sqsOrders("")))
-	expect(t, c.apply(), "Every receive counts as a retry", "Defer")
-	expectNot(t, c.plan(), "Every receive counts")
+	expectNot(t, c.apply(), "Every receive counts")
 	c.configure(b.config(few))
 	expect(t, c.apply(), "Every receive counts as a retry")
 	expectNot(t, c.plan(), "Every receive counts")

@@ -1,9 +1,14 @@
 package provider
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 )
@@ -36,7 +41,7 @@ func TestSQSPolicyOfAnother(t *testing.T) {
 	for address, suffix := range map[string]string{"redeliver_sqs_topic.orders": "", "redeliver_sqs_dead_letter_queue.orders": "-dlq", "redeliver_sqs_parked_queue.orders": "-parked"} {
 		other.must("import", "-no-color", "-input=false", address, b.name(suffix))
 	}
-	expect(t, other.apply(), "keeps its access policy")
+	expect(t, other.apply(), "is not managed here", "X.url")
 	expect(t, other.plan(), "No changes")
 	has("sns.amazonaws.com")
 
@@ -99,4 +104,77 @@ resource "redeliver_sqs_dead_letter_queue" "all" {
 	expect(t, c.plan(), "No changes")
 	lets("-pay")
 	c.apply("-destroy")
+}
+
+func TestSQSPlanWarnsOfKeysThatPoliciesLack(t *testing.T) {
+	b := setupSQS(t)
+	config := func(key, more string) string {
+		return b.config(`
+resource "terraform_data" "key" { input = "` + key + `" }
+resource "redeliver_sqs_dead_letter_queue" "orders" {
+  topic   = "TOPIC"
+  kms_key = terraform_data.key.output
+}
+resource "redeliver_sqs_topic" "orders" {
+  name              = "TOPIC"
+  dead_letter_queue = redeliver_sqs_dead_letter_queue.orders.name
+  retry             = { delays = ["5s"] }
+` + more + "\n}\n")
+	}
+	const lacks, old = "will lack the key", "still need the old key"
+	c := b.commandLine(config("alias/one", ""))
+	expect(t, c.apply(), lacks, "dead_letter_kms_key")
+	expectNot(t, c.plan(), lacks, old)
+	c.configure(config("alias/two", "dead_letter_kms_key = redeliver_sqs_dead_letter_queue.orders.kms_key"))
+	plan := c.plan()
+	expect(t, plan, old)
+	expectNot(t, plan, lacks)
+}
+
+func TestSQSMoveWarnsOfItsIDAndOfDroppedTags(t *testing.T) {
+	b := setupSQS(t)
+	name := b.name(".fifo")
+	_, err := b.client.CreateQueue(t.Context(), &sqs.CreateQueueInput{
+		QueueName: &name, Attributes: map[string]string{"FifoQueue": "true"}, Tags: map[string]string{"team": "shop"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const to = "redeliver_sqs_topic"
+	p := b.protocol()
+	moved, err := p.server.MoveResourceState(t.Context(), &tfprotov6.MoveResourceStateRequest{
+		SourceProviderAddress: "registry.terraform.io/hashicorp/aws", SourceTypeName: "aws_sqs_queue", TargetTypeName: to,
+		SourceState: &tfprotov6.RawState{JSON: fmt.Appendf(nil, `{"arn":%q}`, b.service.QueueARN(name))},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := p.read(to, moved.TargetState, moved.TargetIdentity, moved.TargetPrivate).state["queue_name"]; got != name {
+		t.Errorf("queue_name is %v, want %s", got, name)
+	}
+	read, err := p.server.ReadResource(t.Context(), &tfprotov6.ReadResourceRequest{
+		TypeName: to, CurrentState: moved.TargetState, CurrentIdentity: moved.TargetIdentity, Private: moved.TargetPrivate,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan := func(tag string) (text string) {
+		config := p.value(p.resourceType(to), map[string]any{
+			"name": b.topic, "fifo": true, "allow_message_loss": true,
+			"tags": map[string]tftypes.Value{tag: tftypes.NewValue(tftypes.String, "shop")},
+		})
+		got, err := p.server.PlanResourceChange(t.Context(), &tfprotov6.PlanResourceChangeRequest{
+			TypeName: to, PriorState: read.NewState, PriorPrivate: read.Private, PriorIdentity: read.NewIdentity,
+			Config: config, ProposedNewState: config,
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, d := range got.Diagnostics {
+			text += d.Summary + " " + d.Detail
+		}
+		return text
+	}
+	expect(t, plan("other"), "X.url", "loses tags", `"team"`)
+	expectNot(t, plan("team"), "loses tags")
 }

@@ -30,3 +30,8 @@ output "iam_policies" {
     role => provider::redeliver::build_iam_policy(redeliver_sqs_topic.this.manifest, role).document
   }
 }
+
+output "queue_name" {
+  description = "The work queue's name in SQS, with .fifo for a FIFO queue."
+  value       = redeliver_sqs_topic.this.queue_name
+}

@@ -38,6 +38,8 @@ type runtime struct {
 	live, planned map[string]sqstopology.Attributes
 	// needs has the checks of the topics that redrive to a queue, by its ARN.
 	needs map[string][]deadLetterCheck
+	// keys has the keys of the planned queues, by ARN.
+	keys map[string]plannedKey
 	// serving has the names of the planned dead-letter and parked queues.
 	serving map[served]string
 

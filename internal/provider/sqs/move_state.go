@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -52,6 +54,35 @@ func mover[Model any](role topology.Role, form tfutil.IdentityForm, imported fun
 			return
 		}
 		resp.Diagnostics.Append(resp.TargetState.Set(ctx, imported(queue))...)
+		resp.Diagnostics.Append(resp.TargetPrivate.SetKey(ctx, movedKey, []byte("true"))...)
 		form.Identify(ctx, &resp.TargetState, resp.TargetIdentity, &resp.Diagnostics)
 	}}}
+}
+
+// movedKey marks, in the private state, a resource that was an aws_sqs_queue.
+const movedKey = "moved"
+
+const useURL = "This resource's id is an ARN, but the id of an aws_sqs_queue is a URL. Change each reference such as " +
+	"queue_url = X.id to X.url before you apply. Otherwise Terraform replaces an aws_sqs_queue_policy, " +
+	"which removes the access policy and then fails."
+
+// warnOfMove warns of the references that a move breaks, and of the tags that a move or an import removes.
+func (p *planning) warnOfMove(ctx context.Context, private tfutil.PrivateState) {
+	if p.before == nil || !tfutil.WasImported(ctx, private) || p.rt.Applying.Load() {
+		return
+	}
+	name, diags := p.before.queueName(), &p.resp.Diagnostics
+	if moved, _ := private.GetKey(ctx, movedKey); moved != nil {
+		diags.AddWarning("A moved queue's id is no longer its URL", fmt.Sprintf("Queue %q moves here. %s", name, useURL))
+	}
+	dropped := p.before.TagsAll.Elements()
+	for key := range p.plan.TagsAll.Elements() {
+		delete(dropped, key)
+	}
+	if len(dropped) > 0 && !p.plan.TagsAll.IsUnknown() {
+		diags.AddWarning(fmt.Sprintf("Queue %q loses tags", name),
+			fmt.Sprintf("The configuration lacks the tags %s, so apply removes them. The AWS provider's default_tags do "+
+				"not apply here. To keep the tags, add them to tags, or to this provider's sqs.default_tags.",
+				topology.QuotedList(slices.Sorted(maps.Keys(dropped)))))
+	}
 }

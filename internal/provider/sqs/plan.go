@@ -56,6 +56,7 @@ func (rt *runtime) beginPlan(
 		plan.AccessPolicy = before.AccessPolicy // only the spelling differs
 	}
 	p.planPolicy(ctx, req)
+	p.warnOfMove(ctx, req.Private)
 	p.locate(ctx)
 	return p
 }
@@ -98,6 +99,7 @@ func (p *planning) planAddress(ctx context.Context, name types.String, id func()
 		p.plan.ID = types.StringValue(id())
 	}
 	p.claim()
+	p.planKey(ctx)
 	p.planRetired(ctx)
 }
 

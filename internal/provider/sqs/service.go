@@ -20,6 +20,7 @@ func Service() tfutil.Service {
 			rt := &runtime{
 				Run:  tfutil.NewRun(s.Convention, s.ConsumerGroup),
 				live: map[string]sqstopology.Attributes{}, planned: map[string]sqstopology.Attributes{},
+				keys:  map[string]plannedKey{},
 				needs: map[string][]deadLetterCheck{}, serving: map[served]string{},
 			}
 			return rt, rt.configure(ctx, object, s.Version)

@@ -62,6 +62,13 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	p.planAddress(ctx, name, func() string { return r.importID(plan) })
 	p.reroutes = state != nil &&
 		(p.renames() || !state.DeadLetterQueue.Equal(plan.DeadLetterQueue) || !state.ParkedQueue.Equal(plan.ParkedQueue))
+	p.warnOfMissingKeys(plan, state)
+	plan.QueueName = types.StringUnknown()
+	if state != nil && !p.renames() {
+		plan.QueueName = state.QueueName // null in an older state, until a refresh
+	} else if !plan.ARN.IsUnknown() {
+		plan.QueueName = name
+	}
 	var attributes sqstopology.Attributes
 	plan.Manifest = types.StringUnknown()
 	if p.known && known {
@@ -122,7 +129,7 @@ func (m *topicModel) warn(ctx context.Context, spec sqstopology.Spec, state *top
 	if state != nil && state.Retry.Equal(m.Retry) { // these explain a sound retry policy, so once is enough
 		acknowledged = append(acknowledged, sqstopology.WarnFewReceives, sqstopology.WarnInFlight)
 	}
-	for _, w := range spec.Warnings(state == nil) {
+	for _, w := range spec.Warnings() {
 		if !slices.Contains(acknowledged, w.ID) {
 			diags.AddWarning(w.Summary, fmt.Sprintf("%s To accept this, set acknowledge_warnings = [%q].", w.Detail, w.ID))
 		}
@@ -160,6 +167,9 @@ func (r *topicResource) apply(
 	w.queue = plan.setComputed(ctx, place.address(spec.WorkQueueName()), attributes)
 	w.queue.Former = state.former(ctx, place)
 	plan.ID = types.StringValue(r.importID(plan))
+	if plan.QueueName.IsUnknown() {
+		plan.QueueName = plan.workQueue()
+	}
 	err = r.rt.awaitFailureQueues(ctx, w, spec)
 	r.rt.addFailure(diags, "Could not apply the topic", err)
 	return err == nil && r.rt.write(ctx, w, diags)
@@ -200,7 +210,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 			setManifest(&state, spec, &resp.Diagnostics)
 		}
 	}
-	state.ID = types.StringValue(r.importID(&state))
+	state.ID, state.QueueName = types.StringValue(r.importID(&state)), state.workQueue()
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 

@@ -21,6 +21,7 @@ type topicModel struct {
 	Name                types.String `tfsdk:"name"`
 	DeadLetterQueue     types.String `tfsdk:"dead_letter_queue"`
 	ParkedQueue         types.String `tfsdk:"parked_queue"`
+	QueueName           types.String `tfsdk:"queue_name"`
 	DeadLetterKMSKey    types.String `tfsdk:"dead_letter_kms_key"`
 	ParkedKMSKey        types.String `tfsdk:"parked_kms_key"`
 	DeadLetterVia       types.String `tfsdk:"dead_letter_via"`
@@ -41,6 +42,10 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			"name": schema.StringAttribute{
 				Required: true, MarkdownDescription: "The name of the topic and its work queue; " +
 					"a FIFO queue adds the suffix `.fifo`. " + retires,
+			},
+			"queue_name": schema.StringAttribute{
+				Computed: true, MarkdownDescription: "The queue's name in SQS, with `.fifo` for a FIFO queue. " +
+					"Use it for CloudWatch's dimension `QueueName`.",
 			},
 			"dead_letter_queue": schema.StringAttribute{
 				Optional: true,

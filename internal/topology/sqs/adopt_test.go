@@ -91,8 +91,8 @@ func TestCustomHazards(t *testing.T) {
 			t.Errorf("%s: the convention accepts it", id)
 		}
 		s.Convention = topology.Custom
-		if err := s.Validate(); err != nil || !slices.ContainsFunc(s.Warnings(false), func(w Warning) bool { return w.ID == id }) {
-			t.Errorf("%s: %v, %+v", id, err, s.Warnings(false))
+		if err := s.Validate(); err != nil || !slices.ContainsFunc(s.Warnings(), func(w Warning) bool { return w.ID == id }) {
+			t.Errorf("%s: %v, %+v", id, err, s.Warnings())
 		}
 	}
 }

@@ -135,6 +135,6 @@ func FuzzSQSSpec(f *testing.F) {
 		if settings := SettingsOf(Attributes(m.WorkQueue.Attributes), topology.RoleWork); settings.Retention != 0 && settings.Retention != s.Retention {
 			t.Fatalf("retention %s is read as %s", s.Retention, settings.Retention)
 		}
-		s.Warnings(false)
+		s.Warnings()
 	})
 }

@@ -247,7 +247,7 @@ func TestSQSWarnings(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 		var ids, texts []string
-		for _, w := range s.Warnings(false) {
+		for _, w := range s.Warnings() {
 			ids, texts = append(ids, w.ID), append(texts, w.Detail)
 			if !slices.Contains(WarningIDs(), w.ID) {
 				t.Errorf("%s: warning %q is not listed", name, w.ID)

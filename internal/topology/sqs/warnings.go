@@ -37,11 +37,10 @@ func WarningIDs() []string {
 	}
 }
 
-// Warnings are what works and may not be meant. Those of a topic that [SQSSpec.Validate] refuses make no sense. Of a topic that
-// is to be created it is said how SQS counts, whatever its budget.
-func (s Spec) Warnings(creating bool) []Warning {
+// Warnings are what works and may not be meant. Those of a topic that [SQSSpec.Validate] refuses make no sense.
+func (s Spec) Warnings() []Warning {
 	var out []Warning
-	if count := s.MaxReceiveCount(); count > 0 && (creating || s.Retry.MaxRetries < fewRetries) {
+	if count := s.MaxReceiveCount(); count > 0 && s.Retry.MaxRetries < fewRetries {
 		deferred := "Defer, "
 		if s.FIFO {
 			deferred = "" // waits in the same receive, as a retry does
