@@ -110,5 +110,11 @@ func Deviations() []Deviation {
 		{MotoServer, RedriveValidated, redrives, "a queue of the other type is taken"},
 		{MotoServer, MoveTasks, tasks, "it answers with status 500"},
 		{MotoServer, DeadLetterSource, source, "it has none"},
+
+		{ElasticMQServer, RedriveAllowed, allow, unchecked},
+		{ElasticMQServer, QueuePolicyEnforced, policies, unchecked},
+		{ElasticMQServer, TotalVisibility, twelve, "it can be hidden for 12 hours from any time on"},
+		{ElasticMQServer, RedriveValidated, redrives, "a queue of the other type is taken"},
+		{ElasticMQServer, BatchErrors, "a batch without entries is refused", "it succeeds"},
 	}
 }

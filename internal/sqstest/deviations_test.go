@@ -17,7 +17,9 @@ import (
 // missing of what is tried here.
 func TestDeviations(t *testing.T) {
 	t.Parallel()
-	for name, service := range map[Name]func(testing.TB) *Service{LocalAWSSQS: Local, FauxQS: Faux, MotoServer: Moto} {
+	for name, service := range map[Name]func(testing.TB) *Service{
+		LocalAWSSQS: Local, FauxQS: Faux, MotoServer: Moto, ElasticMQServer: ElasticMQ,
+	} {
 		for rule, try := range trials() {
 			t.Run(string(name)+"/"+string(rule), func(t *testing.T) {
 				t.Parallel()

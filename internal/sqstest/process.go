@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// startTimeout bounds a start. It takes a second; the rest is for machines that run a test suite meanwhile.
-	startTimeout = time.Minute
+	// startTimeout bounds a start. It takes seconds; the rest is for machines that run a test suite meanwhile.
+	startTimeout = 3 * time.Minute
 	// stopTimeout is how long an emulator may take to end by itself.
 	stopTimeout = 10 * time.Second
 	// ready is how an emulator's program says that it serves, followed by its port.

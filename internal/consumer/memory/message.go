@@ -19,6 +19,8 @@ type message struct {
 	// sent is when it was sent to SQS, and source the ARN of the queue that moved it to where it is.
 	sent   time.Time
 	source string
+	// visible is from when SQS can deliver it.
+	visible time.Time
 	// delay is the delay that its publisher requested from SQS.
 	delay time.Duration
 

@@ -70,13 +70,10 @@ func (q *sqs) receive(s *session) bool {
 	if q.fifo && len(s.client.rejected) > 0 {
 		most = 1 // its successors are not to be received each time
 	}
-	blocked, some, received := q.blocked(), false, 0
-	for _, m := range slices.Clone(q.ready) {
+	some, received := false, 0
+	for _, m := range q.inTurn() {
 		if received == most {
 			break
-		}
-		if blocked[m.RoutingKey] {
-			continue
 		}
 		some = true
 		q.ready = slices.DeleteFunc(q.ready, func(x *message) bool { return x == m })
@@ -97,16 +94,44 @@ func (q *sqs) receive(s *session) bool {
 	return some
 }
 
-// blocked are the message groups of a FIFO queue of which a message is in flight: nothing else of them is received.
-func (q *sqs) blocked() map[string]bool {
+// inTurn returns the messages that a receive can get, in order. A FIFO queue delivers a whole group before the next, up
+// to the group's first message in flight. It begins with the group whose first message has been visible longest.
+func (q *sqs) inTurn() []*message {
 	if !q.fifo {
-		return nil
+		return slices.Clone(q.ready)
 	}
-	groups := make(map[string]bool)
+	firstAway := make(map[string]*message)
 	for _, m := range q.away() {
-		groups[m.RoutingKey] = true
+		if first := firstAway[m.RoutingKey]; first == nil || m.arrival < first.arrival {
+			firstAway[m.RoutingKey] = m
+		}
 	}
-	return groups
+	var groups [][]*message
+	index := make(map[string]int)
+	for _, m := range q.ready {
+		away := firstAway[m.RoutingKey]
+		// A consumer keeps a rejected message until it has settled the rest of the group.
+		keeps := func(s *session) bool { return s.client.rejected[m] }
+		if away != nil && (away.arrival < m.arrival || slices.ContainsFunc(q.sessions, keeps)) {
+			firstAway[m.RoutingKey] = m
+			continue
+		}
+		i, ok := index[m.RoutingKey]
+		if !ok {
+			i = len(groups)
+			index[m.RoutingKey], groups = i, append(groups, nil)
+		}
+		groups[i] = append(groups[i], m)
+	}
+	slices.SortStableFunc(groups, func(a, b []*message) int {
+		return cmp.Or(a[0].visible.Compare(b[0].visible), cmp.Compare(a[0].count, b[0].count))
+	})
+	return slices.Concat(groups...)
+}
+
+func (q *sqs) hide(m *message, while time.Duration) {
+	m.visible = q.broker.clock.Now().Add(while)
+	q.queue.hide(m, while)
 }
 
 // redrive moves a message to the dead-letter queue, with its receive count.

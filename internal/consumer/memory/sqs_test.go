@@ -250,3 +250,29 @@ func TestSQSAttributes(t *testing.T) {
 		t.Error("a message with eleven attributes was taken")
 	}
 }
+
+// TestSQSReceiveOrder: as recorded from AWS, a receive takes whole groups, and a released message comes last, even
+// while its successor is in flight.
+func TestSQSReceiveOrder(t *testing.T) {
+	t.Parallel()
+	b, tr := sqsBroker(t, fifo)
+	for _, id := range []string{"a1", "b1", "a2", "a3", "c1", "b2"} {
+		if err := b.Publish("orders.fifo", redeliver.Message{ID: id, RoutingKey: id[:1]}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s := subscribe(t, tr, 2)
+	first := receive(t, s)
+	got := []string{first.Message.ID, receive(t, s).Message.ID}
+	if err := s.Stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	settle(t, s, first, consumer.VerbRequeue, 0)
+	other := subscribe(t, tr, 10)
+	for range 4 {
+		got = append(got, receive(t, other).Message.ID)
+	}
+	if strings.Join(got, " ") != "a1 a2 b1 b2 c1 a1" {
+		t.Errorf("received %q", got)
+	}
+}

@@ -123,7 +123,7 @@ func (a *account) fail(queue, prefix string, n int, with attributes) (bodies []s
 			QueueUrl: new(a.region.URLs[queue+a.suffix]), MessageBody: &body, MessageAttributes: with,
 		}
 		if a.suffix != "" {
-			in.MessageGroupId, in.MessageDeduplicationId = new("g"), &body
+			in.MessageGroupId, in.MessageDeduplicationId = new("g"), new(body[max(0, len(body)-128):])
 		}
 		if _, err := a.Client().SendMessage(a.t.Context(), in); err != nil {
 			a.t.Fatal(err)

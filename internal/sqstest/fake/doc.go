@@ -16,8 +16,8 @@
 //		...
 //	})
 //
-// It is tested against the facts in the comments of service_test.go, and is no reference for anything else: what a
-// request says is hardly validated.
+// recorded_test.go has the facts from answers of AWS that the LocalStack project recorded, and service_test.go those
+// from the documentation. The double itself has never run beside AWS. It does not validate policies.
 //
 //	service.go   the protocol, and one function for each action
 //	script.go    what goes wrong, and how many requests there were
@@ -27,4 +27,8 @@
 //	settle.go    deleting and changing visibility
 //	send.go      sending
 //	move.go      message-move tasks
+//	validate.go  the faults of a message
+//	attributes.go  the attributes of a queue
+//	list.go      lists of queues, and tags
+//	abandoned.go long polls whose client has gone
 package fake

@@ -57,15 +57,31 @@ func modelled(shape, query, message string) *Error {
 	return &Error{Shape: "com.amazonaws.sqs#" + shape, Query: "AWS.SimpleQueueService." + query, Message: message}
 }
 
+// named is an error that has the same code in both protocols.
+func named(code, message string) *Error {
+	return &Error{Shape: "com.amazonaws.sqs#" + code, Query: code, Message: message}
+}
+
+func (e *Error) withStatus(status int) *Error {
+	e.Status = status
+	return e
+}
+
+func notFound(message string) *Error {
+	return named("ResourceNotFoundException", message).withStatus(http.StatusNotFound)
+}
+
+func noResource(parameter string) *Error {
+	return notFound("The resource that you specified for the " + parameter + " parameter doesn't exist.")
+}
+
 func noQueue() *Error {
 	return modelled("QueueDoesNotExist", "NonExistentQueue", "The specified queue does not exist.")
 }
 
 func malformedHandle(handle string) *Error {
-	return &Error{
-		Shape: "com.amazonaws.sqs#ReceiptHandleIsInvalid", Query: "ReceiptHandleIsInvalid",
-		Message: fmt.Sprintf("The input receipt handle %q is not a valid receipt handle.", handle),
-	}
+	reason := fmt.Sprintf("The input receipt handle %q is not a valid receipt handle.", handle)
+	return named("ReceiptHandleIsInvalid", reason)
 }
 
 // write answers an error.

@@ -3,11 +3,15 @@ package fake
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 )
 
 // defaultRate is how many messages a second a task moves that was not told.
 const defaultRate = 500
+
+// cancelTakes is how long a cancelled task goes on. A recorded task moved six more messages, at one a second.
+const cancelTakes = 6 * time.Second
 
 // task is a message-move task. It is guarded by the service's lock.
 type task struct {
@@ -17,7 +21,7 @@ type task struct {
 	status              string
 	reason              string
 	moved, toMove       int64
-	started             time.Time
+	started, cancelled  time.Time
 }
 
 const (
@@ -35,23 +39,25 @@ func (s *Service) startMove(c *call) (any, *Error) {
 	}
 	source, err := s.find(in.SourceArn)
 	if err != nil {
-		return nil, &Error{Shape: "com.amazonaws.sqs#ResourceNotFoundException", Query: "ResourceNotFoundException", Message: "The resource that you specified for the SourceArn parameter doesn't exist."}
+		return nil, noResource("SourceArn")
 	}
 	if !s.isDeadLetterQueue(in.SourceArn) {
 		return nil, invalid("Source queue must be configured as a Dead Letter Queue.")
 	}
+	if _, err := s.find(in.DestinationArn); err != nil && in.DestinationArn != "" {
+		return nil, noResource("DestinationArn")
+	}
 	for _, t := range s.tasks {
 		if t.source == in.SourceArn && (t.status == running || t.status == cancelling) {
-			return nil, modelled("UnsupportedOperation", "UnsupportedOperation", "There is already a task running. Only one active task is allowed for a source queue arn at a given time.")
+			return nil, invalid("There is already a task running. " +
+				"Only one active task is allowed for a source queue arn at a given time.")
 		}
 	}
 	id, _ := s.name()
 	t := &task{
-		handle: "task-" + id, source: in.SourceArn, destination: in.DestinationArn, rate: in.MaxNumberOfMessagesPerSecond,
+		handle: id + "@" + in.SourceArn, source: in.SourceArn, destination: in.DestinationArn,
+		rate:   in.MaxNumberOfMessagesPerSecond,
 		status: running, toMove: int64(len(source.messages)), started: time.Now(),
-	}
-	if t.rate == 0 {
-		t.rate = cmp.Or(s.script.taskRate, defaultRate)
 	}
 	s.tasks = append([]*task{t}, s.tasks...)
 	go s.run(t)
@@ -92,7 +98,7 @@ func (s *Service) run(t *task) {
 func (s *Service) move(t *task) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if t.status == cancelling {
+	if t.status == cancelling && time.Since(t.cancelled) >= cancelTakes {
 		t.status = "CANCELLED"
 		return false
 	}
@@ -101,7 +107,7 @@ func (s *Service) move(t *task) bool {
 		t.status, t.reason = "FAILED", "AWS.SimpleQueueService.NonExistentQueue"
 		return false
 	}
-	left := t.rate
+	left := cmp.Or(t.rate, s.script.taskRate, defaultRate)
 	for _, m := range slices.Clone(source.messages) {
 		if m.visible.After(time.Now()) {
 			continue
@@ -115,7 +121,10 @@ func (s *Service) move(t *task) bool {
 		}
 		q, err := s.find(destination)
 		if err != nil {
-			t.status, t.reason = "FAILED", "CouldNotDetermineMessageSource"
+			t.status, t.reason = "FAILED", err.Query
+			if destination == "" {
+				t.reason = "CouldNotDetermineMessageSource"
+			}
 			return false
 		}
 		source.remove(m)
@@ -145,7 +154,10 @@ func (s *Service) listMoves(c *call) (any, *Error) {
 		}
 		shown := map[string]any{
 			"Status": t.status, "SourceArn": t.source, "StartedTimestamp": t.started.UnixMilli(),
-			"ApproximateNumberOfMessagesMoved": t.moved, "ApproximateNumberOfMessagesToMove": t.toMove, "MaxNumberOfMessagesPerSecond": t.rate,
+			"ApproximateNumberOfMessagesMoved": t.moved, "ApproximateNumberOfMessagesToMove": t.toMove,
+		}
+		if t.rate > 0 {
+			shown["MaxNumberOfMessagesPerSecond"] = t.rate
 		}
 		for name, value := range map[string]string{"DestinationArn": t.destination, "FailureReason": t.reason} {
 			if value != "" {
@@ -165,11 +177,18 @@ func (s *Service) cancelMove(c *call) (any, *Error) {
 	if err := c.read(&in); err != nil {
 		return nil, err
 	}
+	_, source, ok := strings.Cut(in.TaskHandle, "@")
+	if !ok {
+		return nil, invalid("Value for parameter TaskHandle is invalid.")
+	}
+	if _, err := s.find(source); err != nil {
+		return nil, noResource("SourceArn")
+	}
 	for _, t := range s.tasks {
 		if t.handle == in.TaskHandle && t.status == running {
-			t.status = cancelling
+			t.status, t.cancelled = cancelling, time.Now()
 			return map[string]int64{"ApproximateNumberOfMessagesMoved": t.moved}, nil
 		}
 	}
-	return nil, &Error{Shape: "com.amazonaws.sqs#ResourceNotFoundException", Query: "ResourceNotFoundException", Message: "Task does not exist."}
+	return nil, notFound("Task does not exist.")
 }

@@ -1,11 +1,13 @@
 package fake
 
 import (
+	"cmp"
 	"encoding/json"
-	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -21,10 +23,13 @@ const (
 
 // queue is a queue. It is guarded by the service's lock.
 type queue struct {
-	name       string
-	url        string
-	attributes map[string]string
-	created    time.Time
+	name            string
+	url             string
+	attributes      map[string]string
+	tags            map[string]string
+	created, purged time.Time
+	// dedupByGroup is the scope at creation. In the recordings, a later change had no effect.
+	dedupByGroup bool
 	// messages are in the order in which they came.
 	messages []*message
 	// sent are the ids of messages by their deduplication id, and attempts the receives by their attempt id.
@@ -124,23 +129,33 @@ func (s *Service) Messages(name string) []Message {
 
 func (s *Service) createQueue(c *call) (any, *Error) {
 	var in struct {
-		QueueName  string
-		Attributes map[string]string
+		QueueName        string
+		Attributes, Tags map[string]string
 	}
 	if err := c.read(&in); err != nil {
 		return nil, err
 	}
-	q := s.queues[in.QueueName]
-	if q == nil {
-		q = &queue{
-			name: in.QueueName, url: c.host + "/" + Account + "/" + in.QueueName, attributes: map[string]string{}, created: time.Now(),
-			sent: make(map[string]duplicate), attempts: make(map[string]attempt),
-		}
-		maps.Copy(q.attributes, in.Attributes)
-		s.queues[in.QueueName] = q
+	fifo := in.Attributes["FifoQueue"] == "true"
+	if !validQueueName.MatchString(in.QueueName) || fifo != strings.HasSuffix(in.QueueName, ".fifo") {
+		return nil, invalid("Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length")
 	}
-	for name, value := range in.Attributes {
-		if q.attributes[name] != value {
+	if time.Since(s.deleted[in.QueueName]) < time.Minute {
+		return nil, modelled("QueueDeletedRecently", "QueueDeletedRecently",
+			"You must wait 60 seconds after deleting a queue before you can create another with the same name.")
+	}
+	asked := &queue{
+		name: in.QueueName, url: c.host + "/" + Account + "/" + in.QueueName, created: time.Now(),
+		attributes: defaults(fifo), dedupByGroup: in.Attributes["DeduplicationScope"] == "messageGroup",
+		tags: make(map[string]string), sent: make(map[string]duplicate), attempts: make(map[string]attempt),
+	}
+	maps.Copy(asked.tags, in.Tags)
+	if err := asked.set(in.Attributes); err != nil {
+		return nil, err
+	}
+	q := cmp.Or(s.queues[in.QueueName], asked)
+	s.queues[in.QueueName] = q
+	for _, name := range slices.Sorted(maps.Keys(in.Attributes)) {
+		if q.attributes[name] != asked.attributes[name] {
 			return nil, &Error{
 				Shape: "com.amazonaws.sqs#QueueNameExists", Query: "QueueAlreadyExists",
 				Message: "A queue already exists with the same name and a different value for attribute " + name,
@@ -173,6 +188,7 @@ func (s *Service) deleteQueue(c *call) (any, *Error) {
 		return nil, err
 	}
 	delete(s.queues, q.name)
+	s.deleted[q.name] = time.Now()
 	s.notify()
 	return nil, nil
 }
@@ -182,7 +198,11 @@ func (s *Service) purge(c *call) (any, *Error) {
 	if err != nil {
 		return nil, err
 	}
-	q.messages = nil
+	if time.Since(q.purged) < time.Minute {
+		return nil, modelled("PurgeQueueInProgress", "PurgeQueueInProgress",
+			"Only one PurgeQueue operation on "+q.name+" is allowed every 60 seconds.").withStatus(http.StatusForbidden)
+	}
+	q.messages, q.purged = nil, time.Now()
 	return nil, nil
 }
 
@@ -204,15 +224,8 @@ func (s *Service) setAttributes(c *call) (any, *Error) {
 	if err != nil {
 		return nil, err
 	}
-	for name, value := range in.Attributes {
-		if value == "" {
-			delete(q.attributes, name)
-			continue
-		}
-		q.attributes[name] = value
-	}
 	s.notify()
-	return nil, nil
+	return nil, q.set(in.Attributes)
 }
 
 func (s *Service) getAttributes(c *call) (any, *Error) {
@@ -236,8 +249,6 @@ func (s *Service) getAttributes(c *call) (any, *Error) {
 	}
 	all := map[string]string{
 		"QueueArn": QueueARN(q.name), "CreatedTimestamp": strconv.FormatInt(q.created.Unix(), 10),
-		"VisibilityTimeout":                     fmt.Sprint(int(defaultVisibility.Seconds())),
-		"MessageRetentionPeriod":                fmt.Sprint(int(defaultRetention.Seconds())),
 		"ApproximateNumberOfMessages":           strconv.Itoa(ready),
 		"ApproximateNumberOfMessagesNotVisible": strconv.Itoa(away),
 		"ApproximateNumberOfMessagesDelayed":    strconv.Itoa(delayed),

@@ -1,11 +1,16 @@
 package fake
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
+
+// maxWait bounds a long poll.
+const maxWait = 20 * time.Second
 
 // receiving are the parameters of ReceiveMessage.
 type receiving struct {
@@ -49,6 +54,10 @@ func (s *Service) receive(c *call) (any, *Error) {
 	if in.WaitTimeSeconds != nil {
 		wait = time.Duration(*in.WaitTimeSeconds) * time.Second
 	}
+	if wait < 0 || wait > maxWait {
+		return nil, invalid("Value %d for parameter WaitTimeSeconds is invalid. Reason: Must be >= 0 and <= 20, "+
+			"if provided.", wait/time.Second)
+	}
 	until := time.Now().Add(wait)
 	if s.receivesNothing() {
 		s.wait(c, until)
@@ -59,6 +68,7 @@ func (s *Service) receive(c *call) (any, *Error) {
 		if q, err = s.find(in.QueueURL); err != nil {
 			return nil, err
 		}
+		s.serveAbandoned() // they were first
 		now := time.Now()
 		got, full := s.pick(q, &in, now)
 		switch {
@@ -67,7 +77,10 @@ func (s *Service) receive(c *call) (any, *Error) {
 			return map[string]any{"Messages": s.show(q, got, &in)}, nil
 		case full && wait == 0:
 			return nil, OverLimit()
-		case !now.Before(until) || c.abandoned():
+		case !now.Before(until):
+			return nil, nil
+		case c.abandoned():
+			s.abandoned = append(s.abandoned, abandonedPoll{&in, until})
 			return nil, nil
 		}
 		s.wait(c, q.next(now, until))
@@ -120,7 +133,7 @@ func (s *Service) pick(q *queue, in *receiving, now time.Time) (got []*message, 
 			away++
 		}
 	}
-	for _, m := range slices.Clone(q.messages) {
+	for _, m := range q.inTurn() {
 		switch {
 		case len(got) == in.MaxNumberOfMessages:
 			return q.remember(in, got, now), false
@@ -143,6 +156,36 @@ func (s *Service) pick(q *queue, in *receiving, now time.Time) (got []*message, 
 		got = append(got, m)
 	}
 	return q.remember(in, got, now), false
+}
+
+// inTurn returns the messages in the order of a receive. A FIFO queue delivers a whole group before the next, and
+// begins with the group whose first message has been visible longest.
+func (q *queue) inTurn() []*message {
+	if !q.fifo() {
+		return slices.Clone(q.messages)
+	}
+	var groups [][]*message
+	index := make(map[string]int)
+	for _, m := range q.messages {
+		i, ok := index[m.group]
+		if !ok {
+			i = len(groups)
+			index[m.group], groups = i, append(groups, nil)
+		}
+		groups[i] = append(groups[i], m)
+	}
+	slices.SortStableFunc(groups, func(a, b []*message) int {
+		return cmp.Or(a[0].visible.Compare(b[0].visible), cmp.Compare(a[0].count, b[0].count))
+	})
+	return slices.Concat(groups...)
+}
+
+// asksFor reports whether a receive selects a message attribute.
+func (in *receiving) asksFor(name string) bool {
+	return slices.ContainsFunc(in.MessageAttributeNames, func(asked string) bool {
+		prefix, wild := strings.CutSuffix(asked, ".*")
+		return asked == "All" || asked == "*" || asked == name || wild && strings.HasPrefix(name, prefix)
+	})
 }
 
 // redrive moves a message that was received too often. s.mu is held.
@@ -214,7 +257,7 @@ func (s *Service) show(q *queue, got []*message, in *receiving) []received {
 		}
 		list[i] = received{m.id, m.handle(), m.body, sum(m.body), all, nil}
 		for name, value := range m.attributes {
-			if slices.Contains(in.MessageAttributeNames, "All") || slices.Contains(in.MessageAttributeNames, ".*") || slices.Contains(in.MessageAttributeNames, name) {
+			if in.asksFor(name) {
 				if list[i].MessageAttributes == nil {
 					list[i].MessageAttributes = make(map[string]json.RawMessage)
 				}

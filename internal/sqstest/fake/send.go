@@ -1,12 +1,15 @@
 package fake
 
 import (
+	"cmp"
 	"crypto/md5"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
 )
 
 // sending is one message to send: a whole request or an entry of a batch.
@@ -16,8 +19,8 @@ type sending struct {
 	DelaySeconds            *int
 	MessageAttributes       map[string]json.RawMessage
 	MessageSystemAttributes map[string]struct{ StringValue string }
-	MessageGroupID          string `json:"MessageGroupId"`
-	MessageDeduplicationID  string `json:"MessageDeduplicationId"`
+	MessageGroupID          *string `json:"MessageGroupId"`
+	MessageDeduplicationID  *string `json:"MessageDeduplicationId"`
 }
 
 // sent is what the service says of a message that it took.
@@ -44,22 +47,31 @@ func (s *Service) sendBatch(c *call) (any, *Error) {
 	if err != nil {
 		return nil, err
 	}
+	size := 0
+	for _, e := range in.Entries {
+		if err := q.checkFIFO(e); err != nil {
+			return nil, invalid("%s", err.Message)
+		}
+		size += e.size()
+	}
+	if size > maxBytes {
+		return nil, modelled("BatchRequestTooLong", "BatchRequestTooLong",
+			fmt.Sprintf("Batch requests cannot be longer than %d bytes. You have sent %d bytes.", maxBytes, size))
+	}
 	return batch(s, c, in.Entries, func(e sending) (string, string) { return e.ID, e.MessageBody },
 		func(e sending) (any, *Error) { return s.take(q, e) })
 }
 
 // take puts a message into a queue. s.mu is held.
 func (s *Service) take(q *queue, in sending) (any, *Error) {
-	if n := len(in.MessageAttributes); n > 10 {
-		return nil, invalid("Number of message attributes [%d] exceeds the allowed maximum [10].", n)
-	}
-	if in.MessageDeduplicationID != "" && !q.fifo() {
-		return nil, invalid("The request include parameter MessageDeduplicationId that is not valid for this queue type.")
+	if err := cmp.Or(q.checkFIFO(in), checkToken("MessageGroupId", in.MessageGroupID),
+		checkToken("MessageDeduplicationId", in.MessageDeduplicationID), q.checkMessage(in)); err != nil {
+		return nil, err
 	}
 	now := time.Now()
 	m := &message{
 		body: in.MessageBody, attributes: in.MessageAttributes, trace: in.MessageSystemAttributes["AWSTraceHeader"].StringValue,
-		group: in.MessageGroupID, sent: now, visible: now.Add(q.seconds("DelaySeconds", 0)),
+		group: aws.ToString(in.MessageGroupID), sent: now, visible: now.Add(q.seconds("DelaySeconds", 0)),
 	}
 	m.id, m.sequence = s.name()
 	answer := sent{ID: in.ID, MessageID: m.id, MD5OfMessageBody: sum(m.body)}
@@ -71,21 +83,19 @@ func (s *Service) take(q *queue, in sending) (any, *Error) {
 		s.notify()
 		return answer, nil
 	}
-	if m.group == "" {
-		return nil, missing("MessageGroupId")
-	}
-	if m.dedup = in.MessageDeduplicationID; m.dedup == "" {
-		if q.attributes["ContentBasedDeduplication"] != "true" {
-			return nil, invalid("The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly")
-		}
+	if m.dedup = aws.ToString(in.MessageDeduplicationID); m.dedup == "" {
 		hash := sha256.Sum256([]byte(m.body))
 		m.dedup = hex.EncodeToString(hash[:])
 	}
-	if before, ok := q.sent[m.dedup]; ok && now.Sub(before.at) < remembered {
+	key := m.dedup
+	if q.dedupByGroup {
+		key += " " + m.group
+	}
+	if before, ok := q.sent[key]; ok && now.Sub(before.at) < remembered {
 		answer.MessageID, answer.SequenceNumber = before.id, before.sequence
 		return answer, nil
 	}
-	q.sent[m.dedup] = duplicate{m.id, m.sequence, now}
+	q.sent[key] = duplicate{m.id, m.sequence, now}
 	answer.SequenceNumber = m.sequence
 	q.messages = append(q.messages, m)
 	s.notify()

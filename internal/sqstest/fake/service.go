@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
@@ -43,6 +44,11 @@ type Service struct {
 	number uint64
 	// changed is closed, and made anew, when there may be something to receive.
 	changed chan struct{}
+	// deleted is when each queue name was last deleted.
+	deleted map[string]time.Time
+
+	abandoned      []abandonedPoll
+	abandonedTimer *time.Timer
 }
 
 // mostInFlight is the limit of a standard queue.
@@ -52,7 +58,8 @@ const mostInFlight = 120_000
 func New() *Service {
 	return &Service{
 		queues: make(map[string]*queue), inFlight: mostInFlight, changed: make(chan struct{}),
-		script: script{requests: make(map[string]int), handled: make(map[string]int)},
+		deleted: make(map[string]time.Time),
+		script:  script{requests: make(map[string]int), handled: make(map[string]int)},
 	}
 }
 
@@ -141,7 +148,8 @@ func actions() map[string]action {
 		"DeleteMessage":  (*Service).deleteOne, "DeleteMessageBatch": (*Service).deleteBatch,
 		"ChangeMessageVisibility": (*Service).changeOne, "ChangeMessageVisibilityBatch": (*Service).changeBatch,
 		"StartMessageMoveTask": (*Service).startMove, "ListMessageMoveTasks": (*Service).listMoves, "CancelMessageMoveTask": (*Service).cancelMove,
-		"ListDeadLetterSourceQueues": (*Service).listSources,
+		"ListDeadLetterSourceQueues": (*Service).listSources, "ListQueues": (*Service).listQueues,
+		"TagQueue": (*Service).changeTags, "UntagQueue": (*Service).changeTags, "ListQueueTags": (*Service).listTags,
 	}
 }
 
@@ -155,6 +163,7 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) (lost bool) {
 	c.action = strings.TrimPrefix(r.Header.Get("X-Amz-Target"), "AmazonSQS.")
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	defer s.serveAbandoned()
 	err := s.begin(c.action)
 	if err == nil {
 		err = s.refuse(c)

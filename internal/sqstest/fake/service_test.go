@@ -275,7 +275,7 @@ func TestMoveTask(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.send(dead, "a", "b", "c")
+		s.send(dead, strings.Fields("a b c d e f g h")...)
 		if _, err := start(nil); err != nil {
 			t.Fatal(err)
 		}
@@ -286,18 +286,19 @@ func TestMoveTask(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err = start(aws.String(QueueARN("orders")))
-		s.want("a second task", code(err), "AWS.SimpleQueueService.UnsupportedOperation")
+		s.want("a second task", code(err), "InvalidParameterValue")
 		synctest.Wait()
 		if _, err := s.client.CancelMessageMoveTask(t.Context(), &sqs.CancelMessageMoveTaskInput{TaskHandle: task.TaskHandle}); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * time.Second)
-		s.want("cancelled", list()+bodies(s.receive(s.queue)), "CANCELLEDa")
+		s.want("at first", list(), "CANCELLING")
+		time.Sleep(10 * time.Second)
+		s.want("cancelled", list()+bodies(s.receive(s.queue)), "CANCELLEDa b c d e f")
 		if _, err := start(aws.String(QueueARN("orders"))); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
-		s.want("to its end", list()+bodies(s.receive(s.queue)), "COMPLETEDb c")
+		s.want("to its end", list()+bodies(s.receive(s.queue)), "COMPLETEDg h")
 	})
 }
 

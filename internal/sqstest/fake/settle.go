@@ -60,6 +60,10 @@ func batch[E any](s *Service, c *call, entries []E, about func(E) (id, body stri
 	ids := make(map[string]bool)
 	for _, e := range entries {
 		id, _ := about(e)
+		if !validEntryID.MatchString(id) {
+			return nil, modelled("InvalidBatchEntryId", "InvalidBatchEntryId", "A batch entry id can only contain "+
+				"alphanumeric characters, hyphens and underscores. It can be at most 80 letters long.")
+		}
 		if ids[id] {
 			return nil, modelled("BatchEntryIdsNotDistinct", "BatchEntryIdsNotDistinct", "Id "+id+" repeated.")
 		}

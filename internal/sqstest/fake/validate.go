@@ -1,0 +1,92 @@
+package fake
+
+import (
+	"encoding/json"
+	"regexp"
+	"strconv"
+)
+
+// maxBytes bounds a message, and a batch of messages.
+const maxBytes = 1 << 20
+
+var (
+	validEntryID   = regexp.MustCompile(`^[\w-]{1,80}$`)
+	validQueueName = regexp.MustCompile(`^([\w-]{1,80}|[\w-]{1,75}\.fifo)$`)
+	validToken     = regexp.MustCompile(`^[!-~]{1,128}$`)
+	validName      = regexp.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
+	reservedName   = regexp.MustCompile(`(?i)^(aws|amazon)\.`)
+	validType      = regexp.MustCompile(`^(String|Number|Binary)(\..+)?$`)
+	illegalText    = regexp.MustCompile(`[\x00-\x08\x0B\x0C\x0E-\x1F\x{FFFE}\x{FFFF}]`)
+)
+
+type attribute struct {
+	DataType, StringValue string
+	BinaryValue           []byte
+}
+
+func attributeOf(raw json.RawMessage) (a attribute) {
+	_ = json.Unmarshal(raw, &a) // a malformed attribute has no type, and is refused for that
+	return a
+}
+
+func (in sending) size() int {
+	n := len(in.MessageBody)
+	for name, raw := range in.MessageAttributes {
+		a := attributeOf(raw)
+		n += len(name) + len(a.DataType) + len(a.StringValue) + len(a.BinaryValue)
+	}
+	return n
+}
+
+// checkFIFO finds the faults of a message that fail its whole batch.
+func (q *queue) checkFIFO(in sending) *Error {
+	switch {
+	case !q.fifo():
+	case in.MessageGroupID == nil:
+		return missing("MessageGroupId")
+	case in.MessageDeduplicationID == nil && q.attributes["ContentBasedDeduplication"] != "true":
+		return invalid("The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId " +
+			"provided explicitly")
+	}
+	return nil
+}
+
+// checkMessage finds the faults that fail one message.
+func (q *queue) checkMessage(in sending) *Error {
+	most, _ := strconv.Atoi(q.attributes["MaximumMessageSize"])
+	switch {
+	case in.MessageBody == "":
+		return missing("MessageBody")
+	case in.size() > most && in.ID != "":
+		return invalid("One or more parameters cannot be validated. Reason: Message must be shorter than %d bytes.", most)
+	case in.size() > most:
+		return invalid("One or more parameters are invalid. Reason: Message must be shorter than %d bytes.", most)
+	case illegalText.MatchString(in.MessageBody):
+		return named("InvalidMessageContents", "Invalid characters found.")
+	case len(in.MessageAttributes) > 10:
+		return invalid("Number of message attributes [%d] exceeds the allowed maximum [10].", len(in.MessageAttributes))
+	case in.MessageDeduplicationID != nil && !q.fifo():
+		return invalid("The request include parameter MessageDeduplicationId that is not valid for this queue type.")
+	case in.DelaySeconds != nil && *in.DelaySeconds != 0 && q.fifo():
+		return invalid("Value %d for parameter DelaySeconds is invalid. Reason: The request include parameter that is "+
+			"not valid for this queue type.", *in.DelaySeconds)
+	}
+	for name, raw := range in.MessageAttributes {
+		switch a := attributeOf(raw); {
+		case len(name) > 256, !validName.MatchString(name), reservedName.MatchString(name),
+			!validType.MatchString(a.DataType), illegalText.MatchString(a.StringValue):
+			return invalid("Message (user) attribute '%s' has an invalid name, type or value.", name)
+		case a.StringValue == "" && len(a.BinaryValue) == 0:
+			return invalid("Message (user) attribute '%s' must contain a non-empty value of type '%s'.", name, a.DataType)
+		}
+	}
+	return nil
+}
+
+func checkToken(parameter string, value *string) *Error {
+	if value == nil || validToken.MatchString(*value) {
+		return nil
+	}
+	return invalid("Value %s for parameter %s is invalid. Reason: %[2]s can only include alphanumeric and punctuation "+
+		"characters. 1 to 128 in length.", *value, parameter)
+}
