@@ -50,7 +50,11 @@ func TestReplayToAnotherQueueType(t *testing.T) {
 	for target, fromFIFO := range map[string]bool{"canary": true, "canary.fifo": false} {
 		t.Run(target, func(t *testing.T) {
 			inFake(t, func(w *world) {
-				w.fake.CreateQueue(w.t, target, map[string]string{"FifoQueue": fmt.Sprint(!fromFIFO)})
+				attributes := map[string]string{"FifoQueue": "true"}
+				if fromFIFO {
+					attributes = nil
+				}
+				w.fake.CreateQueue(w.t, target, attributes)
 				e := types.SendMessageBatchRequestEntry{Id: new("0"), MessageBody: new("a"), MessageGroupId: new("g")}
 				if fromFIFO {
 					e.MessageDeduplicationId = e.MessageBody
@@ -94,4 +98,18 @@ func TestReplayLateArrivals(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestReplayWithoutAGroup: SQS fails a whole batch for one message without a group, so that message is not sent.
+func TestReplayWithoutAGroup(t *testing.T) {
+	inFake(t, func(w *world) {
+		w.fake.CreateQueue(w.t, "canary.fifo", map[string]string{"FifoQueue": "true"})
+		w.deadLetter("no group")
+		w.send(w.doc.DeadLetter.URL,
+			types.SendMessageBatchRequestEntry{Id: new("0"), MessageBody: new("a"), MessageGroupId: new("g")})
+		report, err := w.replay(w.t.Context(), redeliver.ReplayOptions{RoutingKey: "canary.fifo"})
+		if err != nil || report.Replayed != 1 || report.Failed != 1 || report.Left != 1 {
+			t.Errorf("%+v, %v", report, err)
+		}
+	})
 }

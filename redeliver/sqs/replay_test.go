@@ -85,10 +85,39 @@ func TestReplayCancelled(t *testing.T) {
 		}
 		moved := len(w.in("orders"))
 		pass(time.Minute)
-		if n := len(w.in("orders")); n != moved || n+len(w.in("orders-dlq")) != 50 {
+		if n := len(w.in("orders")); n != moved || n != report.Replayed || n+len(w.in("orders-dlq")) != 50 {
 			t.Errorf("%d moved, %d a minute later, %d left", moved, n, len(w.in("orders-dlq")))
 		}
 	})
+}
+
+// TestReplayCancelledTooLate: a task that has ended cannot be cancelled, and its count is final.
+func TestReplayCancelledTooLate(t *testing.T) {
+	inFake(t, func(w *world) {
+		w.fail("orders", ids(5)...)
+		ctx, cancel := context.WithTimeout(w.t.Context(), 500*time.Millisecond)
+		defer cancel()
+		report, err := w.replay(ctx, redeliver.ReplayOptions{})
+		if report.Replayed != 5 || report.Left != 0 || strings.Contains(fmt.Sprint(err), "running") {
+			t.Errorf("%+v, %v", report, err)
+		}
+	})
+}
+
+func TestReplayWithoutTasks(t *testing.T) {
+	t.Parallel()
+	for _, action := range []string{"StartMessageMoveTask", "ListMessageMoveTasks"} {
+		t.Run(action, func(t *testing.T) {
+			inFake(t, func(w *world) {
+				w.fail("orders", ids(25)...)
+				w.fake.Fail(action, -1, fake.AccessDenied("sqs:"+action, w.doc.DeadLetter.ARN))
+				report, err := w.replay(w.t.Context(), redeliver.ReplayOptions{})
+				if err != nil || report.Replayed != 25 || report.Left != 0 || !slices.Equal(w.in("orders"), ids(25)) {
+					t.Errorf("%+v, %v", report, err)
+				}
+			})
+		})
+	}
 }
 
 // TestReplayStopped: what a run that is told to stop has not tried has not failed, and is there at once.
@@ -280,12 +309,12 @@ func TestReplayKeepsTheGroup(t *testing.T) {
 	for name, o := range map[string]redeliver.ReplayOptions{"task": {}, "send": {Limit: 1}} {
 		t.Run(name, func(t *testing.T) {
 			inFake(t, func(w *world) {
-				w.send(w.doc.DeadLetter.URL, types.SendMessageBatchRequestEntry{Id: aws.String("0"), MessageBody: aws.String("x"), MessageGroupId: aws.String("tenant 7")})
+				w.send(w.doc.DeadLetter.URL, types.SendMessageBatchRequestEntry{Id: aws.String("0"), MessageBody: aws.String("x"), MessageGroupId: aws.String("tenant-7")})
 				report, err := w.replay(w.t.Context(), o)
 				if err != nil || report.Replayed != 1 {
 					t.Fatalf("%+v, %v", report, err)
 				}
-				if got := w.drained(w.doc.WorkQueue); len(got) != 1 || got[0].Attributes["MessageGroupId"] != "tenant 7" {
+				if got := w.drained(w.doc.WorkQueue); len(got) != 1 || got[0].Attributes["MessageGroupId"] != "tenant-7" {
 					t.Errorf("%+v", got)
 				}
 			})

@@ -262,6 +262,8 @@ func (r *run) receive(ctx context.Context) (messages []types.Message, err error)
 	return messages, nil
 }
 
+var errNoGroup = errors.New("it has no message group, which a FIFO queue requires: move it to a standard queue")
+
 // process moves the selected messages of a receive, and holds the others.
 func (r *run) process(ctx context.Context, messages []types.Message) error {
 	var chosen []types.Message
@@ -271,7 +273,9 @@ func (r *run) process(ctx context.Context, messages []types.Message) error {
 			continue
 		}
 		var unfit error
-		if r.to.IsSet() {
+		if IsFIFO(r.target) && groupOf(&m) == "" { // SQS would refuse its whole batch
+			unfit = errNoGroup
+		} else if r.to.IsSet() {
 			var note string
 			if note, unfit = r.copier.Rewrite(&m); note != "" {
 				r.warn(note)

@@ -23,6 +23,8 @@ const (
 	checkEvery = time.Second
 	// listedWithin is how long SQS may take to list a new task.
 	listedWithin = 10 * time.Second
+	// cancelledWithin is how long a run waits for the end of a task that it has cancelled.
+	cancelledWithin = 30 * time.Second
 	// returnedWithin is how long a run waits for messages that a task received and did not move.
 	returnedWithin = time.Minute
 )
@@ -39,6 +41,11 @@ type task = types.ListMessageMoveTasksResultEntry
 
 // errTaskFailed says that a task met a message that it could not move.
 var errTaskFailed = errors.New("SQS stopped the message move task")
+
+var errTaskCancelled = errors.New("another client cancelled the message move task; replay again to resume")
+
+// errNoTasks says that the caller may not use tasks, or that the server has none.
+var errNoTasks = errors.New("message move tasks are not available")
 
 // suitsTask reports whether the run is a replay of the whole dead-letter queue at full speed. A paced run is left to
 // the receive loop, because a task may also move the messages that arrive while it runs. So is a topic of shove,
@@ -63,6 +70,9 @@ func (o options) isOnlySource(ctx context.Context) bool {
 func replayByTask(ctx context.Context, o options) (transfer.Report, error) {
 	r := o.newReport()
 	err := o.runTask(ctx, &r)
+	if errors.Is(err, errNoTasks) {
+		return move(ctx, o)
+	}
 	if extra := r.Moved - r.Found; extra > 0 && o.start.known {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("the message move task moved %s more than SQS counted at the "+
 			"start: a task may also move messages that arrive while it runs.", messageCount(extra)))
@@ -109,27 +119,35 @@ func (o options) runTask(ctx context.Context, r *transfer.Report) error {
 	if o.Own == nil {
 		in.DestinationArn = &o.target.ARN
 	}
-	before := o.newestTask(ctx).StartedTimestamp
+	earlier, err := o.tasks(ctx)
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
+	if err != nil { // a task could not be followed
+		return errNoTasks
+	}
+	newest, _ := taskOf(earlier, nil, 0)
+	before := newest.StartedTimestamp
 	// The request is not cancelled with ctx, because its answer has the handle that cancels the task.
 	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), sqsapi.Timeout)
 	started, err := o.client.StartMessageMoveTask(limited, in, sqsapi.Once)
 	cancel()
 	if err != nil {
+		denied, _ := sqsapi.Denied(err)
 		err = requestError("starting a message move task from", o.source, sqstopology.ActionStartMove, err)
 		other := o.newestTask(ctx)
 		if status := aws.ToString(other.Status); status == taskRunning || status == taskCancelling {
 			err = fmt.Errorf("%w; a queue can have only one active task, and that one has moved %d of about %d "+
 				"messages: wait for it to finish and replay again, or cancel it first (CancelMessageMoveTask)",
 				err, other.ApproximateNumberOfMessagesMoved, aws.ToInt64(other.ApproximateNumberOfMessagesToMove))
+		} else if denied {
+			return errNoTasks
 		}
 		return err
 	}
 	err = o.follow(ctx, r, started.TaskHandle, before)
 	if ctx.Err() != nil {
-		return errors.Join(context.Cause(ctx), o.cancelTask(ctx, r, started.TaskHandle))
+		return errors.Join(context.Cause(ctx), o.cancelTask(ctx, r, started.TaskHandle, before))
 	}
 	return err
 }
@@ -157,7 +175,7 @@ func (o options) follow(ctx context.Context, r *transfer.Report, handle *string,
 		case taskCompleted:
 			return nil
 		case taskCancelled:
-			return errors.New("another client cancelled the message move task; replay again to resume")
+			return errTaskCancelled
 		default:
 			return errTaskFailed
 		}
@@ -195,14 +213,24 @@ func taskOf(tasks []task, handle *string, before int64) (found task, ok bool) {
 	return found, ok
 }
 
-func (o options) cancelTask(ctx context.Context, r *transfer.Report, handle *string) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sqsapi.Timeout)
+// cancelTask cancels a task and follows it to its end, because it moves messages for some more seconds.
+func (o options) cancelTask(ctx context.Context, r *transfer.Report, handle *string, before int64) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelledWithin)
 	defer cancel()
 	out, err := o.client.CancelMessageMoveTask(ctx, &sqs.CancelMessageMoveTaskInput{TaskHandle: handle}, sqsapi.Once)
 	if err != nil {
-		return fmt.Errorf("cancelling the message move task of queue %q, which may still be running: %w",
-			o.source.Name, sqsapi.Said(err))
+		tasks, _ := o.tasks(ctx) // it may have ended by itself
+		if t, found := taskOf(tasks, handle, before); !found || aws.ToString(t.Status) == taskRunning {
+			return fmt.Errorf("cancelling the message move task of queue %q, which may still be running: %w",
+				o.source.Name, sqsapi.Said(err))
+		}
+	} else {
+		r.Moved = max(r.Moved, int(out.ApproximateNumberOfMessagesMoved))
 	}
-	r.Moved = max(r.Moved, int(out.ApproximateNumberOfMessagesMoved))
-	return nil
+	err = o.follow(ctx, r, handle, before)
+	if err == nil || errors.Is(err, errTaskCancelled) || errors.Is(err, errTaskFailed) {
+		return nil
+	}
+	return fmt.Errorf("the message move task of queue %q is cancelled, but SQS has not reported its end, so it may "+
+		"move more messages: check the queue's message count", o.source.Name)
 }
