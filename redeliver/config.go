@@ -141,7 +141,7 @@ type Config struct {
 	// DrainTimeout limits the whole shutdown: stopping deliveries, requeueing messages that were not started, waiting
 	// for handlers, and closing. After three quarters of it, the contexts of running handlers are cancelled with
 	// ErrDraining. If the broker would count a requeue as a retry, prefetched messages are still handled in its first
-	// quarter.
+	// quarter. On SQS, that quarter is also the length of a long poll, from 1 to 20 seconds.
 	//
 	// Defaults to 20 seconds.
 	DrainTimeout time.Duration

@@ -28,7 +28,7 @@ import (
 // The goals: requests a message at full batches, and requests a minute of a poller that has nothing to do.
 const (
 	goalPerMessage = 0.25
-	goalIdle       = 3
+	goalIdle       = 12
 	// floorPart is what a request for 10 messages is of each.
 	floorPart = 0.1
 	idleFor   = time.Minute
@@ -99,7 +99,7 @@ func (s scene) figures(counts map[string]int) []results.Figure {
 		for _, count := range counts {
 			n += count
 		}
-		return []results.Figure{figure("requests", float64(n)/idleFor.Minutes(), goalIdle, "requests/minute; baseline: the longest polls")}
+		return []results.Figure{figure("requests", float64(n)/idleFor.Minutes(), goalIdle, "requests/minute; baseline: 5 s polls")}
 	}
 	const unit = "requests/message; baseline: the floor"
 	var list []results.Figure

@@ -24,7 +24,7 @@ const finishPart = 4
 // before the subscription is cancelled comes back at once.
 //
 //  1. Workers start no more messages, except those that a requeue would cost a retry.
-//  2. The subscription is cancelled, and the deliveries in transit are received.
+//  2. The subscription is cancelled, and the deliveries in transit are received. Open long polls run to their end.
 //  3. Messages that wait, for a delay or a worker, are requeued.
 //  4. Handlers and confirms finish. A message that would now wait is requeued.
 //  5. The error names what is left, and the connections are closed.
@@ -37,14 +37,18 @@ func (c *Consumer) drain() error {
 	defer cancel()
 	closeCtx, cancelClose := context.WithDeadline(context.Background(), deadline)
 	defer cancelClose()
-	hurry := time.AfterFunc(timeout*3/4, func() { c.cancelHandlers(redeliver.ErrDraining) })
+	cancelAfter := timeout * 3 / 4
+	hurry := time.AfterFunc(cancelAfter, func() { c.cancelHandlers(redeliver.ErrDraining) })
 	defer hurry.Stop()
 
 	q, stats := c.scheduler, c.Stats()
 	c.log.Info("shutting down", "timeout", timeout, "running", stats.Running, "held", stats.Held)
 	c.health.enter(phaseDraining)
 	c.draining.Store(true)
-	q.change(func(now time.Time) { q.stop(now.Add(timeout / finishPart)) })
+	q.change(func(now time.Time) {
+		q.stoppedAt, q.cancelAt = now, now.Add(cancelAfter)
+		q.stop(now.Add(timeout / finishPart))
+	})
 
 	finished := make(chan struct{})
 	go func() {

@@ -58,6 +58,8 @@ type intake struct {
 	// finishBy is when a shutdown stops starting those. lastDelivery is the retry count at which it never does.
 	finishBy     time.Time
 	lastDelivery int
+	// stoppedAt is when the shutdown began, and cancelAt when it cancels the handlers.
+	stoppedAt, cancelAt time.Time
 }
 
 // add takes a task that is due for its handler.
@@ -210,6 +212,11 @@ func (in *intake) finishes(t *task, now time.Time) bool {
 	}
 	if t.retries() >= in.lastDelivery {
 		return true
+	}
+	if in.policy.Polls() && t.Received.After(in.stoppedAt) { // an open poll took it from the other replicas
+		stalled := in.busy >= in.workers && now.Sub(in.moved) >= bufferTime
+		return !stalled && now.Add(in.handlerTime).Before(in.cancelAt) &&
+			!in.paused && in.limit.next.Sub(now) < bufferTime && !in.suspects.isolates(t)
 	}
 	inTime := in.measured && now.Add(2*in.handlerTime).Before(in.finishBy)
 	return inTime && in.countsHandBack && t.retries() < in.policy.MaxRetries &&

@@ -105,6 +105,7 @@ func (in *intake) window() Window {
 			w.Held = min(in.held.len(), in.prefetch-w.Places)
 		}
 	}
+	w.Paused = in.paused && in.policy.Polls()
 	return w
 }
 

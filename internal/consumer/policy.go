@@ -315,3 +315,6 @@ func (p *Policy) hop(remaining time.Duration) (shard holdShard, last, ok bool) {
 	}
 	return tier[0], tier[0].delay >= remaining, true
 }
+
+// Polls reports whether messages come from long polls, which can still deliver for seconds after a session has stopped.
+func (p *Policy) Polls() bool { return p.ReceiveBatch > 0 }

@@ -321,7 +321,11 @@ func (c *Consumer) lose(s *session) {
 func (c *Consumer) retire(s *session) {
 	s.retireOnce.Do(func() {
 		c.retired.Go(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+			timeout := closeTimeout
+			if c.policy.Polls() {
+				timeout += c.cfg.DrainTimeout / 2 // its open polls end first
+			}
+			ctx, cancel := context.WithTimeout(context.Background(), timeout)
 			defer cancel()
 			if err := s.Close(ctx); err != nil {
 				c.log.Debug("closing a lost session", "session", s.number, "error", err)

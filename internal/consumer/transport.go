@@ -52,6 +52,8 @@ type Window struct {
 	Slack int
 	// Exact is true if handlers may be slow, so that a delivery beyond Slack would wait long for a worker.
 	Exact bool
+	// Paused is true if a transport that polls is to start no poll.
+	Paused bool
 }
 
 // Counter is a session whose broker's version decides what it counts.

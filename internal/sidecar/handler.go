@@ -35,10 +35,7 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 	if err := s.decode(m); err != nil {
 		return redeliver.Park(err)
 	}
-	s.inLine <- struct{}{}
-	admitted := s.app.limiter.acquire(ctx, closing)
-	<-s.inLine
-	if !admitted {
+	if !s.awaitTurn(ctx, m, closing) {
 		return notAttempted
 	}
 	defer s.app.limiter.release()
@@ -71,6 +68,23 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 			return again
 		}
 	}
+}
+
+// awaitTurn waits for the limiter. A shutdown ends the wait, except on a broker that is polled: its open polls still
+// bring messages, and a release would cost each of them an attempt.
+func (s *Sidecar) awaitTurn(ctx context.Context, m *redeliver.Message, closing <-chan struct{}) bool {
+	switch {
+	case !s.policy.Polls():
+	case m.RetryCount >= s.policy.MaxRetries:
+		closing = nil
+	case isClosed(closing):
+		limited, cancel := context.WithTimeout(ctx, s.app.limiter.patience)
+		defer cancel()
+		closing = limited.Done()
+	}
+	s.inLine <- struct{}{}
+	defer func() { <-s.inLine }()
+	return s.app.limiter.acquire(ctx, closing)
 }
 
 // resend posts a message on a new connection, because the application may be closing one that was idle.

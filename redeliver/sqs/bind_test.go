@@ -113,7 +113,7 @@ func TestQueueDeleted(t *testing.T) {
 	})
 }
 
-// TestIdle: a consumer with nothing to do makes three requests a minute.
+// TestIdle: a consumer with nothing to do makes 12 requests a minute.
 func TestIdle(t *testing.T) {
 	inFake(t, func(w *world) {
 		l := w.consume(redeliver.Config{Workers: 64}, acks)
@@ -122,7 +122,7 @@ func TestIdle(t *testing.T) {
 		before := w.fake.Requests()
 		pass(time.Hour)
 		for action, n := range w.fake.Requests() {
-			if more := n - before[action]; more > 180 || action != "ReceiveMessage" && more > 0 {
+			if more := n - before[action]; more > 720 || action != "ReceiveMessage" && more > 0 {
 				t.Errorf("%d requests %s in an idle hour", more, action)
 			}
 		}

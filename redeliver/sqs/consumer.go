@@ -131,7 +131,8 @@ func (cfg Config) open(ctx context.Context, o consumer.Options) (*Consumer, erro
 	o.Connect = func(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget) (consumer.Transport, consumer.Publisher, error) {
 		broker := transport.NewBroker(transport.Config{
 			Client: client, Topic: m.Topic, Queue: queue, Headers: m.Headers, AckEach: cfg.Consumer.AckEach, MaxReceives: sqstopology.MaxReceiveCount(m),
-			Log: cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic, "queue", queue.Name),
+			DrainTimeout: cfg.Consumer.WithDefaults().DrainTimeout,
+			Log:          cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic, "queue", queue.Name),
 		})
 		if len(targets) == 0 {
 			return broker, nil, nil
@@ -153,7 +154,8 @@ func (cfg Config) client(ctx context.Context, doc topology.Manifest) (*sqs.Clien
 }
 
 // Run handles messages until ctx is done or [Consumer.Close] is called. It then shuts down within Config.DrainTimeout:
-// it stops receiving, releases messages that are not started, and waits for running handlers.
+// it lets open polls end, handles their messages if there is time, releases the messages that are not started, and
+// waits for running handlers. A poll takes up to a quarter of the drain timeout, so an idle consumer needs that long.
 //
 // It returns nil after a clean shutdown, a *redeliver.DrainError that lists the messages whose handlers did not return
 // in time, or the reason why it stopped reconnecting (see redeliver.Config.MaxReconnectAttempts). Call it only once.

@@ -39,8 +39,8 @@
 // handler's context is cancelled with redeliver.ErrLeaseLost as its cause, and its outcome is dropped.
 //
 // Deletes and visibility changes are batched for up to 100 ms, so 10 messages need one request to receive and one to
-// delete. If the process is killed in that time, the messages are redelivered. An idle consumer makes three requests a
-// minute.
+// delete. If the process is killed in that time, the messages are redelivered. An idle consumer makes 12 requests a
+// minute by default: a poll waits for a quarter of Config.DrainTimeout, at least 1 second and at most 20.
 //
 // # FIFO queues
 //

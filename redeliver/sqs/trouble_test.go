@@ -175,7 +175,7 @@ func TestNoRedrivePolicy(t *testing.T) {
 		})
 		pass(time.Hour)
 		h := l.Health()
-		const most = 1000 + 250 // the highest maxReceiveCount, and an hour of polls
+		const most = 1000 + 790 // the highest maxReceiveCount, and an hour of polls
 		if n := w.fake.Requests()["ReceiveMessage"]; n > most || len(book.all()) != 1 ||
 			h.Status != redeliver.HealthDegraded || !strings.Contains(strings.Join(h.Reasons, " "), "lacks the redrive policy") {
 			w.t.Errorf("%d receives, %d calls, %+v", n, len(book.all()), h)

@@ -339,3 +339,23 @@ func TestClosedIdleConnectionsCostNoAttempt(t *testing.T) {
 		t.Errorf("%d requests, dead letters %q", len(f.seen()), f.dead())
 	}
 }
+
+func TestShutdownHandlesWhatItsPollBrings(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, onSQS, spec{retries: 0})
+	f.serve(accept)
+	f.start()
+	f.untilReadiness(http.StatusOK)
+	var publishing sync.WaitGroup
+	publishing.Go(func() {
+		f.untilLog("shutting down")
+		f.publish(numbers(0, 8)...)
+	})
+	f.stop()
+	publishing.Wait()
+	f.start()
+	f.until("the queue is empty", func() bool { return f.left() == 0 })
+	for _, body := range numbers(0, 8) {
+		f.wantAttempts(body, 1)
+	}
+}

@@ -143,7 +143,7 @@ func (r *run) judgeDeadLetter(e *entry) {
 	counts := r.broker.Counts()
 	// A shutdown that cannot finish a handler is a loss. The consumer timeout of a neighbour is one too.
 	if counts.LateLosses {
-		e.before = faultCounts{}
+		e.before.losses = 0
 	}
 	losses, shutdowns := e.after.losses-e.before.losses, e.after.shutdowns-e.before.shutdowns
 	spent := losses*counts.Losses + shutdowns*max(counts.Shutdowns, r.interruptible(counts))

@@ -3,6 +3,7 @@ package sqs
 import (
 	"context"
 	"crypto/rand"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
@@ -15,8 +16,8 @@ import (
 // noHandle is no message's handle.
 const noHandle = "redeliver-asks-whether-it-may"
 
-// firstWait is how long the first receive of a session waits, in seconds.
-const firstWait = 1
+// firstWait is how long the first receive of a session waits.
+const firstWait = time.Second
 
 // Subscribe implements consumer.Transport. It asks whether the caller may delete
 // messages and change their visibility, with a handle that is no message's, and
@@ -28,7 +29,11 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 		return nil, err
 	}
 	s := newSession(b, prefetch)
-	out, err := b.receive(ctx, s.batch, firstWait, rand.Text())
+	// This poll too is left to end, unless it hangs: see [Broker.pollWait].
+	polling, stopPolling := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopPolling()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(2*firstWait, stopPolling) })()
+	out, err := b.receive(polling, s.batch, firstWait, rand.Text())
 	if err != nil {
 		return nil, b.bindError(b.cfg.Queue, sqstopology.ActionReceive, err)
 	}

@@ -29,6 +29,8 @@ type Config struct {
 	MaxReceives int
 	// AckEach deletes every message by itself and at once.
 	AckEach bool
+	// DrainTimeout is the consumer's.
+	DrainTimeout time.Duration
 	// Log is told of what an operator wants to know.
 	Log *slog.Logger
 }

@@ -14,41 +14,25 @@ import (
 )
 
 const (
-	// pollGrace is how long a poll that has just begun may go on after Stop: what the service answers to one that is
-	// cancelled is lost for a visibility timeout.
-	pollGrace = 500 * time.Millisecond
-	// backlogGrace replaces it after a full answer, because the next answer probably has messages too.
-	backlogGrace = 3 * time.Second
 	// mostPollers bounds the polls at a time.
 	mostPollers = 16
 	// linger is how long a poll waits for room for a full batch, where there is room for less.
 	linger = 250 * time.Millisecond
 )
 
-// poll is a request for messages that is on its way.
-type poll struct {
-	begun  time.Time
-	grace  time.Duration
-	cancel context.CancelFunc
+// pollWait is how long a poll waits. The service may go on serving a cancelled poll, which hides a message and spends
+// one of its receives. So a shutdown lets polls end, and they must leave time to handle their messages.
+func (b *Broker) pollWait() time.Duration {
+	return min(max(time.Second, b.cfg.DrainTimeout/4), sqstopology.MaxReceiveWait).Truncate(time.Second)
 }
 
-// cease ends the polling: at once, or as soon as that loses nothing.
-func (s *session) cease(now bool) {
+// cease starts no more polls.
+func (s *session) cease() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stopped = true
 	s.stopPausing()
 	s.room.Broadcast()
-	for p := range s.polls {
-		if left := p.grace - time.Since(p.begun); left > 0 && !now {
-			time.AfterFunc(left, p.cancel)
-		} else {
-			p.cancel()
-		}
-	}
-	if len(s.polls) == 0 || now {
-		s.stopPolling()
-	}
 }
 
 // poll is a goroutine that receives. There are as many as full answers call for,
@@ -61,19 +45,18 @@ func (s *session) poll() {
 		if !ok {
 			break
 		}
-		ctx, p := s.begin()
+		begun, wait := time.Now(), s.b.pollWait()
 		if attempt == "" {
 			attempt = rand.Text()
 		}
-		out, err := s.b.receive(ctx, n, int32(sqstopology.MaxReceiveWait/time.Second), attempt)
-		s.finish(p)
+		out, err := s.b.receive(s.polling, n, wait, attempt)
 		if err == nil {
 			pauses.Reset()
 			attempt = ""
 			s.b.fine(&s.b.polling)
 			// A poll that finds nothing waits. An answer of nothing at once is a limit of the service's, or comes from
 			// something that is not the service: asking again at once would be a request after the other.
-			hasty := len(out.Messages) == 0 && time.Since(p.begun) < sqstopology.MaxReceiveWait/2
+			hasty := len(out.Messages) == 0 && time.Since(begun) < wait/2
 			if !s.arrived(n, out.Messages) {
 				return
 			}
@@ -85,7 +68,7 @@ func (s *session) poll() {
 			continue
 		}
 		s.giveUp(n)
-		if ctx.Err() != nil && s.isStopped() {
+		if s.polling.Err() != nil {
 			break
 		}
 		s.b.note(&s.b.polling, err)
@@ -147,38 +130,10 @@ func (s *session) ask(n int) (int, bool) {
 // free is how many more messages there is room for. What is settled and not yet
 // told to the service counts where it becomes too much. s.mu is held.
 func (s *session) free() int {
-	if s.deletes.len()+s.changes.len() > s.prefetch+senders*sqsapi.BatchMax {
+	if s.paused || s.deletes.len()+s.changes.len() > s.prefetch+senders*sqsapi.BatchMax {
 		return 0
 	}
 	return s.prefetch - max(len(s.leases), len(s.inbox)) - s.reserved
-}
-
-func (s *session) begin() (context.Context, *poll) {
-	ctx, cancel := context.WithTimeout(s.polling, sqstopology.MaxReceiveWait+sqsapi.Timeout)
-	p := &poll{begun: time.Now(), grace: pollGrace, cancel: cancel}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.polls[p] = true
-	if s.backlog {
-		p.grace = backlogGrace
-	}
-	if s.stopped {
-		time.AfterFunc(p.grace, cancel)
-	}
-	return ctx, p
-}
-
-func (s *session) finish(p *poll) {
-	p.cancel()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.polls, p)
-}
-
-func (s *session) isStopped() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.stopped
 }
 
 // giveUp gives back the room of a poll that failed.
@@ -195,7 +150,6 @@ func (s *session) arrived(n int, messages []types.Message) (more bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reserved -= n
-	s.backlog = len(messages) == n
 	fresh := s.admit(messages)
 	for _, l := range fresh {
 		s.inbox <- l // there is room: it holds prefetch
@@ -236,11 +190,16 @@ func (s *session) admit(messages []types.Message) (fresh []*lease) {
 	return fresh
 }
 
-// receive asks for n messages, for wait seconds. attempt names the request: a
+// receive asks for n messages, and waits for them. attempt names the request: a
 // FIFO queue answers one that is repeated as before.
-func (b *Broker) receive(ctx context.Context, n int, wait int32, attempt string) (*sqs.ReceiveMessageOutput, error) {
+func (b *Broker) receive(
+	ctx context.Context, n int, wait time.Duration, attempt string,
+) (*sqs.ReceiveMessageOutput, error) {
+	ctx, cancel := context.WithTimeout(ctx, wait+sqsapi.Timeout)
+	defer cancel()
 	in := &sqs.ReceiveMessageInput{
-		QueueUrl: &b.cfg.Queue.URL, MaxNumberOfMessages: int32(n), WaitTimeSeconds: wait, VisibilityTimeout: sqsapi.Seconds(b.visibility), //nolint:gosec // at most 10
+		QueueUrl: &b.cfg.Queue.URL, MaxNumberOfMessages: int32(n), //nolint:gosec // at most 10
+		WaitTimeSeconds: sqsapi.Seconds(wait), VisibilityTimeout: sqsapi.Seconds(b.visibility),
 		MessageAttributeNames: []string{"All"}, MessageSystemAttributeNames: SystemAttributes(),
 	}
 	if b.fifo {

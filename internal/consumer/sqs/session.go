@@ -26,7 +26,8 @@ type session struct {
 	// unsent counts the settlements that did not get through.
 	unsent atomic.Int64
 
-	// pausing ends when the subscription is to end, polling with it, kept with the extending of leases, and settles when nothing is settled any more.
+	// pausing ends when the subscription is to end, polling with the last poll, kept with the extending of leases,
+	// and settles when nothing is settled any more.
 	pausing, polling, kept, settles              context.Context //nolint:containedctx // they end with the session
 	stopPausing, stopPolling, stopKept, stopSent context.CancelFunc
 
@@ -40,14 +41,13 @@ type session struct {
 	// settled are those that are to be deleted, and are extended until they are.
 	settled map[uint64]*lease
 	tags    uint64
-	// reserved is how many messages polls have asked for, and polls are those that are on their way.
+	// reserved is how many messages polls have asked for.
 	reserved int
-	polls    map[*poll]bool
 	pollers  int
 	// renewals are the requests to extend leases that are on their way.
 	renewals int
 	stopped  bool
-	backlog  bool // the last answer was full
+	paused   bool
 	closed   bool
 	lost     error
 }
@@ -65,6 +65,7 @@ func (s *session) Resize(w consumer.Window) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.prefetch, s.batch = min(w.Places+w.Held, cap(s.inbox)), min(w.Places, sqsapi.BatchMax)
+	s.paused = w.Paused
 	s.room.Broadcast()
 }
 
@@ -72,7 +73,7 @@ func newSession(b *Broker, prefetch int) *session {
 	s := &session{
 		b: b, prefetch: prefetch, batch: min(prefetch, sqsapi.BatchMax),
 		inbox: make(chan *lease, max(prefetch, maxWindow)), ended: make(chan struct{}),
-		leases: make(map[uint64]*lease), settled: make(map[uint64]*lease), polls: make(map[*poll]bool),
+		leases: make(map[uint64]*lease), settled: make(map[uint64]*lease),
 	}
 	s.room.L = &s.mu
 	s.pausing, s.stopPausing = context.WithCancel(context.Background())
@@ -127,7 +128,7 @@ func (s *session) end(why error) {
 		s.lost = why
 		s.mu.Unlock()
 		close(s.ended)
-		s.cease(true)
+		s.cease()
 	})
 }
 
@@ -173,9 +174,13 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 // Unsent implements consumer.Session.
 func (s *session) Unsent() int { return int(s.unsent.Load()) }
 
-// Stop implements consumer.Session.
+// Stop implements consumer.Session. It waits for the open polls. It cancels a poll that hangs while there is still time
+// to release the messages.
 func (s *session) Stop(ctx context.Context) error {
-	s.cease(false)
+	s.cease()
+	if deadline, ok := ctx.Deadline(); ok {
+		defer time.AfterFunc(time.Until(deadline)/3*2, s.stopPolling).Stop()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	defer context.AfterFunc(ctx, s.wake)()
@@ -214,6 +219,7 @@ func (s *session) Close(ctx context.Context) error {
 	defer context.AfterFunc(ctx, s.stopSent)()
 	s.deletes.drain(ctx)
 	s.changes.drain(ctx)
+	s.stopPolling()
 	s.stopKept()
 	s.stopSent()
 	return err
