@@ -99,7 +99,8 @@ func (s scene) figures(counts map[string]int) []results.Figure {
 		for _, count := range counts {
 			n += count
 		}
-		return []results.Figure{figure("requests", float64(n)/idleFor.Minutes(), goalIdle, "requests/minute; baseline: 5 s polls")}
+		const unit = "requests/minute; baseline: 5 s polls"
+		return []results.Figure{figure("requests", float64(n)/idleFor.Minutes(), goalIdle, unit)}
 	}
 	const unit = "requests/message; baseline: the floor"
 	var list []results.Figure

@@ -309,7 +309,9 @@ func TestReplayKeepsTheGroup(t *testing.T) {
 	for name, o := range map[string]redeliver.ReplayOptions{"task": {}, "send": {Limit: 1}} {
 		t.Run(name, func(t *testing.T) {
 			inFake(t, func(w *world) {
-				w.send(w.doc.DeadLetter.URL, types.SendMessageBatchRequestEntry{Id: aws.String("0"), MessageBody: aws.String("x"), MessageGroupId: aws.String("tenant-7")})
+				w.send(w.doc.DeadLetter.URL, types.SendMessageBatchRequestEntry{
+					Id: aws.String("0"), MessageBody: aws.String("x"), MessageGroupId: aws.String("tenant-7"),
+				})
 				report, err := w.replay(w.t.Context(), o)
 				if err != nil || report.Replayed != 1 {
 					t.Fatalf("%+v, %v", report, err)
