@@ -106,7 +106,7 @@ func TestSQSTaskInterrupted(t *testing.T) {
 		answer string
 		want   []string
 	}{
-		"cancelled": {http.StatusOK, `{"ApproximateNumberOfMessagesMoved":45}`, []string{"100 found, 45 replayed", "Ctrl-C", "no messages were lost"}},
+		"cancelled": {http.StatusOK, `{"ApproximateNumberOfMessagesMoved":45}`, []string{"100 found, 51 replayed", "Ctrl-C", "no messages were lost"}},
 		"refused":   {http.StatusForbidden, `{"__type":"AccessDeniedException","message":"not yours"}`, []string{"100 found, 40 replayed", "Ctrl-C", "may still be running"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -133,6 +133,11 @@ func TestSQSTaskInterrupted(t *testing.T) {
 					defer mu.Unlock()
 					if !started {
 						answer(w, http.StatusOK, `{"Results":[]}`)
+						return
+					}
+					if cancels > 0 && c.status == http.StatusOK {
+						answer(w, http.StatusOK,
+							`{"Results":[{"Status":"CANCELLED","StartedTimestamp":1,"ApproximateNumberOfMessagesMoved":51}]}`)
 						return
 					}
 					answer(w, http.StatusOK, `{"Results":[{"TaskHandle":"h","Status":"RUNNING","StartedTimestamp":1,"ApproximateNumberOfMessagesMoved":40,"ApproximateNumberOfMessagesToMove":100}]}`)

@@ -168,7 +168,7 @@ func (o options) follow(ctx context.Context, r *transfer.Report, handle *string,
 				"check the queue's message count", o.source.Name)
 		}
 		r.Found = max(r.Found, int(aws.ToInt64(t.ApproximateNumberOfMessagesToMove)))
-		r.Moved = int(t.ApproximateNumberOfMessagesMoved)
+		r.Moved = max(r.Moved, int(t.ApproximateNumberOfMessagesMoved))
 		o.Tell(*r)
 		switch status := aws.ToString(t.Status); status {
 		case taskRunning, taskCancelling:
