@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -255,7 +256,7 @@ func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args
 			"use RetryAfter, which waits in the broker, or Reject messages that wait too long", deferred)
 	case in.isFull():
 		degraded("%d messages wait for a retry, which is the limit (%d deferred): "+
-			"new messages are delivered only as these finish; check why they fail, shorten their delays, or use the strategy hybrid", waiting, deferred)
+			"new messages are delivered only as these finish; %s", waiting, deferred, c.fullRemedy())
 	case full && c.cfg.MaxHeld == 0:
 		degraded("waiting messages fill the prefetch of %d, and block the others; set NoPrefetch instead", c.cfg.Prefetch)
 	case full && deferred > 0:
@@ -265,6 +266,14 @@ func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args
 		degraded("the limit of waiting messages is reached (max_held %d): further retries block workers; "+
 			"raise MaxHeld, or check why messages fail", c.cfg.MaxHeld)
 	}
+}
+
+// fullRemedy says what to do if too many messages wait. The topic's retry policy does not apply to dead letters.
+func (c *Consumer) fullRemedy() string {
+	if c.policy.NeverGivesUp {
+		return "check why they fail"
+	}
+	return brokers.FullRemedy(c.manifest)
 }
 
 // noteFull counts that the limit of waiting messages is reached, and logs it once a minute.

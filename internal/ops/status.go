@@ -101,7 +101,7 @@ func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 		}
 		if q.Role == topology.RoleWork && hasBacklog(*q) && !isAtBound(*q) && q.Acked != nil && *q.Acked == 0 {
 			s.Notes = append(s.Notes, fmt.Sprintf("work queue %q has a backlog, and its consumers acked nothing in the last few "+
-				"seconds. If their health check reports that they are full: %s", q.Name, fullRemedy))
+				"seconds. If their health check reports that they are full: %s", q.Name, brokers.FullRemedy(m)))
 		}
 		if !q.Oldest.IsZero() {
 			seconds := int64(time.Since(q.Oldest) / time.Second)
@@ -143,7 +143,7 @@ func needs(m topology.Manifest, queues []Queue) []string {
 			}
 			if isAtBound(q) {
 				say("the consumers of work queue %q are full of messages that wait for a retry (%s unacked), which blocks other messages: %s",
-					q.Name, Count(*q.Unacked), fullRemedy)
+					q.Name, Count(*q.Unacked), brokers.FullRemedy(m))
 			}
 			out = append(out, q.Problems...)
 		case topology.RoleHold:
@@ -181,8 +181,6 @@ func waiting(q Queue) int64 {
 	}
 	return max(0, n)
 }
-
-const fullRemedy = `fix the cause of the failures, shorten the delays, or use the strategy "hybrid"`
 
 // hasBacklog reports whether messages are ready although consumers have some.
 func hasBacklog(q Queue) bool {

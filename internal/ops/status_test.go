@@ -26,7 +26,7 @@ func TestStatusOfFullConsumers(t *testing.T) {
 			Consumers: new(2), Acked: &tt.acked,
 		}
 		s := NewStatus(topology.Manifest{Broker: rmqtopology.Name}, []Queue{q})
-		remedy := func(lines []string) bool { return strings.Contains(strings.Join(lines, ""), fullRemedy) }
+		remedy := func(lines []string) bool { return strings.Contains(strings.Join(lines, ""), "shorten the delays") }
 		if remedy(s.Needs) != tt.need || remedy(s.Notes) != tt.note {
 			t.Errorf("%s: needs %q, notes %q", name, s.Needs, s.Notes)
 		}

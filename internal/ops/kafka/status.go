@@ -15,6 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
 	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
@@ -156,7 +157,7 @@ func (r reading) status(m topology.Manifest, backlogs []*backlog) ops.Status {
 		q := &queues[i]
 		*q = r.queue(m, b)
 		if !b.KeepsFailures() {
-			notes = append(notes, r.report(&queues[0], q, b)...)
+			notes = append(notes, r.report(m, &queues[0], q, b)...)
 		}
 	}
 	if len(m.HoldQueues) > 0 && backlogs[0].Role == topology.RoleWork {
@@ -242,7 +243,7 @@ func (r reading) state(b *backlog) string {
 }
 
 // report adds the problems of a queue that consumers read to the work queue, and returns notes.
-func (r reading) report(work, q *ops.Queue, b *backlog) (notes []string) {
+func (r reading) report(m topology.Manifest, work, q *ops.Queue, b *backlog) (notes []string) {
 	say := func(format string, args ...any) {
 		subject := fmt.Sprintf("%s %q ", ops.RoleName(q.Role), q.Name)
 		work.Problems = append(work.Problems, subject+fmt.Sprintf(format, args...))
@@ -275,7 +276,7 @@ func (r reading) report(work, q *ops.Queue, b *backlog) (notes []string) {
 	switch guessed := some(func(s share) bool { return s.guessed }); {
 	case some(func(s share) bool { return s.full }):
 		q.Unseen = fmt.Sprintf("more retries wait in %q than a commit can list, so later messages count as ready even if "+
-			"they were handled: fix the cause of the failures, or use the strategy %q", q.Name, topology.Republish)
+			"they were handled: %s", q.Name, brokers.FullRemedy(m))
 	case guessed && !consumed:
 		q.Unseen = guess
 	case guessed:
