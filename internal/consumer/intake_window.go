@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// maxWaitingBytes bounds the bodies of the waiting messages that the window makes up for.
-	maxWaitingBytes = 64 << 20
+	// MaxWaitingBytes bounds the bodies of the waiting messages that the window makes up for.
+	MaxWaitingBytes = 64 << 20
 	// bufferTime and bufferBytes bound the messages that are prefetched for busy workers. A kill costs each of them a
 	// delivery, and another instance could handle them sooner. A call that is shorter than bufferTime is quick.
 	bufferTime  = time.Second
@@ -144,11 +144,11 @@ func (in *intake) credit() int {
 
 // mostWaiting returns how many messages may wait, if n of them have this many bytes.
 func mostWaiting(n, bytes int) int {
-	return int(min(redeliver.DefaultMaxWaiting, int64(n)*maxWaitingBytes/int64(max(1, bytes))))
+	return int(min(redeliver.DefaultMaxWaiting, int64(n)*MaxWaitingBytes/int64(max(1, bytes))))
 }
 
 // isFull reports whether the waiting messages have reached the bounds of a window that adapts.
 func (in *intake) isFull() bool {
 	n, bytes := in.waiting()
-	return in.adapts && (n >= redeliver.DefaultMaxWaiting || bytes >= maxWaitingBytes)
+	return in.adapts && (n >= redeliver.DefaultMaxWaiting || bytes >= MaxWaitingBytes)
 }

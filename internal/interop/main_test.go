@@ -58,6 +58,21 @@ func built(name string, build func(cache string) ([]string, error)) func(*testin
 	}
 }
 
+// pythonConsumer installs the requirements of a consumer.py in testdata.
+func pythonConsumer(name string) func(*testing.T, ...string) []string {
+	return built(name, func(cache string) ([]string, error) {
+		script, err := filepath.Abs("testdata/" + name + "/consumer.py")
+		if err != nil {
+			return nil, err
+		}
+		if err := tool("python3", "-m", "venv", cache); err != nil {
+			return nil, err
+		}
+		python := filepath.Join(cache, "bin", "python")
+		return []string{python, script}, tool(python, "-m", "pip", "install", "-r", "testdata/"+name+"/requirements.txt")
+	})
+}
+
 // tool runs a build tool in this package's directory.
 func tool(name string, args ...string) error {
 	if out, err := exec.CommandContext(context.Background(), name, args...).CombinedOutput(); err != nil {

@@ -2,22 +2,11 @@ package interop_test
 
 import (
 	"fmt"
-	"path/filepath"
 	"testing"
 	"time"
 )
 
-var rabbitKit = built("rabbitkit", func(cache string) ([]string, error) {
-	script, err := filepath.Abs("testdata/rabbitkit/consumer.py")
-	if err != nil {
-		return nil, err
-	}
-	if err := tool("python3", "-m", "venv", cache); err != nil {
-		return nil, err
-	}
-	python := filepath.Join(cache, "bin", "python")
-	return []string{python, script}, tool(python, "-m", "pip", "install", "-r", "testdata/rabbitkit/requirements.txt")
-})
+var rabbitKit = pythonConsumer("rabbitkit")
 
 const rabbitKitResources = `
 resource "redeliver_rabbitmq_dead_letter_queue" "t" {

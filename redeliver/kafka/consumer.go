@@ -60,7 +60,8 @@ type Config struct {
 	// kgo.Balancers. kgo.ServerSideBalancer selects the consumer group protocol of KIP-848. The library overrides
 	// options for acks, isolation and start offsets. Do not set a group, topics, a transactional id or automatic commits.
 	//
-	// Defaults to classic groups with the cooperative sticky balancer, and a heartbeat every second.
+	// Defaults to classic groups and a heartbeat every second. The balancer is cooperative-sticky, or range or
+	// roundrobin while another member needs that.
 	Options []kgo.Opt
 }
 

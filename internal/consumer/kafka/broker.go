@@ -15,6 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/api"
 	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/cursor"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -47,6 +48,7 @@ type Broker struct {
 	// sources begin with the queue's own topic. work says that it is the work queue.
 	sources []source
 	work    bool
+	opened  time.Time
 
 	session                    atomic.Pointer[session]
 	leasesLost, requestsFailed atomic.Uint64
@@ -65,7 +67,7 @@ func NewBroker(cfg Config, queue topology.ManifestQueue, settings redeliver.Conf
 	m, settings := cfg.Manifest, settings.WithDefaults()
 	b := &Broker{
 		cfg: cfg, settings: settings, log: settings.Logger.With("topic", m.Topic, "queue", queue.Name),
-		work: queue.Kafka.Topic == m.WorkQueue.Kafka.Topic,
+		work: queue.Kafka.Topic == m.WorkQueue.Kafka.Topic, opened: time.Now(),
 	}
 	queues := []topology.KafkaQueue{*queue.Kafka}
 	if b.work {
@@ -108,8 +110,9 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 		s.memberOf(from.group).add(from, id)
 	}
 	s.readRetention(ctx, client)
+	serverSide, _ := client.OptValue(kgo.ServerSideBalancer).(bool)
 	for _, m := range s.members {
-		if err := m.join(); err != nil {
+		if err := m.join(serverSide); err != nil {
 			_ = s.Close(ctx) // it has delivered nothing
 			return nil, err
 		}
@@ -156,6 +159,18 @@ func (b *Broker) reportDeleted(p *partition, n int64) {
 		"kafka_topic", p.topic, "partition", p.number, "offsets", n)
 }
 
+// reportHistory warns that a group without an offset reads old records of an existing topic. The apply commits a
+// position there, so it has probably expired. A start at the end would lose what was published since.
+func (b *Broker) reportHistory(p *partition, f *kgo.FetchPartition) {
+	first, work := f.Records[0], b.cfg.Manifest.WorkQueue.Kafka
+	if work.Existing && p.topic == work.Topic && first.Timestamp.Before(b.opened) { // else the partition was just added
+		b.log.Warn("the group has no offset, so it reads the partition from its first record, whatever start_at says; "+
+			"offsets expire when a group is idle for offsets.retention.minutes; to skip these records, stop the "+
+			"consumers and reset the group's offsets", "group", p.group, "partition", p.number,
+			"offsets", f.HighWatermark-first.Offset, "since", first.Timestamp)
+	}
+}
+
 // Monitor implements consumer.Monitor.
 func (b *Broker) Monitor() consumer.Monitored {
 	report := consumer.Monitored{LeasesLost: b.leasesLost.Load(), RequestsFailed: b.requestsFailed.Load()}
@@ -176,7 +191,10 @@ func (b *Broker) Monitor() consumer.Monitored {
 	for _, topic := range s.absent {
 		degraded("Kafka topic %q is missing or forbidden; %s", topic, manifestAdvice)
 	}
-	running := 0
+	running, remedy := 0, "check why they fail"
+	if b.work {
+		remedy = brokers.FullRemedy(b.cfg.Manifest)
+	}
 	for _, m := range s.members {
 		switch {
 		case m.joining.err != nil:
@@ -192,9 +210,13 @@ func (b *Broker) Monitor() consumer.Monitored {
 			degraded("group %q cannot read all its partitions: %v", m.group, m.watching.err)
 		}
 		for _, p := range m.partitions {
+			if s.isPaused(p) {
+				degraded("partition %d of %q is paused, because %d messages wait for a retry or behind one with their key; "+
+					"check why the first ones fail", p.number, p.topic, p.unsettled.count)
+			}
 			if running += p.running; p.overflow {
 				degraded("more messages wait in partition %d of %q than a commit can list, so a restart would repeat "+
-					"later messages; check why they fail, or use the strategy republish", p.number, p.topic)
+					"later messages; %s", p.number, p.topic, remedy)
 			}
 		}
 	}

@@ -4,6 +4,8 @@
 //	broker.go     subscribing, and health
 //	session.go    deliveries: receive, begin, wait, settle
 //	partition.go  the records of one partition, and the state to commit
+//	backlog.go    when a sequenced partition has too many unsettled records
+//	balance.go    which member gets which partition
 //	member.go     the membership in one group: partitions come and go
 //	fetch.go      polling, and pausing full partitions
 //	commit.go     commits, one at a time

@@ -74,7 +74,7 @@ func (m *member) poll() (again bool) {
 	case <-m.hungry: // that was before these records
 	default:
 	}
-	return len(s.ready) == 0 || !records
+	return s.isHungry() || !records
 }
 
 // pauseOnly pauses these partitions and resumes all others. The client's pauses outlive a rebalance.
@@ -95,8 +95,9 @@ func (m *member) pauseOnly(full map[string][]int32) {
 func (m *member) take(topic string, f *kgo.FetchPartition, now time.Time) bool {
 	s := m.s
 	var (
-		p       *partition
-		deleted int64
+		p         *partition
+		deleted   int64
+		fromFirst bool
 	)
 	loss, truncated := errors.AsType[*kgo.ErrDataLoss](f.Err)
 	s.change(func() {
@@ -104,6 +105,7 @@ func (m *member) take(topic string, f *kgo.FetchPartition, now time.Time) bool {
 			return
 		}
 		if len(f.Records) > 0 {
+			fromFirst = p.noOffset && !p.checked
 			deleted = p.add(f, now)
 		}
 		if truncated && loss.ResetTo < p.end {
@@ -113,6 +115,9 @@ func (m *member) take(topic string, f *kgo.FetchPartition, now time.Time) bool {
 		s.enqueue(p)
 	})
 	s.b.reportDeleted(p, deleted)
+	if fromFirst {
+		s.b.reportHistory(p, f)
+	}
 	switch _, rejoins := errors.AsType[*kgo.ErrGroupSession](f.Err); {
 	case truncated:
 		s.b.log.Error("Kafka has lost the end of a partition; disable unclean leader election", "error", f.Err)

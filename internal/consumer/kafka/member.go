@@ -74,11 +74,11 @@ func (m *member) nameOf(name string, id [16]byte) string {
 	return name
 }
 
-// join starts the client.
-func (m *member) join() error {
+// join starts the client. serverSide says that the application has chosen KIP-848.
+func (m *member) join(serverSide bool) error {
 	defer close(m.created)
 	opts, err := m.s.b.cfg.withDefaults(
-		kgo.FetchMaxWait(fetchMaxWait), kgo.FetchMaxBytes(fetchMaxBytes),
+		m.balancers(serverSide), kgo.FetchMaxWait(fetchMaxWait), kgo.FetchMaxBytes(fetchMaxBytes),
 		kgo.MetadataMaxAge(watchEvery),     // added partitions wait that long
 		kgo.HeartbeatInterval(time.Second), // the partitions of a member that has left wait that long
 	).Opts()

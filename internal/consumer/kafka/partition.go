@@ -40,6 +40,8 @@ type partition struct {
 	// inherited is the state that the last owner committed. located is false while a new group has no position.
 	inherited progress.State
 	located   bool
+	// noOffset is true if no owner has committed.
+	noOffset bool
 	// next follows the last delivered offset, and end the last fetched one.
 	next, end int64
 	// carefulTo ends the offsets that may have crashed the last owner. checked is true after the first fetch.
@@ -55,6 +57,7 @@ type partition struct {
 	// entries is the head of a ring.
 	entries   entry
 	unsettled load
+	backlog   backlog
 	running   int
 
 	// version counts the changes, and committed is the one that the broker has.
@@ -82,6 +85,9 @@ type entry struct {
 	seen, careful bool
 	// detached is true if the record has its own memory.
 	detached bool
+	// reserved and failed are its part of the backlog.
+	reserved uint8
+	failed   bool
 	// begun is true from the start of a handler call until the record waits or is settled.
 	begun atomic.Bool
 }
@@ -103,7 +109,7 @@ func sizeOf(r *kgo.Record) int {
 
 // newPartition continues from a commit. A negative offset is none.
 func newPartition(from source, number int32, offset int64, metadata string) *partition {
-	p := &partition{source: from, number: number, located: offset >= 0}
+	p := &partition{source: from, number: number, located: offset >= 0, noOffset: offset < 0}
 	p.entries.prev, p.entries.succ = &p.entries, &p.entries
 	p.inherited, _ = progress.Decode(offset, metadata)
 	p.next, p.end = p.inherited.Offset(), p.inherited.Offset()

@@ -38,6 +38,8 @@ type batch struct {
 type session struct {
 	b       *Broker
 	members []*member
+	// sequenced is true if records wait for earlier ones with their key.
+	sequenced bool
 	// absent are the hold and replay topics that the session does without.
 	absent []string
 	// alive ends with the session. Its cause says why.
@@ -73,7 +75,7 @@ var (
 var errClosed = errors.New("the session is closed")
 
 func newSession(b *Broker, prefetch int) *session {
-	s := &session{b: b}
+	s := &session{b: b, sequenced: b.work && b.cfg.Manifest.Sequence != nil}
 	s.receivable.L = &s.mu
 	s.alive, s.kill = context.WithCancelCause(context.Background())
 	context.AfterFunc(s.alive, func() { s.change(func() {}) })
@@ -120,7 +122,7 @@ func (s *session) takeBatch() error {
 	}
 	b := &s.batch
 	for b.entries, b.next, b.taken = b.entries[:0], 0, time.Now(); ; e = s.take() {
-		if !e.detached && (e.seen || e.delay > 0 || s.b.cfg.Manifest.Sequence != nil) { // it may wait before any call
+		if !e.detached && (e.seen || e.delay > 0 || s.sequenced) { // it may wait before any call
 			e.detach()
 		}
 		if b.entries = append(b.entries, e); e.seen || len(b.entries) == maxBatch || !s.mayTake() {
@@ -152,7 +154,7 @@ func (s *session) await() (*entry, error) {
 
 // mayTake reports whether a record is ready, and the window has a place for it.
 func (s *session) mayTake() bool {
-	return len(s.ready) > 0 && s.inWindow() < s.window &&
+	return s.inWindow() < s.window && slices.ContainsFunc(s.ready, func(p *partition) bool { return !s.isFull(p) }) &&
 		(s.unsettled.bytes < maxUnsettledBytes || s.unsettled.count < s.b.settings.Workers)
 }
 
@@ -169,17 +171,23 @@ func (s *session) countCopy(by int) {
 
 // take takes a record from the partition whose turn it is.
 func (s *session) take() *entry {
-	if s.turn++; s.turn >= len(s.ready) {
-		s.turn = 0
+	var p *partition
+	for p == nil || s.isFull(p) {
+		if s.turn++; s.turn >= len(s.ready) {
+			s.turn = 0
+		}
+		p = s.ready[s.turn]
 	}
-	p := s.ready[s.turn]
 	e := p.take()
+	if s.sequenced {
+		e.reserve()
+	}
 	s.count(e, 1)
 	if len(p.fetched) == 0 || p.delay > 0 {
 		s.dequeue(p)
 		s.enqueue(p)
 	}
-	if len(s.ready) == 0 {
+	if s.isHungry() {
 		for _, m := range s.members {
 			signal(m.hungry)
 		}
@@ -284,6 +292,7 @@ func (s *session) Wait(d *consumer.Delivery, retries int, due time.Time) {
 		h.Crashes = e.history.Crashes
 	}
 	e.history = h
+	e.noteFailed()
 	s.end(e)
 	if !e.detached {
 		e.detach()
@@ -306,6 +315,7 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Durati
 		return nil
 	}
 	e.unlink()
+	e.release()
 	if s.count(e, -1); s.inWindow() <= s.refillAt {
 		s.receivable.Signal()
 	}

@@ -1,0 +1,165 @@
+package kafka_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
+)
+
+// untilEven waits until a group has a protocol, and its members have even shares of the work partitions.
+func (o *topic) untilEven(protocol string, members int) {
+	o.t.Helper()
+	until(o.t, func() (bool, string) {
+		groups, err := o.admin.DescribeGroups(o.t.Context(), o.group)
+		g := groups[o.group]
+		shares := make([]int, len(g.Members))
+		for i, m := range g.Members {
+			if assigned, ok := m.Assigned.AsConsumer(); ok {
+				for _, t := range assigned.Topics {
+					if t.Topic == o.work {
+						shares[i] = len(t.Partitions)
+					}
+				}
+			}
+		}
+		return g.Protocol == protocol && len(shares) == members && slices.Max(shares)-slices.Min(shares) <= 1 &&
+			len(g.AssignedPartitions()[o.work]) == int(o.doc.WorkQueue.Kafka.Partitions), fmt.Sprint(g.Protocol, shares, err)
+	})
+}
+
+func TestWorkPartitionsAreSpreadEvenly(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, partitions(6), republish)
+	var seen calls
+	for i := range 6 {
+		o.consume(redeliver.Config{}, seen.acking())
+		o.untilEven("cooperative-sticky", i+1)
+	}
+}
+
+// Earlier releases offer only cooperative-sticky. The other two are the defaults of librdkafka.
+func TestMemberWithOneBalancerTakesNoRunningRecord(t *testing.T) {
+	t.Parallel()
+	for _, b := range []kgo.GroupBalancer{kgo.CooperativeStickyBalancer(), kgo.RangeBalancer(), kgo.RoundRobinBalancer()} {
+		t.Run(b.ProtocolName(), func(t *testing.T) {
+			t.Parallel()
+			o := newTopic(t, partitions(2), noReplayTopic)
+			o.produce(0, "a")
+			o.produce(1, "b")
+			var seen calls
+			ours := o.consume(redeliver.Config{}, seen.acking(func(context.Context, *redeliver.Message) redeliver.Outcome {
+				time.Sleep(3 * time.Second)
+				return redeliver.Ack()
+			}))
+			seen.are(t, "a@0", "b@0")
+			other := o.consume(redeliver.Config{}, seen.acking(), kgo.Balancers(b))
+			o.untilEven(b.ProtocolName(), 2)
+			must(t, ours.Close())
+			o.untilEven(b.ProtocolName(), 1)
+			o.consume(redeliver.Config{}, seen.acking()) // the other one leads now
+			o.untilEven(b.ProtocolName(), 2)
+			must(t, other.Close())
+			o.untilEven("cooperative-sticky", 1)
+			o.produce(0, "c")
+			o.produce(1, "d")
+			seen.are(t, "a@0", "b@0", "c@0", "d@0")
+		})
+	}
+}
+
+func TestFailedKeyPausesOnlyItsPartition(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ keys, records int }{"20 keys": {20, 40_000}, "one key": {1, 12_000}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := newTopic(t, partitions(2), sequenced)
+			bodies := make([]string, c.records)
+			for i := range bodies {
+				bodies[i] = fmt.Sprint(i%c.keys, "/", i)
+			}
+			o.produce(0, bodies...)
+			var seen calls
+			old := o.consume(redeliver.Config{}, func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
+				if string(m.Body) == bodies[0] {
+					return redeliver.DeferFor(time.Second)
+				}
+				return seen.acking()(ctx, m)
+			})
+			untilHealth(t, old, redeliver.HealthDegraded, "is paused")
+			o.produce(1, "other")
+			until(t, func() (bool, string) { return slices.Contains(seen.all(), "other@0"), "the other partition waits" })
+			must(t, old.Close())
+			o.consume(redeliver.Config{}, seen.acking())
+			o.untilEmpty()
+			if n := len(seen.all()); n != c.records+1 {
+				t.Errorf("%d records were acked, want %d", n, c.records+1)
+			}
+		})
+	}
+}
+
+func TestBurstOfAFailedKeyPausesNothing(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, partitions(6), sequenced)
+	o.produce(0, append(numbered("a/", 4000), "b")...)
+	var seen calls
+	c := o.consume(redeliver.Config{}, seen.acking(first("a/", redeliver.DeferFor(time.Hour))))
+	seen.are(t, "a/0@0", "b@0")
+	untilHealth(t, c, redeliver.HealthOK, "")
+}
+
+// offsetWarnings counts the log lines about a missing offset.
+type offsetWarnings struct{ atomic.Int32 }
+
+func (w *offsetWarnings) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), "has no offset") {
+		w.Add(1)
+	}
+	return len(line), nil
+}
+
+func TestHistoryWithoutAnOffsetIsAnnounced(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		existing, committed bool
+		want                int32
+	}{"expired": {true, false, 1}, "committed by the apply": {true, true, 0}, "new topic": {}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := newTopic(t)
+			if c.existing {
+				o = newTopic(t, func(s *kafkatopology.Spec) {
+					s.Topic, s.ConsumerGroup, s.Existing, s.Partitions = o.work, o.work+"-other", true, 0
+				})
+			}
+			if o.produce(0, "old"); c.committed {
+				o.commit(0, "")
+			}
+			var (
+				seen     calls
+				warnings offsetWarnings
+			)
+			cfg := o.config(topology.AccessConsumer)
+			cfg.Handler, cfg.Consumer.Logger = seen.acking(), slog.New(slog.NewTextHandler(&warnings, nil))
+			o.run(kafka.Open(t.Context(), cfg))
+			seen.are(t, "old@0")
+			o.produce(0, "new")
+			seen.are(t, "old@0", "new@0")
+			if got := warnings.Load(); got != c.want {
+				t.Errorf("%d warnings, want %d", got, c.want)
+			}
+		})
+	}
+}
