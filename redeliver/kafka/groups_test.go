@@ -84,7 +84,7 @@ func TestFailedKeyPausesOnlyItsPartition(t *testing.T) {
 	for name, c := range map[string]struct{ keys, records int }{"20 keys": {20, 40_000}, "one key": {1, 12_000}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			o := newTopic(t, partitions(2), sequenced)
+			o := newTopic(t, partitions(2), sequenced, func(s *kafkatopology.Spec) { s.Retry.MaxRetries = 200 })
 			bodies := make([]string, c.records)
 			for i := range bodies {
 				bodies[i] = fmt.Sprint(i%c.keys, "/", i)
@@ -93,7 +93,7 @@ func TestFailedKeyPausesOnlyItsPartition(t *testing.T) {
 			var seen calls
 			old := o.consume(redeliver.Config{}, func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
 				if string(m.Body) == bodies[0] {
-					return redeliver.DeferFor(time.Second)
+					return redeliver.RetryAfter(time.Second, errBoom)
 				}
 				return seen.acking()(ctx, m)
 			})
@@ -115,7 +115,7 @@ func TestBurstOfAFailedKeyPausesNothing(t *testing.T) {
 	o := newTopic(t, partitions(6), sequenced)
 	o.produce(0, append(numbered("a/", 4000), "b")...)
 	var seen calls
-	c := o.consume(redeliver.Config{}, seen.acking(first("a/", redeliver.DeferFor(time.Hour))))
+	c := o.consume(redeliver.Config{}, seen.acking(first("a/", redeliver.RetryAfter(time.Hour, errBoom))))
 	seen.are(t, "a/0@0", "b@0")
 	untilHealth(t, c, redeliver.HealthOK, "")
 }

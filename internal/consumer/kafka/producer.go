@@ -86,7 +86,6 @@ func (p *producer) produce(r *kgo.Record, done func(error)) {
 		go done(err)
 		return
 	}
-	again := *r
 	client.TryProduce(context.Background(), r, func(_ *kgo.Record, err error) {
 		if err == nil {
 			done(nil)
@@ -94,7 +93,7 @@ func (p *producer) produce(r *kgo.Record, done func(error)) {
 		}
 		go func() {
 			if isTooLarge(err) {
-				done(p.produceAlone(&again))
+				done(p.produceAlone(r))
 			} else {
 				done(p.reset(&p.batching, client, err))
 			}
@@ -112,7 +111,8 @@ func (p *producer) produceAlone(r *kgo.Record) (err error) {
 		if client, err = p.client(&p.single[i], options...); err != nil {
 			return err
 		}
-		err = p.reset(&p.single[i], client, client.ProduceSync(context.Background(), new(*r)).FirstErr())
+		fresh := &kgo.Record{Topic: r.Topic, Key: r.Key, Value: r.Value, Headers: r.Headers}
+		err = p.reset(&p.single[i], client, client.ProduceSync(context.Background(), fresh).FirstErr())
 		if !isTooLarge(err) {
 			break
 		}

@@ -27,7 +27,7 @@ var _ consumer.Publisher = (*Publisher)(nil)
 
 // holdLinger batches the copies for a hold queue, which halves the broker's work if many records fail. It delays no
 // retry, because a copy has its timestamp before it lingers.
-const holdLinger = 5 * time.Millisecond
+const holdLinger = 20 * time.Millisecond
 
 // NewPublisher connects to nothing.
 func NewPublisher(cfg Config, targets []*topology.ManifestTarget, settings redeliver.Config) *Publisher {
@@ -37,7 +37,7 @@ func NewPublisher(cfg Config, targets []*topology.ManifestTarget, settings redel
 	}
 	// If a hold topic is missing, the retry can wait in the consumer at once.
 	forHolds := []kgo.Opt{kgo.UnknownTopicRetries(0)}
-	if settings.Prefetch == 0 && settings.MaxHeld == 0 { // in a fixed window, new records wait for each copy
+	if settings.Prefetch == 0 && settings.MaxHeld == 0 && !settings.NoPrefetch { // else new records wait for each copy
 		forHolds = append(forHolds, kgo.ProducerLinger(holdLinger))
 	}
 	for _, hold := range cfg.Manifest.HoldQueues {
@@ -71,12 +71,12 @@ func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
 		go done(fmt.Errorf("%w: %w", consumer.ErrUnpublishable, err))
 		return
 	}
-	bare := kgo.Record{Topic: topic, Key: e.record.Key, Value: e.record.Value, Headers: e.record.Headers}
+	r := e.record
 	e.member.s.countCopy(1)
 	p.producers[topic].produce(made, func(err error) {
 		defer e.member.s.countCopy(-1)
 		if isTooLarge(err) && !waits { // without our headers it is no larger than the original
-			err = p.producers[topic].produceAlone(&bare)
+			err = p.producers[topic].produceAlone(&kgo.Record{Topic: topic, Key: r.Key, Value: r.Value, Headers: r.Headers})
 		}
 		switch {
 		case api.IsMissing(err), errors.Is(err, kgo.ErrClientClosed) && waits: // the producer discarded its client

@@ -20,7 +20,7 @@ const maxUnsettledBytes = 96 << 20
 
 // maxCopying is how many records may wait outside the window for the confirm of their copy. Without them, fast handlers
 // would wait for each write.
-const maxCopying = 512
+const maxCopying = 4096
 
 // maxBatch is how many records Receive takes under one lock.
 const maxBatch = 64

@@ -85,18 +85,23 @@ func decode(h kgo.RecordHeader) any {
 
 // AppendHeaders appends headers in the order of their names. It reverses [Headers], and writes other scalars as text.
 func AppendHeaders(to []kgo.RecordHeader, headers map[string]any) ([]kgo.RecordHeader, error) {
-	names := slices.AppendSeq(make([]string, 0, len(headers)), maps.Keys(headers))
+	const usualCount, usualSize = 16, 16
+	names := slices.AppendSeq(make([]string, 0, usualCount), maps.Keys(headers))
+	all := make([]byte, 0, usualSize*len(headers)) // the values share it
 	slices.Sort(names)
 	for _, name := range names {
-		values, repeated := headers[name].([]any)
-		if !repeated {
-			values = []any{headers[name]}
+		values := []any{headers[name]}
+		if repeated, ok := values[0].([]any); ok {
+			values = repeated
 		}
 		for _, value := range values {
-			b, ok := encode(name, value)
-			if !ok {
-				return nil, fmt.Errorf("header %q is a %T, which Kafka cannot carry: use text, bytes or a number",
-					name, value)
+			b, ok := value.([]byte)
+			if !ok && value != nil {
+				if b, ok = encode(all, name, value); !ok {
+					return nil, fmt.Errorf("header %q is a %T, which Kafka cannot carry: use text, bytes or a number",
+						name, value)
+				}
+				b, all = slices.Clip(b), b[len(b):]
 			}
 			to = append(to, kgo.RecordHeader{Key: name, Value: b})
 		}
@@ -104,17 +109,23 @@ func AppendHeaders(to []kgo.RecordHeader, headers map[string]any) ([]kgo.RecordH
 	return to, nil
 }
 
-func encode(name string, value any) ([]byte, bool) {
-	if b, raw := value.([]byte); raw || value == nil {
-		return b, true
-	}
+// encode appends a value that is not bytes.
+func encode(b []byte, name string, value any) ([]byte, bool) {
 	if width, binary := springNumbers[name]; binary {
 		if n, ok := topology.HeaderInteger(value); ok {
-			return encodeNumber(n, width), true
+			return append(b, encodeNumber(n, width)...), true
 		}
 	}
+	switch v := value.(type) { // every copy has these
+	case string:
+		return append(b, v...), true
+	case int32:
+		return strconv.AppendInt(b, int64(v), 10), true
+	case int64:
+		return strconv.AppendInt(b, v, 10), true
+	}
 	text, ok := topology.ScalarText(value)
-	return []byte(text), ok
+	return append(b, text...), ok
 }
 
 // Copy returns a record for another topic, with the same id, key and value. It has the headers in set, and the
