@@ -25,6 +25,7 @@ resource "redeliver_kafka_dead_letter_queue" "t" { topic = local.topic }
 resource "redeliver_kafka_topic" "t" {
   name              = local.topic
   dead_letter_queue = redeliver_kafka_dead_letter_queue.t.name
+  retry             = { delays = ["1s"] }
 }
 output "manifest" { value = redeliver_kafka_topic.t.manifest }`)
 	var mu sync.Mutex

@@ -120,6 +120,20 @@ func TestBurstOfAFailedKeyPausesNothing(t *testing.T) {
 	untilHealth(t, c, redeliver.HealthOK, "")
 }
 
+func TestBacklogWithARetryIsHealthy(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, sequenced)
+	o.produce(0, append([]string{"fails"}, slices.Repeat([]string{"a", "b", "c"}, 1000)...)...)
+	var seen calls
+	c := o.consume(redeliver.Config{}, seen.acking(first("fails", redeliver.RetryAfter(time.Hour, errBoom)),
+		func(context.Context, *redeliver.Message) redeliver.Outcome {
+			<-t.Context().Done()
+			return redeliver.Ack()
+		}))
+	untilStats(t, c, func(s redeliver.Stats) bool { return s.Held == 1 && s.Waiting > 990 })
+	untilHealth(t, c, redeliver.HealthOK, "")
+}
+
 // offsetWarnings counts the log lines about a missing offset.
 type offsetWarnings struct{ atomic.Int32 }
 

@@ -58,9 +58,9 @@ func (s *session) isFull(p *partition) bool {
 			beyondShare(p.unsettled.bytes, s.unsettled.bytes, consumer.MaxWaitingBytes))
 }
 
-// isPaused reports whether records wait behind a failure. A partition without one is full only until a handler returns.
+// isPaused reports whether a partition is full because of failures. A backlog fills it too, but its other keys run.
 func (s *session) isPaused(p *partition) bool {
-	return p.backlog.failed > 0 && len(p.fetched) > 0 && s.isFull(p)
+	return p.backlog.failed >= max(1, p.running) && len(p.fetched) > 0 && s.isFull(p)
 }
 
 // isHungry reports whether deliveries depend on the next poll.

@@ -210,14 +210,16 @@ func (b *Broker) Monitor() consumer.Monitored {
 			degraded("group %q cannot read all its partitions: %v", m.group, m.watching.err)
 		}
 		for _, p := range m.partitions {
-			if s.isPaused(p) {
-				degraded("partition %d of %q is paused, because %d messages wait for a retry or behind one with their key; "+
-					"check why the first ones fail", p.number, p.topic, p.unsettled.count)
-			}
 			if running += p.running; p.overflow {
 				degraded("more messages wait in partition %d of %q than a commit can list, so a restart would repeat "+
 					"later messages; %s", p.number, p.topic, remedy)
 			}
+		}
+	}
+	for _, p := range s.ready {
+		if s.isPaused(p) && running < b.settings.Workers {
+			degraded("partition %d of %q is paused, because %d messages wait for a retry or behind one with their key; "+
+				"check why the first ones fail", p.number, p.topic, p.unsettled.count)
 		}
 	}
 	if s.unsettled.bytes >= maxUnsettledBytes && running == 0 {
