@@ -20,7 +20,7 @@ import (
 
 // Config specifies the topic, the handler and the connection to Kafka.
 type Config struct {
-	// Brokers are the bootstrap servers, such as "kafka-1:9092".
+	// Brokers are the bootstrap servers, such as "kafka-1:9092" or "SASL_SSL://kafka-1:9093".
 	//
 	// Required.
 	Brokers []string
@@ -48,7 +48,7 @@ type Config struct {
 
 	// TLS, if set, makes TLS mandatory. Add a certificate for mutual TLS.
 	//
-	// Defaults to no TLS, except with AWS_MSK_IAM.
+	// Defaults to no TLS, except with AWS_MSK_IAM or an address that starts with SSL:// or SASL_SSL://.
 	TLS *tls.Config
 
 	// SASL is how to log in.

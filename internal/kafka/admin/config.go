@@ -59,7 +59,7 @@ func (s Settings) Read() (api.Config, error) {
 
 func (s Settings) readTLS(cfg *api.Config) (err error) {
 	ca, cert, key := s.Text("ca_cert"), s.Text("client_cert"), s.Text("client_key")
-	implied := ca+cert+key != "" || cfg.AWS != nil
+	implied := ca+cert+key != "" || cfg.NeedsTLS()
 	wanted := implied
 	if text := s.Text("tls"); text != "" {
 		if wanted, err = strconv.ParseBool(text); err != nil {
@@ -72,7 +72,8 @@ func (s Settings) readTLS(cfg *api.Config) (err error) {
 			return fmt.Errorf("TLS for Kafka: %w", err)
 		}
 	case implied:
-		return fmt.Errorf("the Kafka setting tls is false, but certificates and %s need TLS: remove one of them", api.MSKIAM)
+		return fmt.Errorf("the Kafka setting tls is false, but certificates, addresses with SSL:// and %s need TLS: "+
+			"remove one of them", api.MSKIAM)
 	}
 	return nil
 }

@@ -44,7 +44,8 @@ func TestInvalidSettings(t *testing.T) {
 	const secret = "s3cret"
 	for want, given := range map[string]map[string]string{
 		"set REDELIVER_KAFKA_BROKERS": {"brokers": " , "},
-		"without a scheme":            {"brokers": "kafka://u:" + secret + "@a"},
+		"SSL:// and":                  {"brokers": "SASL_SSL://a:1", "tls": "false"},
+		"without credentials":         {"brokers": "kafka://u:" + secret + "@a"},
 		"use true or false":           {"brokers": "a", "tls": secret},
 		"tls is false":                {"brokers": "a", "tls": "false", "ca_cert": "ca.pem"},
 		"client key":                  {"brokers": "a", "client_key": secret},

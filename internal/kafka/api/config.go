@@ -34,7 +34,8 @@ func Mechanisms() []string { return []string{Plain, ScramSHA256, ScramSHA512, OA
 
 // Config says how to connect.
 type Config struct {
-	// Brokers are the bootstrap servers, each HOST or HOST:PORT. The default port is 9092.
+	// Brokers are the bootstrap servers, each HOST or HOST:PORT. The default port is 9092. An address may
+	// start with a security protocol, such as SASL_SSL://. One with SSL makes TLS mandatory.
 	Brokers []string
 	// TLS, if set, makes TLS mandatory. [MSKIAM] always uses TLS.
 	TLS *tls.Config
@@ -59,26 +60,41 @@ func (cfg Config) Opts() ([]kgo.Opt, error) {
 	if len(cfg.Brokers) == 0 {
 		return nil, errors.New("no Kafka broker is configured: name at least one, such as localhost:9092")
 	}
-	for i, address := range cfg.Brokers {
+	for i, address := range cfg.seeds() {
 		if !validAddress(address) {
 			return nil, fmt.Errorf("the address of Kafka broker %d is invalid: use HOST:PORT, such as localhost:9092, "+
-				"without a scheme or credentials", i+1)
+				"without credentials; it may start with PLAINTEXT://, SSL://, SASL_PLAINTEXT:// or SASL_SSL://", i+1)
 		}
 	}
 	mechanism, err := cfg.sasl()
 	if err != nil {
 		return nil, err
 	}
-	opts := []kgo.Opt{kgo.SeedBrokers(cfg.Brokers...), kgo.ClientID("redeliver")}
+	opts := []kgo.Opt{kgo.SeedBrokers(cfg.seeds()...), kgo.ClientID("redeliver")}
 	if mechanism != nil {
 		opts = append(opts, kgo.SASL(mechanism))
 	}
 	if cfg.TLS != nil {
 		opts = append(opts, kgo.DialTLSConfig(cfg.TLS))
-	} else if strings.EqualFold(cfg.Mechanism, MSKIAM) {
+	} else if cfg.NeedsTLS() {
 		opts = append(opts, kgo.DialTLS())
 	}
 	return append(opts, cfg.Options...), nil
+}
+
+var protocolPattern = regexp.MustCompile(`(?i)^(SASL_)?(PLAINTEXT|SSL)://`)
+
+// seeds are the brokers' addresses without their security protocols.
+func (cfg Config) seeds() (addresses []string) {
+	for _, address := range cfg.Brokers {
+		addresses = append(addresses, protocolPattern.ReplaceAllString(address, ""))
+	}
+	return addresses
+}
+
+// NeedsTLS reports whether the mechanism or an address implies TLS.
+func (cfg Config) NeedsTLS() bool {
+	return strings.EqualFold(cfg.Mechanism, MSKIAM) || strings.Contains(strings.ToUpper(cfg.Address()), "SSL://")
 }
 
 var hostPattern = regexp.MustCompile(`^([\w.-]+|\[[0-9A-Fa-f:.]+(%[\w.-]+)?\])$`)

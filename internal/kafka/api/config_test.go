@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"crypto/tls"
 	"strings"
 	"testing"
 
@@ -19,6 +20,7 @@ func TestInvalidConfig(t *testing.T) {
 		{api.Config{}, "no Kafka broker"},
 		{api.Config{Brokers: []string{"a", "kafka://user:" + secret + "@b:9092"}}, "broker 2 is invalid"},
 		{api.Config{Brokers: []string{"user:" + secret}}, "broker 1 is invalid"},
+		{api.Config{Brokers: []string{"SASL_SSL://user:" + secret + "@b:9092"}}, "broker 1 is invalid"},
 		{api.Config{Brokers: []string{"a:70000"}}, "broker 1 is invalid"},
 		{api.Config{Brokers: []string{"a,b"}}, "broker 1 is invalid"},
 		{api.Config{Brokers: one, Mechanism: secret}, "use one of PLAIN"},
@@ -35,9 +37,30 @@ func TestInvalidConfig(t *testing.T) {
 	}
 }
 
+func TestAddressMayNameItsProtocol(t *testing.T) {
+	t.Parallel()
+	for scheme, secure := range map[string]bool{
+		"": false, "PLAINTEXT://": false, "SASL_PLAINTEXT://": false, "ssl://": true, "SASL_SSL://": true,
+	} {
+		opts, err := api.Config{Brokers: []string{scheme + "127.0.0.1:9093"}}.Opts()
+		if err != nil {
+			t.Fatal(err)
+		}
+		client, err := kgo.NewClient(opts...) // it does not connect
+		if err != nil {
+			t.Fatal(err)
+		}
+		seeds, settings := client.OptValue(kgo.SeedBrokers).([]string), client.OptValue(kgo.DialTLSConfig).(*tls.Config)
+		if seeds[0] != "127.0.0.1:9093" || (settings != nil) != secure {
+			t.Errorf("%q gives %v with TLS %v", scheme, seeds, settings)
+		}
+		client.Close()
+	}
+}
+
 // FuzzAddress checks that franz-go takes each address that we take, and that none holds credentials.
 func FuzzAddress(f *testing.F) {
-	for _, seed := range []string{"a", "a:1", "[::1]:9092", "[::1]", "::1", "u:p@a:1", "a:", ":1", "[a]:1"} {
+	for _, seed := range []string{"a", "a:1", "[::1]:9092", "[::1]", "::1", "u:p@a:1", "a:", ":1", "[a]:1", "SSL://a:1"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, address string) {
@@ -45,7 +68,7 @@ func FuzzAddress(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if err := kgo.ValidateOpts(opts...); err != nil || strings.ContainsAny(address, "@/ ") {
+		if err := kgo.ValidateOpts(opts...); err != nil || strings.ContainsAny(address, "@ ") {
 			t.Errorf("%q is accepted: %v", address, err)
 		}
 	})

@@ -59,7 +59,7 @@ func (cfg Config) whyClosed(text string) string {
 		return "the listener probably uses SASL, so set the SASL mechanism and credentials"
 	case strings.Contains(text, "after a dial"):
 		return "the listener probably does not use TLS, so turn TLS off, or use another port"
-	case cfg.TLS != nil:
+	case cfg.TLS != nil || cfg.NeedsTLS():
 		return "check that the listener uses TLS, and whether it needs a client certificate"
 	}
 	return "check that this is a Kafka listener, and whether it uses TLS"

@@ -31,7 +31,8 @@ func Service() tfutil.Service {
 
 func configSchema() schema.Attribute {
 	attributes := streams.ConnectionAttributes(admin.EnvName, []streams.Setting{
-		{Name: "brokers", Description: "The bootstrap servers, separated by commas, such as `localhost:9092`."},
+		{Name: "brokers", Description: "The bootstrap servers, separated by commas, such as `localhost:9092` or " +
+			"`SASL_SSL://kafka:9093`."},
 		{Name: "sasl_mechanism", Description: "One of `" + strings.Join(api.Mechanisms(), "`, `") + "`. `" + api.MSKIAM +
 			"` takes the AWS SDK's credentials, and is untested."},
 		{Name: "token", Secret: true, Description: "The token for `" + api.OAuthBearer + "`."},
@@ -39,7 +40,7 @@ func configSchema() schema.Attribute {
 	attributes["tls"] = schema.BoolAttribute{
 		Optional: true,
 		MarkdownDescription: "Connects with TLS. Defaults to `" + admin.EnvName("tls") + "`, or else to whether a " +
-			"certificate is set.",
+			"certificate is set or an address has `SSL://`.",
 	}
 	return schema.SingleNestedAttribute{
 		Optional: true, Attributes: attributes,
