@@ -345,7 +345,7 @@ func (c *checker) validate(ctx context.Context) error {
 		return nil
 	}
 	for _, w := range c.requests() {
-		err := w.send(ctx, kadm.NewClient(c.client), true)
+		err := w.run(ctx, kadm.NewClient(c.client), true)
 		switch refusal, ok := errors.AsType[*kerr.Error](err); {
 		case api.IsDenied(err) && !c.Applying:
 			c.Unchecked = err

@@ -57,6 +57,10 @@ func fresh(ctx context.Context) context.Context { return kadm.WithAuthorizedOps(
 
 // ReadSettings reads topics without their offsets. No names stand for all topics.
 func ReadSettings(ctx context.Context, client *kgo.Client, names ...string) (map[string]kafkatopology.Topic, error) {
+	return api.Retried(ctx, func() (map[string]kafkatopology.Topic, error) { return readSettings(ctx, client, names) })
+}
+
+func readSettings(ctx context.Context, client *kgo.Client, names []string) (map[string]kafkatopology.Topic, error) {
 	details, err := kadm.NewClient(client).ListTopics(fresh(ctx), names...)
 	if err != nil {
 		return nil, failed("describing", "topics", names, "Describe", err)
@@ -116,10 +120,16 @@ func listOffsets(
 	ctx context.Context, topics map[string]kafkatopology.Topic,
 	list func(context.Context, ...string) (kadm.ListedOffsets, error),
 ) (map[string][]int64, error) {
-	listed, err := list(fresh(ctx), slices.Collect(maps.Keys(topics))...)
-	if err != nil {
-		return nil, fmt.Errorf("listing offsets: %w", err)
-	}
+	return api.Retried(ctx, func() (map[string][]int64, error) {
+		listed, err := list(fresh(ctx), slices.Collect(maps.Keys(topics))...)
+		if err != nil {
+			return nil, fmt.Errorf("listing offsets: %w", err)
+		}
+		return offsetsOf(topics, listed)
+	})
+}
+
+func offsetsOf(topics map[string]kafkatopology.Topic, listed kadm.ListedOffsets) (map[string][]int64, error) {
 	offsets := map[string][]int64{}
 	for name, t := range topics {
 		for partition := range t.Partitions {
@@ -146,19 +156,20 @@ func ReadAllGroups(ctx context.Context, client *kgo.Client) (map[string]kafkatop
 }
 
 func readListedGroups(ctx context.Context, client *kgo.Client) (map[string]kafkatopology.Group, error) {
-	listed, err := kadm.NewClient(client).ListGroups(ctx)
+	listed, err := api.Retried(ctx, func() (kadm.ListedGroups, error) { return kadm.NewClient(client).ListGroups(ctx) })
 	if err != nil {
 		return nil, fmt.Errorf("listing the consumer groups: %w", err)
 	}
 	maps.DeleteFunc(listed, func(_ string, g kadm.ListedGroup) bool {
 		return !slices.Contains([]string{"", "consumer", "streams"}, g.ProtocolType)
 	})
-	return readGroups(ctx, client, listed.Groups())
+	return ReadGroups(ctx, client, listed.Groups()...)
 }
 
 // ReadGroups reads consumer groups. One that does not exist has no members and no commits.
 func ReadGroups(ctx context.Context, client *kgo.Client, names ...string) (map[string]kafkatopology.Group, error) {
-	return readGroups(ctx, client, slices.Compact(slices.Sorted(slices.Values(names))))
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	return api.Retried(ctx, func() (map[string]kafkatopology.Group, error) { return readGroups(ctx, client, names) })
 }
 
 // readGroups returns the other groups too if its error is a denial.

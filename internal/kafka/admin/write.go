@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/api"
@@ -25,6 +26,20 @@ type write struct {
 	send func(ctx context.Context, adm *kadm.Client, dry bool) error
 	// shows reports whether a broker has applied the request.
 	shows func(kafkatopology.Topic) bool
+}
+
+// run sends the request until Kafka's answer is final. A request that timed out may have been carried out, and Kafka
+// then refuses its repetition.
+func (w write) run(ctx context.Context, adm *kadm.Client, dry bool) error {
+	timedOut := false
+	return api.Retry(ctx, func() error {
+		err := w.send(ctx, adm, dry)
+		if timedOut && !dry && (errors.Is(err, kerr.TopicAlreadyExists) || errors.Is(err, kerr.InvalidPartitions)) {
+			return nil
+		}
+		timedOut = timedOut || errors.Is(err, kerr.RequestTimedOut)
+		return err
+	})
 }
 
 // refused adds the broker's own text to an error, because that has the reason of a policy.
@@ -47,21 +62,28 @@ func (e explained) Error() string { return e.message }
 func (e explained) Unwrap() error { return e.error }
 
 func create(q topology.KafkaQueue) write {
+	return write{
+		topic: q.Topic, creates: true, shows: func(t kafkatopology.Topic) bool { return t.Partitions > 0 },
+		send: func(ctx context.Context, adm *kadm.Client, dry bool) error {
+			response, err := sendCreate(ctx, adm, q, dry)
+			return refused("creating", q.Topic, "Create", response.ErrMessage, err)
+		},
+	}
+}
+
+func sendCreate(
+	ctx context.Context, adm *kadm.Client, q topology.KafkaQueue, dry bool,
+) (kadm.CreateTopicResponse, error) {
 	configs := map[string]*string{}
 	for key, value := range q.Configs {
 		configs[key] = &value
 	}
-	return write{
-		topic: q.Topic, creates: true, shows: func(t kafkatopology.Topic) bool { return t.Partitions > 0 },
-		send: func(ctx context.Context, adm *kadm.Client, dry bool) error {
-			send := adm.CreateTopics
-			if dry {
-				send = adm.ValidateCreateTopics
-			}
-			all, err := send(ctx, q.Partitions, cmp.Or(q.ReplicationFactor, -1), configs, q.Topic)
-			return refused("creating", q.Topic, "Create", all[q.Topic].ErrMessage, cmp.Or(err, all[q.Topic].Err))
-		},
+	send := adm.CreateTopics
+	if dry {
+		send = adm.ValidateCreateTopics
 	}
+	all, err := send(ctx, q.Partitions, cmp.Or(q.ReplicationFactor, -1), configs, q.Topic)
+	return all[q.Topic], cmp.Or(err, all[q.Topic].Err)
 }
 
 func grow(q topology.KafkaQueue) write {
@@ -132,7 +154,7 @@ func Write(ctx context.Context, client *kgo.Client, c Change, r Report) (written
 	adm := kadm.NewClient(client)
 	var created []string
 	for _, w := range r.requests() {
-		if err := w.send(ctx, adm, false); err != nil {
+		if err := w.run(ctx, adm, false); err != nil {
 			return false, errors.Join(err, deleteUnused(ctx, client, created))
 		}
 		if w.creates {
@@ -164,7 +186,9 @@ func deleteUnused(ctx context.Context, client *kgo.Client, names []string) error
 
 func deleteTopics(ctx context.Context, client *kgo.Client, names []string) error {
 	for _, name := range names {
-		response, err := kadm.NewClient(client).DeleteTopic(ctx, name)
+		response, err := api.Retried(ctx, func() (kadm.DeleteTopicResponse, error) {
+			return kadm.NewClient(client).DeleteTopic(ctx, name)
+		})
 		if err != nil && !api.IsMissing(err) {
 			return refused("deleting", name, "Delete", response.ErrMessage, err)
 		}

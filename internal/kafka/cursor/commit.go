@@ -1,11 +1,9 @@
 package cursor
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -84,15 +82,16 @@ func Keep(ctx context.Context, cfg api.Config, q topology.KafkaQueue) error {
 		return err
 	}
 	defer client.Close()
-	stored, err := kadm.NewClient(client).FetchOffsets(ctx, q.Group)
-	if err = cmp.Or(err, stored.Error()); err != nil || len(stored[q.Topic]) == 0 {
+	stored, err := fetchCommits(ctx, client, q.Group)
+	if err != nil || len(stored[q.Topic]) == 0 {
 		return err
 	}
 	var commits []Commit
 	for id, commit := range stored[q.Topic] {
 		commits = append(commits, Commit{id, commit.At, commit.Metadata})
 	}
-	if err = (&committer{client: client, queue: q, generation: -1}).commit(ctx, commits); hasMembers(err) {
+	c := committer{client: client, queue: q, generation: -1}
+	if err = api.Retry(ctx, func() error { return c.commit(ctx, commits) }); hasMembers(err) {
 		return nil
 	}
 	return err

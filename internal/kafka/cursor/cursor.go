@@ -3,6 +3,7 @@
 package cursor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -41,10 +42,7 @@ func Read(ctx context.Context, client *kgo.Client, q topology.KafkaQueue) ([]Par
 	ctx, cancel := context.WithTimeout(ctx, api.RequestTimeout)
 	defer cancel()
 	adm := kadm.NewClient(client)
-	commits, err := adm.FetchOffsets(ctx, q.Group) // before the ends, which no commit can then have passed
-	if err == nil {
-		err = commits.Error()
-	}
+	commits, err := fetchCommits(ctx, client, q.Group) // before the ends, which no commit can then have passed
 	if err != nil && !api.IsMissing(err) {
 		api.ForgetCoordinator(ctx, client, q.Group, err)
 		return nil, fmt.Errorf("reading the offsets of group %q: %w", q.Group, err)
@@ -72,14 +70,21 @@ func Read(ctx context.Context, client *kgo.Client, q topology.KafkaQueue) ([]Par
 	return partitions, nil
 }
 
+func fetchCommits(ctx context.Context, client *kgo.Client, group string) (kadm.OffsetResponses, error) {
+	return api.Retried(ctx, func() (kadm.OffsetResponses, error) {
+		commits, err := kadm.NewClient(client).FetchOffsets(ctx, group)
+		return commits, cmp.Or(err, commits.Error())
+	})
+}
+
 // Offsets calls one of kadm's listings for a topic, and fails unless every partition answers.
 func Offsets(
 	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topic string,
 ) (map[int32]kadm.ListedOffset, error) {
-	listed, err := list(ctx, topic)
-	if err == nil {
-		err = listed.Error()
-	}
+	listed, err := api.Retried(ctx, func() (kadm.ListedOffsets, error) {
+		listed, err := list(ctx, topic)
+		return listed, cmp.Or(err, listed.Error())
+	})
 	if err != nil {
 		return nil, fmt.Errorf("reading the offsets of Kafka topic %q: %w", topic, err)
 	}

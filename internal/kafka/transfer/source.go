@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -62,10 +63,10 @@ func openSource(ctx context.Context, client *kgo.Client, q topology.KafkaQueue) 
 
 // describe asks a broker about a topic, and not the client's cache.
 func describe(ctx context.Context, client *kgo.Client, topic string) (kadm.TopicDetail, error) {
-	topics, err := kadm.NewClient(client).ListTopicsWithInternal(kadm.WithAuthorizedOps(ctx), topic)
-	if err == nil {
-		err = topics.Error()
-	}
+	topics, err := api.Retried(ctx, func() (kadm.TopicDetails, error) {
+		topics, err := kadm.NewClient(client).ListTopicsWithInternal(kadm.WithAuthorizedOps(ctx), topic)
+		return topics, cmp.Or(err, topics.Error())
+	})
 	switch {
 	case api.IsMissing(err):
 		err = fmt.Errorf("there is no Kafka topic %q: check the name, or run terraform apply", topic)

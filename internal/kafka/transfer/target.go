@@ -67,7 +67,7 @@ func OpenRoute(ctx context.Context, client *kgo.Client, t Target) (*Route, error
 		return nil, err
 	}
 	c := check{Target: t, adm: kadm.NewClient(client), maxBytes: kafkatopology.DefaultMaxMessageBytes}
-	if err := cmp.Or(c.configs(ctx), c.readers(ctx)); err != nil {
+	if err := cmp.Or(api.Retry(ctx, func() error { return c.configs(ctx) }), c.readers(ctx)); err != nil {
 		return nil, err
 	}
 	if len(c.risks) > 0 && !t.AcceptLoss {
@@ -153,7 +153,7 @@ func (c *check) readers(ctx context.Context) error {
 // ownGroup checks that the group reads its replay topic. The topic keeps the copies for a group that is not running.
 func (c *check) ownGroup(ctx context.Context) error {
 	group := c.Work.Group
-	subscribed, err := subscriptions(ctx, c.adm, group)
+	subscribed, err := api.Retried(ctx, func() (map[string][]string, error) { return subscriptions(ctx, c.adm, group) })
 	switch topics, running := subscribed[group]; {
 	case api.IsDenied(err):
 		c.warn("the consumers of group %q were not checked: allow Describe on it.", group)
@@ -194,7 +194,7 @@ func (c *check) retired(ctx context.Context) error {
 // otherGroups lists the other groups that read the topic. Kafka shows only those that the user may describe, so a
 // failed request only shortens a list that is incomplete anyway.
 func (c *check) otherGroups(ctx context.Context) []string {
-	listed, _ := c.adm.ListGroups(ctx)
+	listed, _ := api.Retried(ctx, func() (kadm.ListedGroups, error) { return c.adm.ListGroups(ctx) })
 	groups := slices.DeleteFunc(listed.Groups(), func(group string) bool { return c.Work != nil && group == c.Work.Group })
 	if len(groups) == 0 {
 		return nil

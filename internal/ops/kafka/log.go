@@ -94,7 +94,7 @@ func (all logs) offsets(ctx context.Context, client *kgo.Client, at func(topic s
 	}
 	ctx, cancel := context.WithTimeout(ctx, api.RequestTimeout)
 	defer cancel()
-	for _, shard := range client.RequestSharded(ctx, request) {
+	for _, shard := range listOffsets(ctx, client, request) {
 		if shard.Err != nil {
 			for _, t := range shard.Req.(*kmsg.ListOffsetsRequest).Topics {
 				all[t.Topic].err = shard.Err
@@ -110,6 +110,29 @@ func (all logs) offsets(ctx context.Context, client *kgo.Client, at func(topic s
 		}
 	}
 	return offsets
+}
+
+// listOffsets repeats a request while any answer is retriable. The shards keep their errors.
+func listOffsets(ctx context.Context, client *kgo.Client, r *kmsg.ListOffsetsRequest) (shards []kgo.ResponseShard) {
+	_ = api.Retry(ctx, func() error {
+		if next := client.RequestSharded(ctx, r); shards == nil || ctx.Err() == nil {
+			shards = next
+		}
+		for _, shard := range shards {
+			if shard.Err != nil {
+				return shard.Err
+			}
+			for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
+				for _, p := range t.Partitions {
+					if err := kerr.ErrorForCode(p.ErrorCode); api.IsRetriable(err) {
+						return err
+					}
+				}
+			}
+		}
+		return nil
+	})
+	return shards
 }
 
 // probeBytes bounds a fetch. Kafka returns a larger batch all the same.
