@@ -31,9 +31,10 @@
 //	func TestMain(m *testing.M) { applysearch.Main(m) }
 //	func TestApply(t *testing.T) { applysearch.Test(t, driver()) }
 //
-// [Test] has three subtests. "coverage" needs no broker, and fails for a configurable attribute that has neither a
+// [Test] has four subtests. "coverage" needs no broker, and fails for a configurable attribute that has neither a
 // generator nor an exemption. "cases" runs [Driver.Cases] and the scenarios in testdata/*.json. "search" runs
-// generated scenarios. A failure is saved as JSON: move the file to testdata to keep it as a case.
+// generated scenarios. A failure is saved as JSON: move the file to testdata to keep it as a case. "shifts" removes,
+// inserts and swaps the items of count lists (shift.go).
 //
 // # Running
 //

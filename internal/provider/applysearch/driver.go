@@ -22,6 +22,8 @@ type Driver struct {
 	Exempt map[string]string
 	// Cases are reported faults and past counterexamples, by name.
 	Cases map[string]Scenario
+	// Lists are independent resources that "shifts" repeats with count, by address. Their names contain [Item].
+	Lists map[string]Attributes
 	// Open returns an empty broker, or a private part of one, for one scenario. It cleans up when the test ends.
 	Open func(t *testing.T, e Estate) Broker
 	// Loads are the loads to draw from, with equal probability. Defaults to [Empty], [Full] and twice [Live].

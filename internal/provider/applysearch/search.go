@@ -24,7 +24,7 @@ const (
 	exploredSteps = 10
 )
 
-// Test runs the subtests "coverage", "cases" and "search" for a broker.
+// Test runs the subtests "coverage", "cases", "shifts" and "search" for a broker.
 func Test(t *testing.T, d Driver) {
 	t.Parallel()
 	t.Run("coverage", func(t *testing.T) {
@@ -35,6 +35,11 @@ func Test(t *testing.T, d Driver) {
 		t.Parallel()
 		needPrograms(t)
 		d.runCases(t)
+	})
+	t.Run("shifts", func(t *testing.T) {
+		t.Parallel()
+		needPrograms(t)
+		d.checkShifts(t)
 	})
 	t.Run("search", func(t *testing.T) {
 		t.Parallel()

@@ -123,10 +123,15 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 		return
 	}
 	for _, name := range c.Left() {
-		if !c.Deletes() {
+		switch {
+		case !c.Deletes():
 			rt.claimOwn(name, tfutil.Keeps, diags)
-		} else if !slices.Contains(c.To.Owned(), name) {
+		case e.Destroys:
 			rt.ClaimDelete(name, diags)
+			rt.ClaimShift(name, tfutil.Destroys, diags)
+		case !slices.Contains(c.To.Owned(), name):
+			rt.ClaimDelete(name, diags)
+			rt.ClaimShift(name, tfutil.Leaves, diags)
 		}
 	}
 	if s := c.wanted.spec; s != nil {
@@ -167,8 +172,9 @@ func (rt *runtime) claimOwn(topic string, claim tfutil.Claim, diags *diag.Diagno
 	if before != 0 && (before|claim)&tfutil.Creates != 0 {
 		diags.AddError(fmt.Sprintf("Two resources have topic %q", topic), "Each Kafka topic belongs to one resource, also "+
 			`while it is retired, and Kafka treats "." and "_" in names as equal. Rename one of them. For another reader `+
-			"of a topic, set existing = true and a consumer_group.")
+			"of a topic, set existing = true and a consumer_group. "+tfutil.ShiftAdvice)
 	}
+	rt.ClaimShift(topic, claim, diags)
 }
 
 // Write implements [streams.Driver]. The state records an update whose new Kafka topics were written.

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 )
@@ -18,6 +19,11 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 	if c.From != nil && !c.From.Existing &&
 		(!c.planned || !c.model.Stream.IsUnknown() && c.wanted.Stream != c.From.Stream) {
 		rt.ClaimDelete(c.From.Stream, diags)
+	}
+	if e.Destroys {
+		rt.ClaimShift(ownedKey(*c.From), tfutil.Destroys, diags)
+	} else if c.From != nil && c.To != nil && ownedKey(*c.From) != ownedKey(*c.To) {
+		rt.ClaimShift(ownedKey(*c.From), tfutil.Leaves, diags)
 	}
 	rt.ClaimUse(c.wanted.failureQueues, diags)
 	if c.To == nil {

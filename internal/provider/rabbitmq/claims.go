@@ -121,8 +121,8 @@ func (o object) refuse(before, contradicts claim, diags *diag.Diagnostics) {
 		return
 	}
 	diags.AddError(fmt.Sprintf("Two resources have %q", o.name),
-		fmt.Sprintf("Two resources in this plan manage %s %q in vhost %q, so one would undo the other. If only the address changed, "+
-			"such as a for_each key, add a moved block. Otherwise rename one of them, or free the name in an earlier apply.", o.kind, o.name, o.vhost))
+		fmt.Sprintf("Two resources in this plan manage %s %q in vhost %q, so one would undo the other. %s Otherwise "+
+			"rename one of them, or free the name in an earlier apply.", o.kind, o.name, o.vhost, tfutil.ShiftAdvice))
 }
 
 // planUnbinds notes the bindings that a plan removes.

@@ -101,6 +101,12 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 			}
 		}
 	}
+	if e.Destroys {
+		rt.ClaimShift(ownedKey(*c.From), tfutil.Destroys, diags)
+	} else if c.From != nil && c.To != nil && ownedKey(*c.From) != ownedKey(*c.To) {
+		rt.ClaimShift(ownedKey(*c.From), tfutil.Leaves, diags)
+		rt.ClaimShift(ownedKey(*c.To), tfutil.Creates, diags)
+	}
 	rt.claimRetired(c, diags)
 	rt.ClaimUse(c.wanted.failureQueues, diags)
 	if c.To != nil {

@@ -120,7 +120,7 @@ func (rt *runtime) claimRetired(c change, diags *diag.Diagnostics) {
 		if rt.Claims.Add("retired "+ownedKey(q), what)&conflict != 0 {
 			diags.AddError(fmt.Sprintf("%s is retired by one resource and managed by another", describe(q)),
 				"Choose another name, or delete the retired queue first. To hand it over with its messages, "+
-					"remove the resource that has retired it from the state, and import both.")
+					"remove the resource that has retired it from the state, and import both. "+tfutil.ShiftAdvice)
 		}
 	}
 	for _, q := range slices.Concat(c.retired, c.dropped) {

@@ -112,10 +112,26 @@ func (w Words) refuseInUse(stream string, diags *diag.Diagnostics) {
 // ClaimOwn notes the object that a resource owns, and refuses the second resource that creates it. reader is the
 // broker's word for what reads a stream.
 func (r *Run) ClaimOwn(key, reader string, creates bool, diags *diag.Diagnostics) {
-	if !creates {
-		r.Claims.Add(key, tfutil.Keeps)
-	} else if r.Claims.Add(key, tfutil.Creates)&tfutil.Creates != 0 {
+	claim := tfutil.Keeps
+	if creates {
+		claim = tfutil.Creates
+	}
+	if r.Claims.Add(key, claim)&tfutil.Creates != 0 && creates {
 		diags.AddError(fmt.Sprintf("Two resources create %q", key),
 			"Each "+r.Store+" and each "+reader+" belongs to one resource. Rename or remove one of them.")
+	}
+	r.ClaimShift(key, claim, diags)
+}
+
+// ClaimShift refuses an object that one resource destroys or leaves, and another one needs. Terraform does not order
+// the two, so one would fail, or delete what the other has just taken.
+func (r *Run) ClaimShift(key string, claim tfutil.Claim, diags *diag.Diagnostics) {
+	conflicts := map[tfutil.Claim]tfutil.Claim{
+		tfutil.Creates: tfutil.Destroys | tfutil.Leaves, tfutil.Keeps: tfutil.Destroys,
+		tfutil.Destroys: tfutil.Creates | tfutil.Keeps, tfutil.Leaves: tfutil.Creates,
+	}[claim]
+	if r.Claims.Add("address of "+key, claim)&conflicts != 0 {
+		diags.AddError(fmt.Sprintf("Two resources have %q", key), "One resource of this plan gives it up, and another "+
+			"one needs it. "+tfutil.ShiftAdvice+" Otherwise free the name in an earlier apply.")
 	}
 }

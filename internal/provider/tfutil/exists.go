@@ -20,3 +20,8 @@ const WarningForeignFailureQueue = "foreign_dead_end"
 // RouteWait is how long a topic waits for a dead end that the same apply makes at the same time, because the
 // configuration spells its name instead of referring to it.
 const RouteWait = 10 * time.Second
+
+// ShiftAdvice is the fix for a queue that passes from one resource to another. Terraform moves no instance to an index
+// that the state has, so a count list cannot be repaired in place.
+const ShiftAdvice = "If only the address changed, such as a for_each key, add a moved block. If the items of a list " +
+	"have shifted, change count to for_each, and add a moved block from each old index to its key."

@@ -32,6 +32,13 @@ func TestApply(t *testing.T) {
 			deadLetterQueue + ".allow_message_loss": "it opts out of the promises",
 			parkedQueue + ".allow_message_loss":     "it opts out of the promises",
 		},
+		Lists: map[string]search.Attributes{
+			topic + ".work": {
+				"name": named(search.Item), "allow_message_loss": "true", "retry.delays": `["5s"]`, "partitions": "1",
+			},
+			deadLetterQueue + ".dead": {"topic": named(search.Item), "partitions": "1"},
+			holdLadder + ".hold":      {"topic": named(search.Item), "partitions": "1", "delays": `["5s"]`},
+		},
 		Causes: []search.Cause{
 			{Name: "fewer partitions or other replicas", Pattern: `cannot remove any|replication factor`},
 			{Name: "dead letters would stay behind", Pattern: `would leave them behind`},

@@ -16,6 +16,12 @@ func TestMain(m *testing.M) { search.Main(m) }
 func TestApply(t *testing.T) {
 	search.Test(t, search.Driver{
 		Name: "nats", Estate: drawEstate, Generators: generators(), Cases: cases(), Open: open, MaxProgress: 12,
+		Lists: map[string]search.Attributes{
+			topicType + ".work": {
+				"name": search.Quote(search.Item), "allow_message_loss": "true", "retry.delays": `["5s"]`,
+			},
+			deadType + ".dead": {"topic": search.Quote(search.Item)},
+		},
 		Causes: []search.Cause{
 			{Name: "running or waiting messages", Pattern: `in progress or waiting`, Busy: true, Needless: true},
 			{Name: "unacked messages leave the filter", Pattern: `removes from its filter`},

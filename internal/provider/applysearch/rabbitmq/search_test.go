@@ -35,6 +35,16 @@ func TestApply(t *testing.T) {
 		Loads:               []search.Load{search.Empty, search.Full, search.Live, search.LiveAfterPlan},
 		MaxProgress:         24,
 		DuplicatesAfterKill: 256,
+		Lists: map[string]search.Attributes{
+			topicType + ".work": {
+				"name": search.Quote(search.Item), "allow_message_loss": "true", "retry.delays": `["5s"]`,
+			},
+			dlqType + ".dead": {"topic": search.Quote(search.Item)},
+			topicType + ".adopts": {
+				"name": search.Quote(search.Item), "allow_message_loss": "true", "retry.delays": `["5s"]`,
+				"adopt_existing": "true",
+			},
+		},
 		Causes: []search.Cause{
 			{Name: "a host's harmless policy", Pattern: `keeps its messages in.*policy "host"`, Needless: true},
 			{Name: "running or waiting messages", Pattern: `holds.*on_argument_change`, Busy: true, Needless: true},

@@ -24,7 +24,17 @@ func TestMain(m *testing.M) { search.Main(m) }
 func TestApply(t *testing.T) {
 	search.Test(t, search.Driver{
 		Name: "redis", Estate: drawEstate, Generators: generators(), Cases: cases(), Open: open, MaxProgress: 3,
-		Loads:    []search.Load{search.Empty, search.Full, search.Live, search.LiveAfterPlan},
+		Loads: []search.Load{search.Empty, search.Full, search.Live, search.LiveAfterPlan},
+		Lists: map[string]search.Attributes{
+			topic + ".work": {
+				"name": search.Quote(search.Item), "allow_message_loss": "true", "retry.delays": `["5s"]`,
+			},
+			deadLetterQueue + ".dead": {"topic": search.Quote(search.Item)},
+			topic + ".reads": {
+				"name": search.Quote(search.Item), "allow_message_loss": "true", "retry.delays": `["5s"]`,
+				"existing_stream": `"log"`,
+			},
+		},
 		Warnings: []string{"is retired", "redis-shared-group"},
 		Exempt:   map[string]string{"*.delete_non_empty": "it opts out of the promises"},
 	})

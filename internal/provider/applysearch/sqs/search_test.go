@@ -28,6 +28,16 @@ func TestApply(t *testing.T) {
 		// filled since the plan.
 		Loads:  []search.Load{search.Empty, search.Full, search.Live, search.Live},
 		Exempt: map[string]string{"*.delete_non_empty": "it opts out of the promises"},
+		Lists: map[string]search.Attributes{
+			topic + ".work": {
+				"name": named(search.Item), "allow_message_loss": "true", "retry.delays": `["5s"]`,
+			},
+			deadLetterQueue + ".dead": {"topic": named(search.Item)},
+			topic + ".adopts": {
+				"name": named(search.Item), "allow_message_loss": "true", "retry.delays": `["5s"]`,
+				"adopt_existing": "true",
+			},
+		},
 		Causes: []search.Cause{
 			{Name: "running or waiting messages", Pattern: `\(redeliver_sqs_topic.*in flight`, Busy: true, Needless: true},
 			{Name: "a shorter retention with a backlog", Pattern: `retention is lowered`},
