@@ -20,7 +20,8 @@ func (rt *runtime) claim(arn string, what tfutil.Claim, diags *diag.Diagnostics)
 		tfutil.Creates:  tfutil.Creates | tfutil.Keeps | tfutil.Destroys | tfutil.Leaves,
 		tfutil.Ensures:  tfutil.Leaves,
 		tfutil.Leaves:   tfutil.Creates | tfutil.Keeps | tfutil.Ensures,
-		tfutil.Destroys: tfutil.Creates | tfutil.Keeps,
+		tfutil.Destroys: tfutil.Creates | tfutil.Keeps | tfutil.Takes,
+		tfutil.Takes:    tfutil.Destroys,
 	}[what]
 	if arn == "" || rt.Applying.Load() || rt.claims.Add(queueKey(arn), what)&conflicts == 0 {
 		return
@@ -28,8 +29,7 @@ func (rt *runtime) claim(arn string, what tfutil.Claim, diags *diag.Diagnostics)
 	_, name, _ := sqstopology.ParseARN(arn)
 	diags.AddError(fmt.Sprintf("Two resources have %q", name),
 		fmt.Sprintf("Two resources in this plan manage or have retired queue %s, so apply would fail for one or delete "+
-			"the queue that the other needs. If only the address changed, such as a for_each key, add a moved block. "+
-			"Otherwise give one of them another name.", arn))
+			"the queue that the other needs. %s Otherwise give one of them another name.", arn, tfutil.ShiftAdvice))
 }
 
 // claim records the resource's claim on its planned queue.
@@ -42,6 +42,9 @@ func (p *planning) claim() {
 		what = tfutil.Ensures
 	case p.plan.AdoptExisting.ValueBool() || p.plan.AdoptExisting.IsUnknown():
 		what = tfutil.Ensures
+		if p.before != nil {
+			p.rt.claim(p.plan.ARN.ValueString(), tfutil.Takes, &p.resp.Diagnostics)
+		}
 	}
 	p.rt.claim(p.plan.ARN.ValueString(), what, &p.resp.Diagnostics)
 }
