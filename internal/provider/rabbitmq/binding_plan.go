@@ -169,6 +169,7 @@ func (r *bindingResource) checkExisting(ctx context.Context, plan *bindingResour
 		return
 	}
 	r.rt.refuseExisting(diags, false, fmt.Sprintf("Binding from exchange %q to %q already exists", b.Source, b.Destination),
-		text+"It may belong to a topic's bindings, or to another resource. "+movedAdvice+"\nTo manage it, import it:\n"+tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString())+"\n"+
+		text+"It may belong to a topic's bindings, or to another resource. "+tfutil.ShiftAdvice+
+			"\nTo manage it, import it:\n"+tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString())+"\n"+
 			"or set adopt_existing = true.")
 }

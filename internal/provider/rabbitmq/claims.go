@@ -20,6 +20,7 @@ const (
 	keeps    = tfutil.Keeps
 	destroys = tfutil.Destroys
 	leaves   = tfutil.Leaves
+	takes    = tfutil.Takes   // a rename with adopt_existing
 	ensures  = tfutil.Ensures // an exchange of the contract, or an object with adopt_existing
 	// adoptable: the resource has adopt_existing, and the queue has no other arguments than planned.
 	adoptable = tfutil.Ensures << 1
@@ -87,6 +88,8 @@ func (rt *Runtime) claim(before, after []object, adopts bool, diags *diag.Diagno
 		case have[o]:
 			delete(have, o)
 			o.refuse(rt.claims.Add(o.key(), keeps), creates|destroys, diags)
+		case adopts && len(before) > 0 && o.handover() != 0:
+			o.refuse(rt.claims.Add(o.key(), ensures|takes), destroys|leaves, diags)
 		case adopts:
 			rt.claims.Add(o.key(), ensures)
 		default:
@@ -97,10 +100,10 @@ func (rt *Runtime) claim(before, after []object, adopts bool, diags *diag.Diagno
 		if len(after) > 0 {
 			rt.claims.leavesAny.Store(true)
 			if before := rt.claims.Add(o.key(), leaves); o.handover() != 0 {
-				o.refuse(before, creates, diags)
+				o.refuse(before, creates|takes, diags)
 			}
 		} else {
-			o.refuse(rt.claims.Add(o.key(), destroys), creates|keeps, diags)
+			o.refuse(rt.claims.Add(o.key(), destroys), creates|keeps|takes, diags)
 		}
 	}
 	return diags.ErrorsCount() == errorsBefore

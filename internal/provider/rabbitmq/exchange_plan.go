@@ -161,7 +161,8 @@ func (r *exchangeResource) checkExisting(ctx context.Context, plan *exchangeMode
 		r.rt.sayUnchecked(diags, err)
 	case !plan.AdoptExisting.ValueBool():
 		r.rt.refuseExisting(diags, false, fmt.Sprintf("Exchange %q already exists", name),
-			fmt.Sprintf("In vhost %q it is %s, and the configuration says %s. An operator, an application or another resource may have created it. "+movedAdvice+"\n"+
+			fmt.Sprintf("In vhost %q it is %s, and the configuration says %s. An operator, an application or "+
+				"another resource may have created it. "+tfutil.ShiftAdvice+"\n"+
 				"To manage it, import it:\n%s\nor set adopt_existing = true.", vhost, describeExchange(live), describeExchange(want),
 				tfutil.ImportBlock(exchangeTypeName, plan.importID())))
 	case describeExchange(live) != describeExchange(want):

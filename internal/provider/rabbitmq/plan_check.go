@@ -32,9 +32,6 @@ const (
 	warningDeliveryLimit = "delivery_limit"
 )
 
-// movedAdvice is for what exists because the state has it under another address.
-const movedAdvice = "If only the resource's address changed, add a moved block."
-
 // planned is what a plan says that one part of a topic will be, to be held against the live broker.
 type planned struct {
 	vhost      string
@@ -228,7 +225,7 @@ func (p planned) checkExisting(ctx context.Context, rt *Runtime, view *rabbitmqa
 	case !p.adopt:
 		rt.refuseExisting(diags, p.exists, fmt.Sprintf("Queue %q already exists", names[0]),
 			fmt.Sprintf("This plan creates it in vhost %q.\n%s\n%s\n%s\nTo manage it, import it:\n%s\nor set adopt_existing = true.",
-				p.vhost, strings.Join(texts, "\n"), tfutil.ExistsCause, movedAdvice, block))
+				p.vhost, strings.Join(texts, "\n"), tfutil.ExistsCause, tfutil.ShiftAdvice, block))
 	case differ:
 		rt.refuseExisting(diags, p.exists, fmt.Sprintf("Queue %q exists and cannot be adopted", names[0]),
 			fmt.Sprintf("The queue in vhost %q has different arguments, and RabbitMQ cannot change them.\n%s\nAccept a difference with ignore_arguments, "+

@@ -67,7 +67,7 @@ func (rt *Runtime) warnOfConsumers(ctx context.Context, topic *topicModel, diags
 			diags.AddWarning(fmt.Sprintf("Topic %q is in use", topic.Name.ValueString()), fmt.Sprintf("This plan deletes "+
 				"queue %q in vhost %q, which has %d %s. RabbitMQ then drops new messages that no other queue is bound "+
 				"for. Stop the topic's publishers and consumers first. %s",
-				queue, vhost, n, plural(n, "consumer", "consumers"), movedAdvice))
+				queue, vhost, n, plural(n, "consumer", "consumers"), tfutil.ShiftAdvice))
 			return
 		}
 	}
