@@ -104,7 +104,9 @@ func (rt *runtime) explain(c change, report admin.Report, diags *diag.Diagnostic
 	if report.Taken != "" {
 		c.model.RefuseTaken(c.TypeName, report.Taken, tfutil.ExistsCause, cmp.Or(c.model.ID.ValueString(), c.To.Stream), diags)
 	}
-	if report.NoStream {
+	if report.NoStream && c.From == nil && !c.applying {
+		rt.WarnOfAwaited(c.To.Stream, diags)
+	} else if report.NoStream {
 		streams.RefuseNoStream(c.To.Stream, diags)
 	}
 	rt.RefuseConflicts(c.stream(), report.Conflicts, diags)

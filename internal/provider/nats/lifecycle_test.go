@@ -70,7 +70,8 @@ func TestConflictsFailThePlan(t *testing.T) {
 		block("topic", "k", `name = "k"`, `retry = { delays = ["1m"] }`), block("parked_queue", "l", `topic = "l"`, `convention = "shove"`),
 	).PlanFails().Says(
 		`Stream "taken" exists`, `id = "taken/taken-consumer"`, `Consumer "a-consumer" of stream "taken" exists`, `overlaps the subjects of stream "taken"`,
-		"cannot have 3 replicas", `already has "theirs"`, "Remove deliver_policy", `Stream "missing" does not exist`, "a name on NATS cannot",
+		"cannot have 3 replicas", `already has "theirs"`, "Remove deliver_policy",
+		`Stream "missing" does not exist yet`, "a name on NATS cannot",
 		"Give each subject to one stream", `Two resources create "orders-dlq"`, `Stream "brief" deletes messages before their last retry`,
 		`"k" has no dead-letter queue`, "has no parked queue")
 }

@@ -80,7 +80,11 @@ func (rt *runtime) checkStep(ctx context.Context, conn *api.Conn, c change, diag
 	if report.Taken != "" {
 		rt.refuseTaken(c, report.Taken, diags)
 	}
-	if report.NoStream && !rt.awaitStream(ctx, c) {
+	switch {
+	case !report.NoStream || rt.awaitStream(ctx, c):
+	case c.From == nil && c.Origin == nil && !c.Applying:
+		rt.WarnOfAwaited(c.To.Stream, diags)
+	default:
 		streams.RefuseNoStream(c.To.Stream, diags)
 	}
 	if report.NothingToDelete && !c.planned {

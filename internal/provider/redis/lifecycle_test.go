@@ -43,7 +43,8 @@ func TestConflictsFailThePlan(t *testing.T) {
 	w.Configure(topic("taken"), topic("early"), topic("text"), topic("a", onLog), topic("b", `existing_stream = "missing"`), topic("c", onLog, `keep_acked = "1h"`),
 		topic("d", `lease = "2h"`), dlq(), block("dead_letter_queue", "twin", `topic = "orders"`), block("parked_queue", "e", `topic = "e"`, `convention = "shove"`),
 	).PlanFails().Says(`Stream "taken" exists`, `Stream "early" with 1 message and no group`, `id = "early?existing=false"`, `Key "text" is a string`,
-		`Group "a" of stream "log" exists`, `id = "log?topic=a"`, `Stream "missing" does not exist`, "never trimmed", "Lease 2h is out of range",
+		`Group "a" of stream "log" exists`, `id = "log?topic=a"`,
+		`Stream "missing" does not exist yet`, "never trimmed", "Lease 2h is out of range",
 		`Two resources create "{orders}-dlq"`, "has no parked queue")
 }
 

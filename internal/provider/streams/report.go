@@ -26,6 +26,13 @@ func RefuseNoStream(stream string, diags *diag.Diagnostics) {
 		"If this blocks a destroy, add -refresh=false.")
 }
 
+// WarnOfAwaited warns that a new resource reads a store that is missing. A plan cannot see whether another provider
+// creates it first.
+func (w Words) WarnOfAwaited(name string, diags *diag.Diagnostics) {
+	diags.AddWarning(fmt.Sprintf("%s %q does not exist yet", w.title(), name), "The apply fails unless another "+
+		"resource creates it first. Refer to that resource, or name it in depends_on. Otherwise correct the name.")
+}
+
 // RefuseConflicts reports what no setting allows, if there is any.
 func (w Words) RefuseConflicts(stream string, conflicts []string, diags *diag.Diagnostics) {
 	if len(conflicts) > 0 {
