@@ -8,7 +8,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 pinned=4.4.0
-oldest=4.0.2
+oldest=3.9.1
 version=${1:-${REDELIVER_TEST_KAFKA_VERSION:-$pinned}}
 [ "$version" != oldest ] || version=$oldest
 if [[ ! $version =~ ^[0-9]+\.[0-9]+\.[0-9]+$ ]]; then
