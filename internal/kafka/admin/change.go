@@ -14,6 +14,8 @@ type Queues struct {
 	// Topics are those that the resource owns, and the work topic even if it is managed elsewhere.
 	Topics  []topology.KafkaQueue
 	Sources []Source
+	// SizedBy names the work topic if no size limit is configured. Kafka topics for copies then follow its limit.
+	SizedBy string
 }
 
 // Source is a Kafka topic whose records the resource must not strand.
@@ -68,6 +70,8 @@ type Change struct {
 	Sequenced bool
 	// StartAtEnd makes a new group skip the records that an existing work topic has.
 	StartAtEnd bool
+	// GroupAssumed says that an import took the group of From from the convention.
+	GroupAssumed bool
 	// AcceptLoss allows what [Report.Losses] lists.
 	AcceptLoss bool
 	// Applying says that the change is about to be written.

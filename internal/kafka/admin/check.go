@@ -38,6 +38,8 @@ type Report struct {
 	Retired map[string]string
 	// Live has the Kafka topics of the change that exist.
 	Live map[string]kafkatopology.Topic
+	// Planned are the Kafka topics of To, with the size limits that they get.
+	Planned []topology.KafkaQueue
 
 	// commits and writes are the requests that make the change, in order.
 	commits, writes []write
@@ -66,7 +68,9 @@ func Check(ctx context.Context, client *kgo.Client, change Change) (Report, erro
 	if c.Live, err = ReadTopics(ctx, client, slices.Compact(slices.Sorted(slices.Values(names)))...); err != nil {
 		return Report{}, err
 	}
-	for _, step := range []func(context.Context) error{c.checkLeft, c.checkSources, c.checkTopics, c.validate} {
+	for _, step := range []func(context.Context) error{
+		c.checkLeft, c.checkSources, c.fitSizes, c.checkTopics, c.validate,
+	} {
 		if err := step(ctx); err != nil {
 			return Report{}, err
 		}
@@ -188,7 +192,7 @@ func (c *checker) checkLeft(ctx context.Context) error {
 
 // checkTopics checks each Kafka topic of To, and collects its requests.
 func (c *checker) checkTopics(ctx context.Context) error {
-	for _, q := range c.To.Topics {
+	for _, q := range c.Planned {
 		live, found := c.Live[q.Topic]
 		owned := slices.Contains(c.Had(), q.Topic)
 		switch {

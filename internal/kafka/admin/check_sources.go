@@ -39,6 +39,8 @@ func (c *checker) checkOldSource(ctx context.Context, s Source) error {
 		return err
 	}
 	switch {
+	case stays && c.GroupAssumed && len(c.cluster.Groups[s.Group].Commits) == 0 && c.cluster.Groups[s.Group].Members == 0:
+		// That group never ran, so it has nothing to hand over.
 	case stays:
 		c.handOver(t, c.cluster.Groups[s.Group], c.cluster.Groups[next.Group])
 	case c.Deletes() && slices.Contains(c.Left(), s.Topic): // checkLeft has reported it
@@ -105,8 +107,13 @@ func (c *checker) handOver(t kafkatopology.Topic, old, next kafkatopology.Group)
 		c.commits = append(c.commits, commit(next.Name, offsets))
 	}
 	if skipped > 0 && !slices.Contains(c.FormerGroups, next.Name) {
-		say(&c.Losses, "Topic %q holds %d messages that group %q has not finished, and that group %q has passed. "+
-			"Choose an unused group.", t.Name, skipped, old.Name, next.Name)
+		advice := "Choose an unused group."
+		if c.GroupAssumed {
+			advice = "If that is your application's group, add the parameter group_id to the import id. Otherwise " +
+				"choose an unused group."
+		}
+		say(&c.Losses, "Topic %q holds %d messages that group %q has not finished, and that group %q has passed. %s",
+			t.Name, skipped, old.Name, next.Name, advice)
 	}
 	if repeated > 0 {
 		say(&c.Repeats, "Group %q is %d messages behind group %q in topic %q.", next.Name, repeated, old.Name, t.Name)

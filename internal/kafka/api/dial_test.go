@@ -73,6 +73,7 @@ func TestSASL(t *testing.T) {
 	const refused = "check the credentials"
 	try(t, map[string]attempt{
 		"none":               {cfg: c.Config()},
+		"PLAINTEXT://":       {cfg: api.Config{Brokers: []string{"PLAINTEXT://" + open[0]}}},
 		"PLAIN":              {cfg: login(sasl, api.Plain, secret)},
 		"SCRAM-SHA-256":      {cfg: login(sasl, api.ScramSHA256, secret)},
 		"SCRAM-SHA-512":      {cfg: login(sasl, "scram-sha-512", secret)},
@@ -96,6 +97,7 @@ func TestTLS(t *testing.T) {
 	})
 	mutual := api.Config{Brokers: c.Addresses(kafkatest.TLS)}
 	scram := login(c.Addresses(kafkatest.SASLTLS), api.ScramSHA512, secret)
+	named := login([]string{"SASL_SSL://" + scram.Brokers[0]}, api.ScramSHA512, secret)
 	trusting := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pair.Client.RootCAs}
 	stranger := trusting.Clone()
 	stranger.Certificates = testcert.New(t).Client.Certificates
@@ -103,6 +105,8 @@ func TestTLS(t *testing.T) {
 	iam.AWS = func(context.Context) (aws.Auth, error) { return aws.Auth{AccessKey: "id", SecretKey: secret}, nil }
 	try(t, map[string]attempt{
 		"with SCRAM":          {cfg: withTLS(scram, trusting)},
+		"SASL_SSL://":         {cfg: withTLS(named, trusting)},
+		"SASL_SSL:// alone":   {named, "CA certificate", false},
 		"mutual":              {cfg: withTLS(mutual, pair.Client)},
 		"TLS is missing":      {scram, "turn TLS on", false},
 		"unknown CA":          {withTLS(scram, testcert.New(t).Client), "CA certificate", false},

@@ -47,6 +47,8 @@ func (rt *runtime) check(
 	if err != nil {
 		return report, err
 	}
+	c.To.Topics = report.Planned
+	rt.notePlanned(report.Planned)
 	if report.Missing != "" && rt.await(ctx, c, func() bool { return rt.plannedConfigs(c, report.Missing) != nil }) {
 		report.Missing = ""
 	}
@@ -72,9 +74,11 @@ func (rt *runtime) explain(c change, report admin.Report, diags *diag.Diagnostic
 		diags.AddError(fmt.Sprintf("Topic %q already exists", name),
 			"This resource does not manage it. "+tfutil.ExistsCause+"\n"+advice)
 	}
-	if report.Missing != "" {
+	if report.Missing != "" && len(c.From.Topics) == 0 && !c.Applying {
+		rt.WarnOfAwaited(report.Missing, diags)
+	} else if report.Missing != "" {
 		diags.AddError(fmt.Sprintf("Topic %q does not exist", report.Missing), "Create the Kafka topic first, correct name, "+
-			"or remove existing. If another provider creates it, refer to an attribute that is unknown until then.")
+			"or remove existing. If another provider creates it, apply that first.")
 	}
 	rt.RefuseConflicts(c.name(), report.Conflicts, diags)
 	words := rt.Words

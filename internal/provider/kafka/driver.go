@@ -50,6 +50,9 @@ type change struct {
 // formerGroupsKey is the private state that lists the groups which a topic has left.
 const formerGroupsKey = "former_groups"
 
+// assumedKey is the private state of a resource that has not been written since its import.
+const assumedKey = "assumed"
+
 func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	c := change{edit: e, wanted: e.Plan.wanted(ctx, &diag.Diagnostics{})}
 	role := e.Plan.Common().Role
@@ -69,6 +72,8 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 		c.From, c.Retired = before.Queues, tfutil.StringsOf(ctx, e.State.shared().Retired)
 		if before.spec != nil {
 			c.FormerWait = before.spec.Wait()
+			assumed, _ := e.Private.GetKey(ctx, assumedKey)
+			c.GroupAssumed = string(assumed) == "true"
 		}
 	} else if !e.Applying {
 		first := func(c admin.Change) string { return append(c.From.Owned(), "")[0] }
@@ -139,13 +144,11 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 		rt.claimHolds(*s, diags)
 	}
 	rt.ClaimUse(c.targets(), diags)
+	rt.notePlanned(c.To.Topics)
 	for _, q := range c.To.Topics {
 		if q.Existing {
 			continue
 		}
-		rt.mu.Lock()
-		rt.planned[q.Topic] = q.Configs
-		rt.mu.Unlock()
 		if slices.Contains(c.Had(), q.Topic) && !c.tainted {
 			rt.claimOwn(q.Topic, tfutil.Keeps, diags)
 		} else {
@@ -192,6 +195,7 @@ func (rt *runtime) Write(ctx context.Context, client *kgo.Client, e edit, diags 
 		e.Plan.shared().setRetired(c.Left())
 	}
 	c.noteFormerGroups(ctx, diags)
+	diags.Append(e.Private.SetKey(ctx, assumedKey, nil)...)
 	return true, err
 }
 

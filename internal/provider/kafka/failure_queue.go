@@ -27,8 +27,8 @@ func failureKind(role topology.Role, name string) kind {
 			MarkdownDescription: "The Kafka topic's name. Defaults to the name that the convention derives from the topic, " +
 				"such as `" + example + "`. Changing it creates a Kafka topic and retires the old one.",
 		},
-		"allow_message_loss": lossAttribute("Allows a `retention` with a limit, which deletes unread records. " +
-			"The topic needs this setting too."),
+		"allow_message_loss": lossAttribute("Allows a `retention` with a limit, and `retention.bytes` in " +
+			"`extra_configs`. Both delete unread records. The topic needs this setting too."),
 	}
 	return kind{
 		Identified: identified(name, "name", tfutil.IdentityPart{
@@ -72,6 +72,7 @@ func (m *failureModel) wanted(ctx context.Context, diags *diag.Diagnostics) want
 	q := m.spec(ctx, diags).Queue()
 	return wanted{known: m.queuesKnown(m.Name), reader: m.identity(m.Topic), Queues: admin.Queues{
 		Topics: []topology.KafkaQueue{q}, Sources: []admin.Source{{Topic: q.Topic, Group: q.Group}},
+		SizedBy: m.sizedBy(m.Topic),
 	}}
 }
 

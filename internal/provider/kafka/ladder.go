@@ -83,7 +83,7 @@ func (m *ladderModel) spec(ctx context.Context, diags *diag.Diagnostics) kafkato
 
 func (m *ladderModel) wanted(ctx context.Context, diags *diag.Diagnostics) wanted {
 	w := wanted{known: m.queuesKnown(m.Topic, m.Delays)}
-	w.Topics = m.spec(ctx, diags).Queues()
+	w.Topics, w.SizedBy = m.spec(ctx, diags).Queues(), m.sizedBy(m.Topic)
 	for _, q := range w.Topics {
 		w.Sources = append(w.Sources, admin.Source{Topic: q.Topic}) // only the topic knows its group
 	}

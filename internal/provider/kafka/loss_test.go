@@ -33,7 +33,6 @@ func TestPlanRefuses(t *testing.T) {
 		"more replicas than brokers":  {[]string{dlq("replication_factor = 9")}, "replication factor of 9"},
 		"a small dead-letter queue":   {[]string{dlq(), topic("max_message_bytes = 5000000")}, "max_message_bytes = 5000000"},
 		"a missing dead-letter queue": {[]string{lone(`dead_letter_queue = "@-none"`)}, "does not exist"},
-		"a missing existing topic":    {[]string{lone(existing)}, "Create the Kafka topic first"},
 		"republish without a ladder":  {[]string{lone(viaHolds)}, "needs hold queues"},
 		"another group's ladder": {
 			[]string{ladder(`["5s"]`, `consumer_group = "x"`), lone(toLadder, viaHolds)}, "give the ladder the topic's name",

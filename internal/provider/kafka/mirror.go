@@ -42,8 +42,11 @@ func repairable(d topology.Difference) bool {
 
 // Refresh mirrors the cluster. A resource whose Kafka topic is gone stays in the state, so that the plan explains it.
 func (rt *runtime) Refresh(
-	ctx context.Context, client *kgo.Client, state model, _ tfutil.PrivateState, _ *diag.Diagnostics,
+	ctx context.Context, client *kgo.Client, state model, private tfutil.PrivateState, diags *diag.Diagnostics,
 ) error {
+	if tfutil.WasImported(ctx, private) {
+		diags.Append(private.SetKey(ctx, assumedKey, []byte("true"))...)
+	}
 	m, w := state.shared(), state.wanted(ctx, &diag.Diagnostics{})
 	retired := tfutil.StringsOf(ctx, m.Retired)
 	live, err := readSettings(ctx, client, append(w.Owned(), retired...)...)
@@ -61,7 +64,7 @@ func (rt *runtime) Refresh(
 			continue
 		}
 		rt.See(q.Topic)
-		for _, d := range kafkatopology.Diff(q, t) {
+		for _, d := range kafkatopology.Diff(w.Fitted(q, t), t) {
 			if repairable(d) {
 				settings[q.Topic][d.Key] = d.Live
 			}

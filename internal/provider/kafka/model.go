@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/mapvalidator"
@@ -98,7 +99,8 @@ func withShared(
 			"reassign the partitions first. Defaults to the broker's."),
 		"retention": schema.StringAttribute{Optional: true, MarkdownDescription: retention},
 		"max_message_bytes": number(1<<30, fmt.Sprintf("The largest batch that the work topic accepts; give all "+
-			"resources of a topic the same value. Other Kafka topics accept %d bytes more, for headers. Defaults to `%d`.",
+			"resources of a topic the same value. Other Kafka topics accept %d bytes more, for headers. Defaults to `%d`. "+
+			"If it is not set, a new Kafka topic for copies follows a higher limit of the work topic or the broker.",
 			kafkatopology.HeaderBytes, kafkatopology.DefaultMaxMessageBytes)),
 		"extra_configs": schema.MapAttribute{
 			Optional: true, ElementType: types.StringType, Validators: []validator.Map{mapvalidator.NoNullValues()},
@@ -108,7 +110,8 @@ func withShared(
 		"topic_settings": schema.MapAttribute{
 			Computed: true, ElementType: settingsType,
 			MarkdownDescription: "The partitions and managed configs of each Kafka topic that the resource owns. They " +
-				"mirror the cluster, so a plan shows drift in each. A topic that is missing is left out.",
+				"mirror the cluster, so a plan shows drift in each. A topic that is missing is left out. A default size " +
+				"limit for copies is a minimum, so a higher one does not show.",
 		},
 		"retired": schema.SetAttribute{
 			Computed: true, ElementType: types.StringType,
@@ -132,15 +135,27 @@ func (m *queueModel) identity(topic types.String) kafkatopology.Identity {
 func (m *queueModel) options(ctx context.Context, diags *diag.Diagnostics) kafkatopology.TopicOptions {
 	o := kafkatopology.TopicOptions{
 		Partitions: int32(m.Partitions.ValueInt64()), ReplicationFactor: int16(m.ReplicationFactor.ValueInt64()),
-		Retention: kafkatopology.Forever, MaxMessageBytes: int(m.MaxMessageBytes.ValueInt64()),
-	}
-	if m.Retention.ValueString() != forever {
-		o.Retention = tfutil.DurationOf(path.Root("retention"), m.Retention, "Kafka would delete every record", diags)
+		Retention: retentionOf("retention", m.Retention, diags), MaxMessageBytes: int(m.MaxMessageBytes.ValueInt64()),
 	}
 	if tfutil.FullyKnown(m.ExtraConfigs) {
 		o.ExtraConfigs = tfutil.MapOf(ctx, m.ExtraConfigs)
 	}
 	return o
+}
+
+func retentionOf(attribute string, value types.String, diags *diag.Diagnostics) time.Duration {
+	if value.ValueString() == forever {
+		return kafkatopology.Forever
+	}
+	return tfutil.DurationOf(path.Root(attribute), value, "Kafka would delete every record", diags)
+}
+
+// sizedBy computes [admin.Queues.SizedBy].
+func (m *queueModel) sizedBy(topic types.String) string {
+	if m.MaxMessageBytes.IsNull() {
+		return topic.ValueString()
+	}
+	return ""
 }
 
 // namesKnown reports whether the shared attributes that shape names are known, and these too.

@@ -19,6 +19,16 @@ import (
 
 // This file checks the Kafka topics that a topic uses and other resources or configurations own.
 
+func (rt *runtime) notePlanned(queues []topology.KafkaQueue) {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	for _, q := range queues {
+		if !q.Existing {
+			rt.planned[q.Topic] = q.Configs
+		}
+	}
+}
+
 // plannedConfigs returns the configs that the plan gives a Kafka topic; nil if it has no such topic. An apply goes by
 // the cluster for the topics of other resources.
 func (rt *runtime) plannedConfigs(c change, name string) map[string]string {
@@ -100,12 +110,17 @@ func flawsOf(s kafkatopology.Spec, name string, configs, work map[string]string)
 		lines = append(lines, fmt.Sprintf("It accepts %s bytes and the work topic %s, so a large record would be stuck. "+
 			"Set max_message_bytes = %[2]s on its resource.", d.Live, d.Want))
 	}
-	for _, d := range kafkatopology.Losses(configs) {
-		lines = append(lines, fmt.Sprintf("It has %s=%s. %s Set that config to %s.", d.Key, d.Live, d.Explanation, d.Want))
-	}
-	retention := kafkatopology.RetentionOf(configs)
 	ladder := kafkatopology.Ladder{Identity: s.Identity, Delays: s.Ladder}.Queues()
-	switch tier := slices.IndexFunc(ladder, func(q topology.KafkaQueue) bool { return q.Topic == name }); {
+	tier := slices.IndexFunc(ladder, func(q topology.KafkaQueue) bool { return q.Topic == name })
+	for _, d := range kafkatopology.Losses(configs) {
+		line := fmt.Sprintf("It has %s=%s. %s Set that config to %s", d.Key, d.Live, d.Explanation, d.Want)
+		if d.Key != kafkatopology.RetentionBytes || tier >= 0 {
+			lines = append(lines, line+".")
+		} else if !s.AllowMessageLoss {
+			lines = append(lines, line+", or set allow_message_loss = true on the topic too.")
+		}
+	}
+	switch retention := kafkatopology.RetentionOf(configs); {
 	case retention == 0:
 	case tier >= 0 && s.Ladder[tier] > topology.WaitsUntil(retention):
 		lines = append(lines, fmt.Sprintf("It deletes records after %s, and a retry waits there for %s. Raise its retention.",

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/mapvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
@@ -45,6 +46,9 @@ type topicModel struct {
 	ReplayTopic types.Bool   `tfsdk:"replay_topic"`
 	Sequenced   types.Bool   `tfsdk:"sequenced"`
 	HoldQueues  types.List   `tfsdk:"hold_queues"`
+
+	ReplayRetention types.String `tfsdk:"replay_retention"`
+	ReplayConfigs   types.Map    `tfsdk:"replay_extra_configs"`
 }
 
 // The values of start_at.
@@ -89,6 +93,16 @@ func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 				"group reads. Without it, every group receives a replay. Defaults to `true` under `redeliver` if there is a " +
 				"dead-letter or parked queue.",
 		},
+		"replay_retention": schema.StringAttribute{
+			Optional: true,
+			MarkdownDescription: "How long the replay topic keeps a record, read or not. A duration needs " +
+				"`allow_message_loss`. Defaults to `forever`.",
+		},
+		"replay_extra_configs": schema.MapAttribute{
+			Optional: true, ElementType: types.StringType, Validators: []validator.Map{mapvalidator.NoNullValues()},
+			MarkdownDescription: "Further configs of the replay topic. They override those that it inherits from " +
+				"`extra_configs`: `min.insync.replicas`, `unclean.leader.election.enable`, `flush.messages` and `flush.ms`.",
+		},
 		"sequenced": schema.BoolAttribute{
 			Optional: true,
 			MarkdownDescription: "Keeps the records of one key in order, also during retries. It needs the strategy " +
@@ -108,7 +122,8 @@ func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 	}
 	attributes := streams.PolicyAttributes(kafkatopology.Name, "Kafka topic", "Each is a JSON list of ACLs.")
 	attributes["allow_message_loss"] = lossAttribute("Allows a topic without a dead-letter queue, which discards " +
-		"rejected and exhausted messages, and a dead-letter or parked queue whose retention has a limit.")
+		"rejected and exhausted messages. Also allows `retention.bytes`, and a dead-letter queue, parked queue or " +
+		"replay topic whose retention has a limit.")
 	maps.Copy(attributes, own)
 	return withShared(ctx, fmt.Sprintf("Defaults to `%d`, or `8` under `shove`.", kafkatopology.DefaultPartitions),
 		"How long Kafka keeps a record, read or not, or `forever`. Defaults to `"+
@@ -147,6 +162,10 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) kafkatop
 		AllowMessageLoss: m.AllowMessageLoss.ValueBool(),
 	}
 	s.GroupID = m.GroupID.ValueString()
+	s.ReplayRetention = retentionOf("replay_retention", m.ReplayRetention, diags)
+	if tfutil.FullyKnown(m.ReplayConfigs) {
+		s.ReplayConfigs = tfutil.MapOf(ctx, m.ReplayConfigs)
+	}
 	_, s.Ladder = m.holds(diags)
 	if !tfutil.FullyKnown(m.Retry) {
 		return s
@@ -170,7 +189,9 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) kafkatop
 func (m *topicModel) wanted(ctx context.Context, diags *diag.Diagnostics) wanted {
 	s := m.spec(ctx, diags)
 	w := wanted{spec: &s, startAtEnd: m.StartAt.ValueString() == startAtEnd, known: m.queuesKnown(
-		m.Name, m.Existing, m.GroupID, m.ReplayTopic, m.DeadLetterQueue, m.ParkedQueue, m.HoldQueues, m.Retry)}
+		m.Name, m.Existing, m.GroupID, m.ReplayTopic, m.DeadLetterQueue, m.ParkedQueue, m.HoldQueues, m.Retry,
+		m.ReplayRetention, m.ReplayConfigs)}
+	w.SizedBy = m.sizedBy(m.Name)
 	work := s.Queue()
 	w.Topics, w.Sources = []topology.KafkaQueue{work}, []admin.Source{{Topic: work.Topic, Group: work.Group, Fed: true}}
 	if q := s.ReplayQueue(); q != nil {

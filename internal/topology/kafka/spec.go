@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -66,7 +67,9 @@ func (o TopicOptions) queue(id Identity, topic, group string, retention time.Dur
 	}
 	q.Configs[MaxMessageBytes] = strconv.Itoa(limit)
 	for key, value := range o.ExtraConfigs {
-		q.Configs[key] = cmp.Or(q.Configs[key], value)
+		if q.Configs[key] == "" || key == RetentionBytes {
+			q.Configs[key] = value
+		}
 	}
 	return q
 }
@@ -80,11 +83,14 @@ type Spec struct {
 	// ReplayTopic says whether replays go to a Kafka topic that only this group reads. Only this library's consumers read
 	// it, so it defaults to true only under [topology.Redeliver].
 	ReplayTopic *bool
+	// ReplayRetention defaults to [Forever]. ReplayConfigs are the replay topic's extra configs.
+	ReplayRetention time.Duration
+	ReplayConfigs   map[string]string
 	// Sequenced handles the records of one key in order.
 	Sequenced bool
 	// DeadLetterQueue and ParkedQueue are names of Kafka topics; "" is none.
 	DeadLetterQueue, ParkedQueue string
-	// AllowMessageLoss accepts a topic without a dead-letter queue.
+	// AllowMessageLoss accepts a topic without a dead-letter queue, and limits that delete unread records.
 	AllowMessageLoss bool
 	// Retry has the delays of the hold queues that consumers write to under [topology.Republish].
 	Retry topology.RetryPolicy
@@ -133,14 +139,29 @@ func (s Spec) Queue() topology.KafkaQueue {
 }
 
 // ReplayQueue computes the Kafka topic for replays; nil if there is none. Its records have left the dead-letter queue,
-// so they never expire.
+// so by default they never expire.
 func (s Spec) ReplayQueue() *topology.KafkaQueue {
 	wanted := s.Convention.OrDefault() == topology.Redeliver && (s.DeadLetterQueue != "" || s.ParkedQueue != "")
 	if !*cmp.Or(s.ReplayTopic, &wanted) {
 		return nil
 	}
-	o := TopicOptions{Partitions: 1, ReplicationFactor: s.ReplicationFactor, MaxMessageBytes: s.MaxMessageBytes}
-	return new(o.queue(s.Identity, s.Identity.ReplayTopic(), s.Group(), Forever, true))
+	o := s.replayOptions()
+	return new(o.queue(s.Identity, s.Identity.ReplayTopic(), s.Group(), o.Retention, true))
+}
+
+// replayOptions inherit the configs that decide whether a confirmed record survives a failed broker.
+func (s Spec) replayOptions() TopicOptions {
+	configs := map[string]string{}
+	for _, key := range []string{MinInSync, UncleanElection, "flush.messages", "flush.ms"} {
+		if value, set := s.ExtraConfigs[key]; set {
+			configs[key] = value
+		}
+	}
+	maps.Copy(configs, s.ReplayConfigs)
+	return TopicOptions{
+		Partitions: 1, ReplicationFactor: s.ReplicationFactor, MaxMessageBytes: s.MaxMessageBytes,
+		Retention: cmp.Or(s.ReplayRetention, Forever), ExtraConfigs: configs,
+	}
 }
 
 // Ladder is the configuration of a topic's hold queues.

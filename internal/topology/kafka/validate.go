@@ -53,17 +53,36 @@ func (id Identity) validate() error {
 		return fmt.Errorf(`consumer_group %q becomes part of topic names: use letters, digits, ".", "_" and "-", `+
 			"and set group_id for another id", id.ConsumerGroup)
 	}
-	for _, name := range []string{id.Topic, id.Base()} {
-		_, ending := c.Reserved(name)
-		if c == topology.Redeliver && strings.HasSuffix(name, ReplaySuffix) {
-			ending = ReplaySuffix
-		}
-		if ending != "" {
-			return fmt.Errorf("name %q: the %s convention reserves names that end in %q; rename the topic or its group",
-				name, c, ending)
-		}
+	if id.ConsumerGroup != "" {
+		return cmp.Or(id.refuseReserved(id.Base()), ValidateGroup(id.Group()))
 	}
 	return ValidateGroup(id.Group())
+}
+
+// refuseReserved refuses a name that looks derived. It is not for an existing topic, which the user cannot rename.
+func (id Identity) refuseReserved(name string) error {
+	c := id.Convention.OrDefault()
+	_, ending := c.Reserved(name)
+	if c == topology.Redeliver && strings.HasSuffix(name, ReplaySuffix) {
+		ending = ReplaySuffix
+	}
+	if ending == "" {
+		return nil
+	}
+	return fmt.Errorf("name %q: the %s convention reserves names that end in %q; rename the topic or its group",
+		name, c, ending)
+}
+
+// acceptLoss ends the refusal of a limit on a resource that has allow_message_loss.
+const acceptLoss = ", or accept the loss with allow_message_loss = true"
+
+// refuseSizeLimit refuses retention.bytes unless the loss is allowed.
+func (o TopicOptions) refuseSizeLimit(allowed bool, otherwise string) error {
+	if value, set := o.ExtraConfigs[RetentionBytes]; !set || value == "-1" || allowed {
+		return nil
+	}
+	return fmt.Errorf("extra_configs must not set %q: a size limit deletes unread records, so remove it%s",
+		RetentionBytes, otherwise)
 }
 
 // validate takes the Kafka topics that have the options. An extra config may repeat what they have anyway.
@@ -76,7 +95,6 @@ func (o TopicOptions) validate(queues ...topology.KafkaQueue) error {
 	}
 	for _, owned := range [][2]string{
 		{CleanupPolicy, "compaction deletes unread records, so remove it"},
-		{RetentionBytes, "a size limit deletes unread records, so remove it"},
 		{RetentionMs, "set retention instead"},
 		{MaxMessageBytes, "set max_message_bytes instead"},
 		{KeyPartitions, "set the attribute of that name instead"},
@@ -99,6 +117,9 @@ func (s Spec) Validate() error {
 		return fmt.Errorf("topic %q is managed elsewhere: remove partitions, retention and extra_configs", s.Topic)
 	}
 	err := s.ValidateFailureQueues(s.DeadLetterQueue, s.ParkedQueue, s.FailureTopic(topology.RoleDeadLetter), s.AllowMessageLoss)
+	if !s.Existing {
+		err = cmp.Or(s.refuseReserved(s.Topic), s.refuseSizeLimit(s.AllowMessageLoss, acceptLoss), err)
+	}
 	if s.DeadLetterQueue != "" {
 		err = cmp.Or(err, s.validateFailureTopic(topology.RoleDeadLetter, s.DeadLetterQueue))
 	}
@@ -106,9 +127,23 @@ func (s Spec) Validate() error {
 		err = cmp.Or(err, s.validateFailureTopic(topology.RoleParked, s.ParkedQueue))
 	}
 	if replay := s.ReplayQueue(); replay != nil {
-		err = cmp.Or(err, ValidateName("the replay topic", replay.Topic))
+		err = cmp.Or(err, ValidateName("the replay topic", replay.Topic), s.validateReplay(*replay))
 	}
 	return errors.Join(err, cmp.Or(s.validateLadder(), s.validateRetry()))
+}
+
+func (s Spec) validateReplay(q topology.KafkaQueue) error {
+	o := s.replayOptions()
+	if o.Retention > 0 && !s.AllowMessageLoss {
+		return fmt.Errorf("replay topic %q would delete unread records after %s: remove replay_retention%s",
+			q.Topic, topology.FormatDuration(o.Retention), acceptLoss)
+	}
+	err := cmp.Or(o.validate(q), o.refuseSizeLimit(s.AllowMessageLoss, acceptLoss),
+		CheckRetention(q.Topic, RetentionOf(q.Configs), s.retry()))
+	if err != nil {
+		return fmt.Errorf("in replay_retention or replay_extra_configs: %w", err)
+	}
+	return nil
 }
 
 func (s Spec) validateLadder() error {
@@ -164,7 +199,8 @@ func CheckRetention(topic string, retention time.Duration, r topology.ManifestRe
 
 // Validate refuses a ladder that Kafka or the convention cannot have.
 func (l Ladder) Validate() error {
-	err := cmp.Or(l.Identity.validate(), l.TopicOptions.validate(l.Queues()...), l.Convention.ValidateTiers(l.Delays))
+	err := cmp.Or(l.Identity.validate(), l.TopicOptions.validate(l.Queues()...), l.Convention.ValidateTiers(l.Delays),
+		l.refuseSizeLimit(false, ""))
 	switch {
 	case err != nil:
 		return err
@@ -198,7 +234,7 @@ func (q FailureQueue) Validate() error {
 		return fmt.Errorf("%s %q would delete unread records after %s: remove retention, or accept the loss with "+
 			"allow_message_loss = true", q.Role.Text(), q.QueueName(), topology.FormatDuration(q.Retention))
 	}
-	return q.validateFailureTopic(q.Role, q.QueueName())
+	return cmp.Or(q.refuseSizeLimit(q.AllowMessageLoss, acceptLoss), q.validateFailureTopic(q.Role, q.QueueName()))
 }
 
 func (id Identity) validateFailureTopic(role topology.Role, name string) error {

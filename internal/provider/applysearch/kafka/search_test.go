@@ -222,6 +222,9 @@ func generators() map[string]search.Generator {
 		topic + ".retry.jitter":        rarely("", "0.5"),
 		topic + ".retry.give_up_after": rarely("", `"1h"`),
 
+		topic + ".replay_retention":     rarely("", `"forever"`, `"30d"`),
+		topic + ".replay_extra_configs": rarely("", `{ "segment.ms" = "3600000" }`),
+
 		holdLadder + ".delays":    search.OneOf(`["5s"]`, `["1m"]`, `["5s", "1m"]`, `["5s", "30s", "1m"]`).Times(5),
 		holdLadder + ".retention": search.OneOf("", `"1h"`, `"forever"`),
 
