@@ -10,6 +10,9 @@ const filterHelp = `A message must match every filter that you set:
 
     --group ID           selects a group that summary prints.
     --key KEY            selects a message by the key that inspect --output json prints.
+    --search TEXT        finds text in the body, headers, ids or error. It ignores case, and the
+                         escapes and formatting of JSON.
+    --correlation-id ID  compares the correlation id, or a header such as x-correlation-id.
     --filter NAME=VALUE  compares a header.
     --reason TEXT        matches all or part of the reason why it was dead-lettered or parked:
                          rejected, delivery_limit, expired, maxlen, max_receives (Amazon SQS),
@@ -26,9 +29,12 @@ An expression can use these variables:
     headers   the headers by name
     attempts  the number of attempts, according to the headers
     age       the time since it was dead-lettered or parked, or 0 if unknown: age > duration("1h")
-    id, message_type, content_type, reason, error, queue, exchange, routing_key
+    id, correlation_id, message_type, content_type, reason, error, queue, exchange, routing_key
     possible_queues
               the queues that it may have failed in, if it records only a route that reaches several
+
+Integers are exact. An integer beyond 2^63 is text, so put it in quotes. To decode binary bodies,
+pass --proto-descriptors or --avro-schema.
 
 If the expression fails on a message, that message is skipped and counted, and the exit code is 1.
 The command stops if the expression takes more than 3 seconds on one message. For example,
@@ -44,6 +50,17 @@ func addFilters(cmd *cobra.Command, f *ops.Filters) {
 	cmd.Flags().StringVar(&f.OlderThan, "older-than", "", "only messages dead-lettered or parked more than this long ago, such as 30m or 2d")
 	cmd.Flags().StringVar(&f.NewerThan, "newer-than", "", "only messages dead-lettered or parked less than this long ago")
 	cmd.Flags().StringVar(&f.Where, "where", "", "only messages that match this expression, such as 'body.amount > 100'")
+	cmd.Flags().StringVar(&f.Search, "search", "", "only messages that contain this `TEXT`")
+	cmd.Flags().StringVar(&f.CorrelationID, "correlation-id", "", "only messages with this correlation `ID`")
+	loadSchemas := addSchemaFlags(cmd)
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
+		for _, name := range []string{"search", "correlation-id"} {
+			if flag := cmd.Flag(name); flag.Changed && flag.Value.String() == "" {
+				return usagef("--%s is empty, so it would select every message: give it a value, or remove it", name)
+			}
+		}
+		return loadSchemas(cmd, args)
+	}
 }
 
 // sayUnmatched warns of a --group or --key that selected nothing.

@@ -101,7 +101,7 @@ func (a *app) printMessages(m topology.Manifest, v ops.PeekView, got ops.Peeked,
 	}
 	a.printf("%s: %s, %d scanned, %d shown\n", a.queueTitle(m, v.Queue), ops.MessageCount(v.Found), v.Scanned, len(v.Messages))
 	for i := range v.Messages {
-		a.printMessage(i+1, &v.Messages[i], got.Messages[i].Body, full, brokers.KindOf(m.Broker).RoutesByKey)
+		a.printMessage(i+1, &v.Messages[i], &got.Messages[i], full, brokers.KindOf(m.Broker).RoutesByKey)
 	}
 	for _, note := range v.Notes {
 		a.printf("\n%s %s\n", a.styled(warned, "note:"), note)
@@ -115,7 +115,7 @@ func ownHeader(name string) bool {
 		name == consumer.HeaderDeadLetterSource || name == topology.HeaderDeath || name == topology.HeaderMovedDeath || name == topology.HeaderDeliveryCount || name == topology.HeaderAcquiredCount || strings.HasPrefix(name, topology.PrefixFirstDeath) || strings.HasPrefix(name, topology.PrefixLastDeath)
 }
 
-func (a *app) printMessage(n int, v *ops.MessageView, body []byte, full, byKey bool) {
+func (a *app) printMessage(n int, v *ops.MessageView, msg *ops.Message, full, byKey bool) {
 	id := v.ID
 	if id == "" {
 		id = "(no id)"
@@ -160,7 +160,8 @@ func (a *app) printMessage(n int, v *ops.MessageView, body []byte, full, byKey b
 		what += ", "
 	}
 	what += ops.Count(v.Size) + " bytes"
-	if d := ops.Decode(body); d != nil {
+	body := msg.Body
+	if d := msg.Decoded(); d != nil {
 		size := ops.Count(len(d.Body)) + " bytes"
 		if d.Cut {
 			size = fmt.Sprintf("cut at %d MiB; export has the whole body", ops.DecodedLimit>>20)

@@ -31,9 +31,10 @@ func (a *app) summaryCommand(s failedQueue) *cobra.Command {
 	var by []string
 	cmd := &cobra.Command{
 		Use: "summary NAME|MANIFEST", Short: "Group the messages in the " + s.noun + " by why they failed",
-		Long: `Summary groups messages by cause, error, source queue and routing key, largest group first. Ids and
-numbers in an error, and ids in a routing key, are replaced by #. It reads the errors of every
-convention, MassTransit, NServiceBus, Rebus, Spring AMQP, Symfony Messenger, Lambda and EventBridge.
+		Long: `Summary groups messages by cause, error, source queue and routing key, largest group first. Names,
+ids and numbers in an error, and ids in a routing key, are replaced by #. Status codes and error
+codes stay. It reads the errors of every convention, MassTransit, NServiceBus, Rebus, Spring AMQP,
+Symfony Messenger, Lambda and EventBridge.
 
 --by chooses other fields to group by:
 

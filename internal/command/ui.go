@@ -64,6 +64,7 @@ port can use the page. Broker credentials never reach the browser.`,
 	f.BoolVar(&cfg.AllowWrites, "allow-writes", false, "enable replay and purge")
 	f.BoolVar(&cfg.AcceptLoss, "accept-loss", false, "scan and replay even if that may lose messages")
 	f.Var((*durationFlag)(&cfg.Interval), "interval", "pause between polls of the broker")
+	cmd.PreRunE = addSchemaFlags(cmd)
 	return a.discovers(cmd)
 }
 

@@ -29,6 +29,12 @@ type openQueue[M any] struct {
 
 func (f Failed[M]) open(ctx context.Context, role topology.Role) (openQueue[M], error) {
 	q := openQueue[M]{Failed: f}
+	schemas, _ := ctx.Value(schemasKey{}).([]Schema)
+	q.Message = func(source topology.ManifestQueue, from M) Message {
+		msg := f.Message(source, from)
+		msg.schemas = schemas
+		return msg
+	}
 	var err error
 	if q.source, err = FailedQueue(f.Manifest, role); err == nil {
 		q.Queue, err = f.Open(ctx, q.source)
@@ -114,7 +120,7 @@ func (f Failed[M]) Move(ctx context.Context, role topology.Role, o MoveOptions) 
 		Own: q.own(o.OtherTopics), Limit: o.Limit, Rate: o.Rate, DryRun: o.DryRun, Progress: o.Progress,
 	}
 	if o.Filter != nil {
-		chosen.Filter = func(from M) bool { return o.Filter(new(f.Message(q.source, from))) }
+		chosen.Filter = func(from M) bool { return o.Filter(new(q.Message(q.source, from))) }
 	}
 	r, err := q.Run(ctx, to, chosen)
 	if err != nil && r.Left < 0 && r.Scanned() == 0 {

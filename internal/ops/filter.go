@@ -21,6 +21,8 @@ type Filters struct {
 	// Headers are NAME=VALUE. Reason is a part of why a message failed, and Where an expression.
 	Headers       []string
 	Reason, Where string
+	// Search is a text anywhere in a message. CorrelationID must match exactly.
+	Search, CorrelationID string
 	// OlderThan and NewerThan are durations since a message failed.
 	OlderThan, NewerThan string
 	// Groups are ids from a [Summary], and Keys are values of [Message.Key]. A message matches a list if it matches any entry.
@@ -59,6 +61,16 @@ func (f *Filters) Filter(ctx context.Context, end context.CancelCauseFunc) (Filt
 		all = append(all, func(msg *Message) bool {
 			return strings.Contains(msg.Reason, f.Reason) || strings.Contains(msg.LastError, f.Reason)
 		})
+	}
+	if f.CorrelationID != "" {
+		all = append(all, func(msg *Message) bool { return msg.correlationID() == f.CorrelationID })
+	}
+	if f.Search != "" {
+		found, err := search(f.Search)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, found)
 	}
 	now := time.Now()
 	for _, limit := range []struct {
@@ -135,6 +147,7 @@ type scope struct {
 	ID          string         `expr:"id"`
 	Type        string         `expr:"message_type"`
 	ContentType string         `expr:"content_type"`
+	Correlation string         `expr:"correlation_id"`
 	Reason      string         `expr:"reason"`
 	Error       string         `expr:"error"`
 	Queue       string         `expr:"queue"`
@@ -149,9 +162,9 @@ func scopeOf(msg *Message, now time.Time) scope {
 	s := scope{
 		Headers: texts(msg.Headers), ID: msg.ID, Type: msg.Type, ContentType: msg.ContentType, Reason: msg.Reason,
 		Error: msg.LastError, Queue: msg.OriginalQueue, Exchange: msg.OriginalExchange, RoutingKey: msg.OriginalRoutingKey,
-		Attempts: msg.Attempts, Possible: msg.PossibleQueues,
+		Attempts: msg.Attempts, Possible: msg.PossibleQueues, Correlation: msg.correlationID(),
 	}
-	s.Body, s.Payload = bodyOf(msg.Body)
+	s.Body, s.Payload = bodyOf(msg)
 	if at := msg.FailedAt; !at.IsZero() {
 		s.Age = now.Sub(at)
 	}
@@ -161,7 +174,7 @@ func scopeOf(msg *Message, now time.Time) scope {
 // expression is a filter that is written as an expression. What it cannot be evaluated on, such as a field of a body that is
 // no object, is not wanted, and counted.
 func (f *Filters) expression(ctx context.Context, end context.CancelCauseFunc, now time.Time) (Filter, error) {
-	program, err := expr.Compile(f.Where, expr.Env(scope{}), expr.AsBool())
+	program, err := expr.Compile(f.Where, append(exactFunctions(), expr.Env(scope{}), expr.AsBool())...)
 	if err != nil {
 		return nil, Invalidf("--where %q: %w", f.Where, err)
 	}

@@ -11,9 +11,9 @@ import (
 // DecodedLimit is how many bytes of a compressed body are decoded at most.
 const DecodedLimit = 1 << 20
 
-// Decoded is the content of a compressed body.
+// Decoded is the content of a compressed or binary body.
 type Decoded struct {
-	// Encoding is "gzip", or "gzip+base64", which is common on brokers that carry only text.
+	// Encoding is "gzip", or "gzip+base64", which is common on brokers that carry only text. A [Schema] names its own.
 	Encoding string
 	Body     []byte
 	// Cut says that the content is longer than [DecodedLimit].

@@ -8,21 +8,11 @@ const (
 )
 
 var (
-	// variables are UUIDs, email addresses, words with a digit, and long hexadecimal words.
-	variables = regexp.MustCompile(`(?i)` + uuidPattern + `|[\w.+-]+@` + hostPattern + `|[a-z]*\d[a-z\d]*|\b[a-f]{8,}\b`)
-	// compounds are what remains of signed numbers, decimals, addresses and times.
-	compounds = regexp.MustCompile(`(\B-)?#([-+.,:/]#)*`)
-
 	// keyWords splits a routing key. A UUID and a cloud region, such as eu-west-1, are one word each.
 	keyWords = regexp.MustCompile(`(?i)` + uuidPattern + `|[a-z]{2}-(north|south|east|west|central)+-\d\b|[a-z\d]+`)
 	// keyID matches a UUID, a number, a long hexadecimal word, and a word with three digits.
 	keyID = regexp.MustCompile(`(?i)^(` + uuidPattern + `|\d+|[0-9a-f]{8,})$|\d.*\d.*\d`)
 )
-
-// maskError replaces the parts of an error that differ from message to message.
-func maskError(line string) string {
-	return compounds.ReplaceAllString(variables.ReplaceAllString(line, "#"), "#")
-}
 
 // maskKey replaces the ids in a routing key. It keeps words such as v2 and s3, which name different routes.
 func maskKey(key string) string {

@@ -29,6 +29,8 @@ type Message struct {
 	PossibleQueues []string
 	// Record returns the message as it is exported.
 	Record func() jsonl.Record
+
+	schemas []Schema
 }
 
 // keyLength is the number of hexadecimal digits in a message's key.
@@ -85,7 +87,7 @@ type MessageView struct {
 	Tombstone          bool           `json:"tombstone,omitempty"`
 	Headers            map[string]any `json:"headers"`
 	BodyView
-	// Decoded is the content of a compressed body. BodyView always describes the body as it is stored.
+	// Decoded is the content of a compressed or binary body. BodyView always describes the body as it is stored.
 	Decoded *DecodedView `json:"decoded,omitempty"`
 }
 
@@ -127,7 +129,7 @@ func NewMessageView(msg *Message, full bool) MessageView {
 	if msg.LastError != msg.Reason {
 		v.Error = msg.LastError
 	}
-	if d := Decode(msg.Body); d != nil {
+	if d := msg.Decoded(); d != nil {
 		v.Decoded = &DecodedView{d.Encoding, d.Cut, newBodyView(d.Body, full)}
 		v.Decoded.BodyTruncated = v.Decoded.BodyTruncated || d.Cut
 	}

@@ -81,7 +81,8 @@ func (s *Server) startJob(r *http.Request) (jobView, *refusal) {
 	if err != nil {
 		return invalid(err)
 	}
-	filter, err := req.filter(s.ctx)
+	// Only an expression needs the second argument.
+	filter, err := (&ops.Filters{Groups: req.Groups, Keys: req.Keys, Search: req.Search}).Filter(s.ctx, nil)
 	switch {
 	case err != nil:
 		return invalid(err)

@@ -26,7 +26,7 @@ const (
 type messageView struct {
 	ops.MessageView
 	Headers map[string]string `json:"headers"`
-	// Encoding is set if the body was decompressed.
+	// Encoding is set if the body was decoded.
 	Encoding string `json:"encoding,omitempty"`
 	// Unformatted is the text of the body, if formatting changed it.
 	Unformatted string `json:"body_unformatted,omitempty"`
@@ -53,7 +53,7 @@ func newMessageView(msg *ops.Message) messageView {
 	}
 	v.Replays = topology.Replays(msg.Headers[topology.HeaderReplays])
 	body := msg.Body
-	if d := ops.Decode(body); d != nil {
+	if d := msg.Decoded(); d != nil {
 		body, v.Encoding = d.Body, d.Encoding
 	}
 	v.Decoded, v.BodyView = nil, ops.BodyView{Size: len(msg.Body), BodyTruncated: len(body) > maxBody}

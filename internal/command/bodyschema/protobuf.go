@@ -1,0 +1,148 @@
+package bodyschema
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/descriptorpb"
+	"google.golang.org/protobuf/types/dynamicpb"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+const (
+	wellKnown = "google.protobuf"
+	protocFix = "write it with protoc --include_imports --descriptor_set_out=FILE, or buf build -o FILE"
+)
+
+// Protobuf reads a descriptor set. name is the bodies' message type, and may be empty if the set has only one.
+func Protobuf(file []byte, name string) (ops.Schema, error) {
+	var set descriptorpb.FileDescriptorSet
+	if proto.Unmarshal(file, &set) != nil || len(set.GetFile()) == 0 {
+		return nil, errors.New("it is no descriptor set: " + protocFix)
+	}
+	files, err := protodesc.NewFiles(&set)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s", err, protocFix)
+	}
+	named, err := find(files, name)
+	if err != nil {
+		return nil, err
+	}
+	c := converter{protojson.MarshalOptions{Resolver: dynamicpb.NewTypes(files), UseProtoNames: true}}
+	return schema("protobuf", func(body []byte, framed bool) []byte {
+		descriptor := named
+		if framed {
+			if descriptor, body = cutIndexes(named.ParentFile(), body); descriptor == nil {
+				return nil
+			}
+		}
+		m := dynamicpb.NewMessage(descriptor)
+		if proto.Unmarshal(body, m) != nil || len(body) > 0 && len(m.GetUnknown()) == len(body) {
+			return nil
+		}
+		return encode(c.message(m))
+	}), nil
+}
+
+// find returns the message type with a full name, or the only one with a short name.
+func find(files *protoregistry.Files, name string) (protoreflect.MessageDescriptor, error) {
+	found, _ := files.FindDescriptorByName(protoreflect.FullName(name))
+	if message, ok := found.(protoreflect.MessageDescriptor); ok {
+		return message, nil
+	}
+	var names []string
+	var matches []protoreflect.MessageDescriptor
+	for file := range files.RangeFiles {
+		for i := 0; i < file.Messages().Len() && file.Package() != wellKnown; i++ {
+			message := file.Messages().Get(i)
+			names = append(names, string(message.FullName()))
+			if name == "" || name == string(message.Name()) {
+				matches = append(matches, message)
+			}
+		}
+	}
+	if len(matches) != 1 {
+		slices.Sort(names)
+		return nil, fmt.Errorf("the bodies' type is not known: pass --proto-type with one of %.1000s",
+			topology.QuotedList(names))
+	}
+	return matches[0], nil
+}
+
+// cutIndexes reads the path by which the Schema Registry's framing names a type of a file. An empty path is the first
+// type. The type is nil if the path is invalid.
+func cutIndexes(file protoreflect.FileDescriptor, body []byte) (message protoreflect.MessageDescriptor, rest []byte) {
+	count, n := binary.Varint(body)
+	if n <= 0 {
+		return nil, nil
+	}
+	rest, within := body[n:], file.Messages()
+	if count == 0 {
+		return within.Get(0), rest
+	}
+	for range count {
+		index, n := binary.Varint(rest)
+		if n <= 0 || index < 0 || index >= int64(within.Len()) {
+			return nil, nil
+		}
+		message = within.Get(int(index))
+		rest, within = rest[n:], message.Messages()
+	}
+	return message, rest
+}
+
+// converter follows Protobuf's JSON mapping, except that 64-bit integers stay numbers, so that filters can compare them.
+type converter struct{ standard protojson.MarshalOptions }
+
+func (c converter) message(m protoreflect.Message) any {
+	d := m.Descriptor()
+	if d.ParentFile().Package() == wellKnown {
+		if wrapped := d.Fields().ByName("value"); wrapped != nil && d.Fields().Len() == 1 {
+			return c.field(wrapped, m.Get(wrapped))
+		}
+		if text, err := c.standard.Marshal(m.Interface()); err == nil {
+			return json.RawMessage(text)
+		}
+	}
+	object := map[string]any{}
+	for i := range d.Fields().Len() {
+		if f := d.Fields().Get(i); m.Has(f) || !f.HasPresence() {
+			object[string(f.Name())] = c.field(f, m.Get(f))
+		}
+	}
+	return object
+}
+
+func (c converter) field(f protoreflect.FieldDescriptor, value protoreflect.Value) any {
+	switch v := value.Interface().(type) {
+	case protoreflect.Message:
+		return c.message(v)
+	case protoreflect.List:
+		list := make([]any, v.Len())
+		for i := range list {
+			list[i] = c.field(f, v.Get(i))
+		}
+		return list
+	case protoreflect.Map:
+		object := map[string]any{}
+		for key, entry := range v.Range {
+			object[key.String()] = c.field(f.MapValue(), entry)
+		}
+		return object
+	case protoreflect.EnumNumber:
+		if known := f.Enum().Values().ByNumber(v); known != nil {
+			return known.Name()
+		}
+	}
+	return value.Interface()
+}

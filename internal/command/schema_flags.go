@@ -1,0 +1,60 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/command/bodyschema"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+)
+
+// addSchemaFlags adds the flags that decode binary bodies. load puts their schemas into the command's context.
+func addSchemaFlags(cmd *cobra.Command) (load func(*cobra.Command, []string) error) {
+	f := cmd.Flags()
+	descriptors := f.String("proto-descriptors", "", "decode Protobuf bodies with the descriptor set in this `FILE`")
+	protoType := f.String("proto-type", "", "the `NAME` of the bodies' Protobuf type, such as shop.Order")
+	avro := f.StringArray("avro-schema", nil, "decode Avro bodies with the schema in this `FILE`; repeatable")
+	return func(cmd *cobra.Command, _ []string) error {
+		var schemas []ops.Schema
+		for _, path := range *avro {
+			schema, err := readSchema(path, bodyschema.Avro)
+			if err != nil {
+				return fmt.Errorf("--avro-schema %q: %w", path, err)
+			}
+			schemas = append(schemas, schema)
+		}
+		if *descriptors != "" {
+			parse := func(file []byte) (ops.Schema, error) { return bodyschema.Protobuf(file, *protoType) }
+			schema, err := readSchema(*descriptors, parse)
+			if err != nil {
+				return fmt.Errorf("--proto-descriptors %q: %w", *descriptors, err)
+			}
+			schemas = append(schemas, schema)
+		} else if *protoType != "" {
+			return usagef("--proto-type needs the type's definition: add --proto-descriptors")
+		}
+		cmd.SetContext(ops.WithSchemas(cmd.Context(), schemas))
+		return nil
+	}
+}
+
+func readSchema(path string, parse func([]byte) (ops.Schema, error)) (ops.Schema, error) {
+	const limit = 64 << 20
+	file, err := os.Open(path) //nolint:gosec // the user names the file
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	content, err := io.ReadAll(io.LimitReader(file, limit+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(content) > limit {
+		return nil, errors.New("it is larger than 64 MiB: pass a file with only the bodies' schema")
+	}
+	return parse(content)
+}

@@ -1,0 +1,35 @@
+package command_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/rabbitmq/amqp091-go"
+)
+
+func TestSelectionsChangeOnlyTheirMessages(t *testing.T) {
+	b := setup(t)
+	b.provision(b.spec())
+	for i := range 4 {
+		b.send("orders-dlq", amqp091.Publishing{
+			MessageId: fmt.Sprint(i), CorrelationId: fmt.Sprint("c", i),
+			Body: fmt.Appendf(nil, `{"id":123456789012345670%d,"city":"K\u00f6ln-%[1]d"}`, i),
+		})
+	}
+	b.send("orders-dlq", amqp091.Publishing{MessageId: "avro", Body: []byte("\x00\x00\x00\x00\x01\x0e")})
+	b.waitDepth("orders-dlq", 5)
+	b.write("o.avsc", []byte(`{"type":"record","name":"O","fields":[{"name":"id","type":"long"}]}`))
+	b.run("dlq", "inspect", "orders.json", "--avro-schema", "o.avsc").exits(0).says(`"id": 7`, "decoded from avro")
+	b.run("dlq", "replay", "orders.json", "--avro-schema", "o.avsc", "--where", "body.id == 7").exits(0).says("1 replayed")
+	for flag, value := range map[string]string{
+		"--where": "body.id == 1234567890123456700", "--search": "köln-1", "--correlation-id": "c2",
+	} {
+		b.run("dlq", "purge", "orders.json", flag, "", "--yes").exits(2).says(flag + " is empty")
+		b.run("dlq", "purge", "orders.json", flag, value, "--yes").exits(0).says("1 message deleted")
+	}
+	b.run("dlq", "replay", "orders.json", "--search", "").exits(2).says("--search is empty")
+	if left := b.drained("orders-dlq"); !slices.Equal(left, []string{"3"}) {
+		t.Errorf("left %q", left)
+	}
+}

@@ -1,0 +1,94 @@
+package ops
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/expr-lang/expr"
+)
+
+const byteOrderMark = "\ufeff"
+
+// decodeJSON decodes JSON without rounding an integer.
+func decodeJSON(text []byte) (value any, err error) {
+	if text = bytes.TrimPrefix(text, []byte(byteOrderMark)); !json.Valid(text) {
+		return nil, errors.New("the text is not JSON")
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	err = decoder.Decode(&value)
+	return MapScalars(value, exactNumber), err
+}
+
+// exactNumber converts a JSON number to a float, unless that could round an integer. Such an integer becomes an int,
+// or text if expressions have no literal for it.
+func exactNumber(scalar any) any {
+	n, isNumber := scalar.(json.Number)
+	if !isNumber {
+		return scalar
+	}
+	if f, _ := n.Float64(); -1<<53 < f && f < 1<<53 || strings.ContainsAny(n.String(), ".eE") {
+		return f
+	}
+	if i, err := strconv.Atoi(n.String()); err == nil {
+		return i
+	}
+	return n.String()
+}
+
+// MapScalars copies a decoded value, and converts everything in it but objects and arrays.
+func MapScalars(value any, convert func(any) any) any {
+	switch v := value.(type) {
+	case map[string]any:
+		out := make(map[string]any, len(v))
+		for name, entry := range v {
+			out[name] = MapScalars(entry, convert)
+		}
+		return out
+	case []any:
+		out := make([]any, len(v))
+		for i, entry := range v {
+			out[i] = MapScalars(entry, convert)
+		}
+		return out
+	}
+	return convert(value)
+}
+
+// PlainJSON encodes a value without escapes for HTML.
+func PlainJSON(value any) ([]byte, error) {
+	var out bytes.Buffer
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(value)
+	return bytes.TrimSpace(out.Bytes()), err
+}
+
+// exactFunctions replace the functions of expressions that would round or respell a value.
+func exactFunctions() []expr.Option {
+	withoutExponent := func(scalar any) any {
+		if f, ok := scalar.(float64); ok {
+			return strconv.FormatFloat(f, 'f', -1, 64)
+		}
+		return scalar
+	}
+	return []expr.Option{
+		expr.Function("string", func(args ...any) (any, error) {
+			return fmt.Sprint(MapScalars(args[0], withoutExponent)), nil
+		}, new(func(any) string)),
+		expr.Function("fromJSON", func(args ...any) (any, error) {
+			text, _ := args[0].(string)
+			return decodeJSON([]byte(text))
+		}, new(func(string) any)),
+		expr.Function("toJSON", func(args ...any) (any, error) {
+			var out bytes.Buffer
+			text, err := PlainJSON(args[0])
+			err = errors.Join(err, json.Indent(&out, text, "", "  "))
+			return out.String(), err
+		}, new(func(any) string)),
+	}
+}

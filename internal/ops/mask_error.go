@@ -1,0 +1,100 @@
+package ops
+
+import (
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// A group's id depends on one message only, so these rules judge each word by its neighbours. In doubt they keep two
+// errors apart, because a wrong merge replays the wrong messages.
+const (
+	// named are the nouns that a name follows.
+	named = `(?:customer|client|user|username|tenant|account|merchant|seller|buyer|supplier|vendor|recipient|sender|` +
+		`member|employee|patient|guest|driver|owner|contact|company|organi[sz]ation|partner|shop|store|product|` +
+		`item|sku|order|invoice|coupon|city|file|name|named|id)`
+	properName = `(?:\p{Lu}['’])?(?:\p{Lu}\p{Ll}|\p{Lo})[\p{L}\p{M}'’-]*`
+	predicate  = ` (?:not found|is|has|does|was|already|cannot)\b`
+)
+
+var (
+	// variables are UUIDs, email addresses, words with a digit, and long hexadecimal words.
+	variables = regexp.MustCompile(`(?i)` + uuidPattern + `|[\w.+-]+@` + hostPattern + `|[a-z]*\d[a-z\d]*|\b[a-f]{8,}\b`)
+	// compounds are what remains of signed numbers, decimals, addresses and times.
+	compounds = regexp.MustCompile(`(\B-)?#([-+.,:/]#)*`)
+
+	// names has each name as its only group that matches.
+	names = regexp.MustCompile(strings.Join([]string{
+		`\b(?i:` + named + `)[ :=]+(?:"([^"]+)"|'([^']+)')`,
+		`\b(?i:` + named + `)=([^\s,;)]+)`,
+		`\b(?i:` + named + `) (` + properName + `(?: ` + properName + `)*|\p{Ll}[\p{L}_.-]*)` + predicate,
+		`\b` + named + ` (` + properName + `(?: (?:(?:van|von|de|der|da) )*` + properName + `)*)`,
+		`\b(?:for|[uU]nknown|such) ` + named + ` (\p{L}[\p{L}_.-]*)(?:$|[:,;])`,
+		`\b[a-z]{2,4}_([a-z]*[A-Z]{2,}[a-z][A-Za-z]{5,})\b`,
+	}, "|"))
+	// notNames are words after such a noun that name a part or a state of it.
+	notNames = regexp.MustCompile(`(?i)^(` + named + `|not|no|is|has|does|was|address|e-?mail|phone|card|balance|status|` +
+		`state|type|number|total|amount|price|quantity|currency|country|date|profile|record|data|token|key|secret|` +
+		`password|session|role|limit|quota|size|format|service|api|database|error|timeout|(?-i:[a-z]{3,}(ed|tion|ment)))\b`)
+
+	beforeCode = regexp.MustCompile(`(?i)(status|code|error|\berr|errno|sqlstate|\brc|signal)["']?[ :=(\["'#_-]{1,4}$|` +
+		`\b(?-i:ORA-|PLS-)$`)
+	beforeOtherCode = regexp.MustCompile(`(?i)(zip|post|postal|bar|coupon|promo|discount|voucher|tracking|area|` +
+		`verification|` + named + `)[ _-]?code\W*$`)
+	beforeStatus = regexp.MustCompile(`(?i)(^|[:,] |[(\[]|\b(https?(/[\d.]+)?|smtp|returned|returns|answered|responded|` +
+		`replied|response|said|got|received|with|failed|was|api|upstream|server)[ =_-]+(an? )?)$`)
+	beforeValue = regexp.MustCompile(`(?i)(\b` + named + `|_id|amount|total|size|count|line|found|exist)\W*$`)
+	// afterQuantity is a unit, a plural, or the rest of a longer number.
+	afterQuantity = regexp.MustCompile(`^([-.,:/]\d| ([a-z]*[^\Wsiua]s|[KM]i?B|EUR|USD|GBP)\b)`)
+	codeWord      = regexp.MustCompile(`^(E|ERR|HTTP|SQL|PGRST|AADSTS)\d{2,6}$`)
+	statusWord    = regexp.MustCompile(`^[345]\d\d$`)
+)
+
+// maskError replaces the names, ids and numbers in an error. It keeps status codes and error codes.
+func maskError(line string) string {
+	line = mask(line, variables, isCode)
+	line = mask(line, names, func(before, name, _ string) bool {
+		return strings.HasSuffix(before, " ") && notNames.MatchString(name) || strings.Contains(name, "#")
+	})
+	return compounds.ReplaceAllString(line, "#")
+}
+
+// mask writes # for each match that is not kept. In a match of [names], it replaces only the name.
+func mask(line string, pattern *regexp.Regexp, keep func(before, word, after string) bool) string {
+	var out strings.Builder
+	done := 0
+	for _, match := range pattern.FindAllStringSubmatchIndex(line, -1) {
+		from, to := match[0], match[1]
+		for i := 2; pattern == names && i < len(match); i += 2 {
+			if match[i] >= 0 {
+				from, to = match[i], match[i+1]
+			}
+		}
+		const context = 32
+		if !keep(line[max(0, from-context):from], line[from:to], line[to:]) {
+			out.WriteString(line[done:from] + "#")
+			done = to
+		}
+	}
+	return out.String() + line[done:]
+}
+
+// isCode reports whether a word with a digit is a status code or an error code.
+func isCode(before, word, after string) bool {
+	const longest = 6
+	switch {
+	case codeWord.MatchString(word):
+		return !beforeValue.MatchString(before)
+	case len(word) > longest || afterQuantity.MatchString(after):
+		return false
+	case beforeCode.MatchString(before):
+		return !beforeOtherCode.MatchString(before)
+	case !statusWord.MatchString(word):
+		return false
+	}
+	status, _ := strconv.Atoi(word)
+	phrase := http.StatusText(status)
+	return phrase != "" && strings.HasPrefix(strings.TrimLeft(after, " (:"), phrase) ||
+		beforeStatus.MatchString(before) && !beforeValue.MatchString(before)
+}
