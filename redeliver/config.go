@@ -74,6 +74,7 @@ type Config struct {
 	// Defaults to Prefetch - Workers if Prefetch is set. If neither is set, up to 10,000 messages (64 MiB of bodies)
 	// wait, and the prefetch grows with them, so that failing messages do not block others. For a dead-letter queue,
 	// or an unsequenced one with a single active consumer, the default is 64. On Kafka it is 10,000 for those too.
+	// A sequenced topic of RabbitMQ prefetches 512 messages by default.
 	MaxHeld int
 
 	// Prefetch is how many unacknowledged messages the broker delivers to this process, including those that are being

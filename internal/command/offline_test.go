@@ -49,7 +49,8 @@ func TestManifest(t *testing.T) {
 	b.write("after.json", after.Encode())
 	b.run("manifest", "diff", "orders.json", "orders.json").exits(0).says("the manifests are equivalent")
 	b.golden("manifest_diff", b.run("manifest", "diff", "orders.json", "after.json").exits(1))
-	b.run("manifest", "diff", "-o", "json", "orders.json", "after.json").exits(1).says(`"what": "redeploy"`, `"new": "after_apply"`)
+	b.run("manifest", "diff", "-o", "json", "orders.json", "after.json").exits(1).
+		says(`"what": "redeploy"`, `"new": "after_apply"`)
 }
 
 func TestPermissions(t *testing.T) {

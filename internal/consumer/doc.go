@@ -8,7 +8,7 @@
 //	leases/        the unsettled deliveries of a session on NATS or Redis
 //	intake*.go     the order of handler calls, the window, outages, and messages that may crash the process
 //	scheduler.go   the intake's lock, timer and idle workers
-//	review.go      shrinking the window and requeuing its surplus, or widening a blocked one
+//	review.go      shrinking the window and requeuing its surplus
 //	policy.go      the manifest and the configuration, as the decisions need them
 //	decide.go      outcome -> action, under every strategy
 //	engine.go      the Consumer: bind, run, close

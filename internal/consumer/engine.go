@@ -162,13 +162,17 @@ func (c *Consumer) newScheduler(o Options) *scheduler {
 			q.suspects.lastFrom = int64(max(2, q.lastDelivery-1))
 		}
 	}
-	q.widens = p.Sequenced && !p.StopKeepsOrder && isDefault
 	if o.Clock == nil {
 		q.onReview = c.review
 	}
 	q.work.L = &q.mu
 	return q
 }
+
+// sequencedPrefetch is the default window of a sequenced topic on RabbitMQ. It must not vary between sessions: a quorum
+// queue puts requeued messages behind those that were requeued earlier. A session that receives only a part of its
+// predecessor's messages would therefore reorder them when it ends.
+const sequencedPrefetch = 512
 
 // effectiveConfig fills in the defaults. Where the broker delays retries,
 // nothing needs to be prefetched for a message that waits, and a lost
@@ -184,6 +188,9 @@ func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
 	}
 	if p.Journals && (p.Sequenced || p.NeverGivesUp) && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
 		cfg.MaxHeld = redeliver.DefaultMaxWaiting // this window does not grow, and a wide one costs only memory
+	}
+	if p.Sequenced && !p.StopKeepsOrder && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
+		cfg.Prefetch = max(sequencedPrefetch, cfg.Workers+redeliver.DefaultMaxHeld)
 	}
 	cfg = cfg.WithDefaults()
 	if p.Strategy == topology.BrokerDelayed {

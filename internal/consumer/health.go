@@ -243,13 +243,13 @@ func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args
 		degraded("message %q may have crashed a consumer, so it has been isolated since %s; check why consumers ended",
 			t.Message.ID, t.started.Format(time.RFC3339))
 	}
-	if s := c.scheduler.session; s != nil && !in.adapts && c.waiting() > s.prefetch/2 {
+	if !in.adapts && c.waiting() > c.cfg.Prefetch/2 {
 		degraded("%d of %d prefetched messages wait behind others with the same key, "+
 			"which blocks delivery for other keys; raise Prefetch, or check why the first ones fail",
-			c.waiting(), s.prefetch)
+			c.waiting(), c.cfg.Prefetch)
 	}
 	waiting, deferred := in.held.len()+in.overtaken.len(), in.held.deferred
-	full := !in.adapts && !c.scheduler.widens && in.held.len() >= cmp.Or(c.cfg.MaxHeld, in.workers)
+	full := !in.adapts && in.held.len() >= cmp.Or(c.cfg.MaxHeld, in.workers)
 	switch {
 	case in.isFull() && c.policy.delaysRequeue() && deferred > 0:
 		degraded("%d deferred messages wait in the consumer, which is the limit: new messages are delivered only as these finish; "+

@@ -51,8 +51,7 @@ type intake struct {
 	// moved is when a handler was last called or returned.
 	moved time.Time
 
-	// widening is true while the running handlers end before a session with a wider window.
-	paused, widening bool
+	paused bool
 	// stopping is true during a shutdown. Workers then get only the tasks that a requeue would cost a retry.
 	stopping bool
 	// finishBy is when a shutdown stops starting those. lastDelivery is the retry count at which it never does.
@@ -101,7 +100,7 @@ const (
 
 // plan returns where the next task comes from, and its earliest start. A zero time is at once.
 func (in *intake) plan() (from source, at time.Time) {
-	if in.paused || in.widening || in.busy+in.held.blocking >= in.workers {
+	if in.paused || in.busy+in.held.blocking >= in.workers {
 		return fromNone, at
 	}
 	if in.ready.len() > 0 {

@@ -37,9 +37,6 @@ type scheduler struct {
 	stopTimer func() bool
 	// reviewing is true while a call of onReview is scheduled.
 	reviewing bool
-	// widens is true if a blocked session can be replaced by one with a wider window. wide is that one's prefetch.
-	widens bool
-	wide   int
 	// firing is held while due or onReview is called.
 	firing sync.Mutex
 
@@ -153,7 +150,7 @@ func (q *scheduler) fire() {
 // firstPrefetch returns the prefetch that a new session begins with.
 func (q *scheduler) firstPrefetch() (prefetch int) {
 	q.read(func() {
-		if prefetch = max(q.prefetch, q.wide); q.resizable {
+		if prefetch = q.prefetch; q.resizable {
 			prefetch = q.window().Places
 		}
 	})
@@ -164,7 +161,7 @@ func (q *scheduler) firstPrefetch() (prefetch int) {
 func (q *scheduler) follow(s *session) {
 	q.change(func(time.Time) {
 		q.session, q.wanted, q.countsHandBack = s, Window{}, q.policy.countsHandBack(s.Session)
-		s.prefetch, q.wide, q.requeuesFreely = max(q.prefetch, q.wide), 0, q.policy.requeuesFreely(s.Session)
+		q.requeuesFreely = q.policy.requeuesFreely(s.Session)
 	})
 }
 

@@ -234,7 +234,7 @@ func (c *Consumer) requeueLate(s *session) {
 		isDue := false
 		c.scheduler.read(func() { isDue = slices.ContainsFunc(c.scheduler.queued(), isLate) })
 		if isDue || c.lanes.hasOlder(before) {
-			c.renew(s, timeoutNear)
+			c.renew(s)
 		}
 		return
 	}
@@ -257,12 +257,9 @@ func (c *Consumer) requeueLate(s *session) {
 	}
 }
 
-const timeoutNear = "the broker's consumer timeout is near for a message of a sequenced topic: " +
-	"all messages are requeued in order; lower Prefetch, shorten the delays, or raise the consumer timeout"
-
-// renew ends a session of a sequenced topic, and logs why. The broker requeues all its messages in order; a single one
+// renew ends a session of a sequenced topic. The broker requeues all its messages in order; a single one
 // would come back behind its successors. Running handlers lose their outcome, as when a connection is lost.
-func (c *Consumer) renew(s *session, why string) {
+func (c *Consumer) renew(s *session) {
 	if s.renewed.Swap(true) {
 		return
 	}
@@ -277,7 +274,8 @@ func (c *Consumer) renew(s *session, why string) {
 		}
 	})
 	s.end()
-	c.log.Warn(why, "session", s.number)
+	c.log.Warn("the broker's consumer timeout is near for a message of a sequenced topic: all messages are requeued "+
+		"in order; lower Prefetch, shorten the delays, or raise the consumer timeout", "session", s.number)
 	close(s.renewing)
 }
 

@@ -24,7 +24,7 @@ func (c *Consumer) decide(t *task, o redeliver.Outcome) {
 		return
 	}
 	limit := c.cfg.MaxHeld
-	if c.scheduler.adapts || c.scheduler.widens { // its window bounds them
+	if c.scheduler.adapts { // its window bounds them
 		limit = noLimit
 	}
 	c.begin(t, c.policyOf(t).Decide(c.facts(t), o), limit)
@@ -95,7 +95,7 @@ func (c *Consumer) perform(t *task, a Action) {
 		if a.Target == nil {
 			c.remember(t, a.RetryCount, a.Rest)
 		}
-		c.renew(t.session, timeoutNear)
+		c.renew(t.session)
 		c.drop(t, errSessionEnded)
 	case VerbRequeue, VerbHandBack:
 		if a.Early && a.Target == nil && !c.policy.NeverGivesUp {

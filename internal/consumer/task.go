@@ -104,8 +104,6 @@ type session struct {
 	// number tells sessions apart in logs, from 1; since is when it began.
 	number int
 	since  time.Time
-	// prefetch is the size of its window, if that is fixed.
-	prefetch int
 
 	// policy replaces the consumer's once stale has found the manifest out of date.
 	stale  staleCheck

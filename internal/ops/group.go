@@ -34,7 +34,8 @@ type Group struct {
 	ID string `json:"id"`
 	// Cause is the consumer's rule or the broker's reason.
 	Cause string `json:"cause"`
-	// Error is the first line of the error, with # in place of names, ids and numbers. Example is that line of the first message.
+	// Error is the first line of the error, with # in place of names, ids and numbers.
+	// Example is that line of the first message.
 	Error   string `json:"error"`
 	Example string `json:"example,omitempty"`
 	// Source is the queue in which the messages failed.

@@ -3,7 +3,9 @@ package rabbitmq_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -15,6 +17,8 @@ import (
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
+
+const sequencedPrefetch = 512
 
 func sequenced(s *rmqtopology.Spec) {
 	s.Sequenced = true
@@ -80,7 +84,7 @@ func TestSequenceOverFailovers(t *testing.T) {
 		lost := first.Stats().SessionsLost + second.Stats().SessionsLost
 		t.Logf("%d sessions lost", lost)
 		// One active session of each queue was cut off, with at most its prefetch unacked. A shutdown doubles nothing.
-		if most := min(keys*each/2, len(w.doc.WorkQueues())*(4+redeliver.DefaultMaxHeld)); len(o.again) > most {
+		if most := min(keys*each/2, len(w.doc.WorkQueues())*sequencedPrefetch); len(o.again) > most {
 			t.Errorf("%d messages were handled again after they had ended", len(o.again))
 		}
 		for _, q := range w.doc.WorkQueues() {
@@ -94,6 +98,39 @@ func TestSequenceOverFailovers(t *testing.T) {
 		t.Parallel()
 		run(t, newShardedWorld(t), 12, 16)
 	})
+}
+
+func TestFailingKeyKeepsItsOrderOverDeploys(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, sequenced, func(s *rmqtopology.Spec) { s.Retry.Delays = []time.Duration{time.Minute} })
+	const each = 150
+	w.sequence("", 2, each)
+	cfg := redeliver.Config{Sequence: &redeliver.Sequence{Key: redeliver.KeyFromHeader("key")}}
+	var mu sync.Mutex
+	var handled []int
+	for deploy := range 4 {
+		c := w.consume(cfg, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+			key, n := placeOf(m)
+			if key == "k0" && n == 0 && deploy < 3 {
+				return redeliver.Retry(errBoom)
+			}
+			if key == "k0" {
+				mu.Lock()
+				defer mu.Unlock()
+				handled = append(handled, n)
+			}
+			return redeliver.Ack()
+		})
+		if deploy == 0 || deploy == 3 { // first the other key, and at last the one that failed
+			c.await(redeliver.EventAcked, each)
+		} else {
+			c.await(redeliver.EventRetried, 1)
+		}
+		c.mustStop()
+	}
+	if len(handled) != each || !slices.IsSorted(handled) {
+		t.Errorf("the failing key was handled in the order %v", handled)
+	}
 }
 
 // TestSequenceFailures: after a message that failed for good the next one of its key is handled, or all of them are

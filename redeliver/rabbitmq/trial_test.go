@@ -285,4 +285,9 @@ func (tr *trial) end() {
 // just before, and what a quorum queue forgets that is on its way from the channel to it. They were counted as sent.
 const acksOnTheirWay = feedBatch
 
-func (tr *trial) prefetch() int { return redeliver.Config{}.WithDefaults().Prefetch }
+func (tr *trial) prefetch() int {
+	if tr.w.spec.Sequenced {
+		return sequencedPrefetch
+	}
+	return redeliver.Config{}.WithDefaults().Prefetch
+}

@@ -101,7 +101,7 @@ func cutIndexes(file protoreflect.FileDescriptor, body []byte) (message protoref
 	return message, rest
 }
 
-// converter follows Protobuf's JSON mapping, except that 64-bit integers stay numbers, so that filters can compare them.
+// converter follows Protobuf's JSON mapping, except that 64-bit integers stay numbers, which filters can compare.
 type converter struct{ standard protojson.MarshalOptions }
 
 func (c converter) message(m protoreflect.Message) any {

@@ -104,8 +104,7 @@ func (r *run) hasBacklog() bool {
 
 // judgeBounds checks the bodies that an instance has, and its messages that do not wait for a retry.
 func (r *run) judgeBounds(active, bytes int) {
-	widens := r.Topic.Sequenced && r.Version != "" && r.has(Bad, Flaky, Asks) // by the size of the waiting messages
-	if bytes > mostBytes && !widens {
+	if bytes > mostBytes && !r.hasFixedWindow() {
 		r.violate("C5", "a consumer has more than its bound of bodies", "%d MiB", bytes>>20)
 	}
 	slow := !slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.Kind != Healthy || b.Takes < slowHandler })
@@ -218,3 +217,8 @@ func (r *run) judgeFlow() {
 		}
 	}
 }
+
+// hasFixedWindow reports whether the topic is sequenced on RabbitMQ, where a consumer prefetches fixedWindow messages.
+func (r *run) hasFixedWindow() bool { return r.Topic.Sequenced && r.Version != "" }
+
+const fixedWindow = 512

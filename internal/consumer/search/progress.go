@@ -54,9 +54,6 @@ func (r *run) judgeIdle(p *process) {
 		if r.failing > 0 && r.failing >= e.due && (e.calls > 0 || r.shutdowns > 0 || r.maxRetries() == 0) {
 			limit += outageDelay
 		}
-		if r.Topic.Sequenced && r.Version != "" {
-			limit += healthyGrace
-		}
 		if waited := r.now() - max(e.due, p.freeSince); waited > limit {
 			r.violate("C7", "a due message waited beside a free worker", "%s waited %s after %d calls", e.id, waited, e.calls)
 			return
@@ -73,7 +70,7 @@ func (r *run) canShare() bool {
 		}
 	}
 	switch {
-	case bytes > mostBytes/2:
+	case bytes > mostBytes/2, r.hasFixedWindow() && len(r.entries) > fixedWindow:
 		return false
 	case r.Topic.Strategy == "broker_delayed" && r.shutdowns > 0: // the broker delays what a shutdown requeues
 		return false
@@ -83,7 +80,7 @@ func (r *run) canShare() bool {
 		return true
 	case r.failing > 0: // each instance keeps its retries, and one new message
 		return false
-	case r.broker.Counts().Partitions, r.Topic.Sequenced && r.Version != "": // a partition or shard has one consumer
+	case r.broker.Counts().Partitions, r.hasFixedWindow(): // a partition or shard has one consumer
 		return false
 	default: // a consumer keeps what it has prefetched for quick handlers, if a requeue counts
 		return quick <= 3 && r.stopping == 0 || r.requeuesFreely()

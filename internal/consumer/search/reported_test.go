@@ -111,7 +111,7 @@ func reported() map[string]Scenario {
 			{N: 100, Kind: Flaky, Times: 2, Takes: ms, Key: "a"}, {N: 5, Kind: Healthy, Takes: ms},
 		}},
 		"other keys behind many that fail once": {sequenced: true, bursts: []Burst{
-			{N: 600, Kind: Flaky, Times: 1, Takes: ms}, {N: 5, Kind: Healthy, Takes: ms},
+			{N: 500, Kind: Flaky, Times: 1, Takes: ms}, {N: 5, Kind: Healthy, Takes: ms},
 		}},
 		"other keys behind many that fail": {sequenced: true, maxRetries: 3, bursts: []Burst{
 			{N: 200, Kind: Bad, Takes: ms}, {N: 5, Kind: Healthy, Takes: ms},

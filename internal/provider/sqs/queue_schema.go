@@ -44,7 +44,8 @@ func queueAttributes(
 	attributes := map[string]schema.Attribute{
 		"id": schema.StringAttribute{
 			Computed: true,
-			MarkdownDescription: "The import id: the queue's ARN, with `?" + params + "` if needed. Import also accepts the queue's name or URL. " +
+			MarkdownDescription: "The import id: the queue's ARN, with `?" + params + "` if needed. " +
+				"Import also accepts the queue's name or URL. " +
 				"Unlike the id of an `aws_sqs_queue`, it is no URL: use `url` for a `queue_url`.",
 		},
 		"convention": schema.StringAttribute{
