@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 )
 
 // RequestTimeout bounds a request that does not wait for records.
@@ -24,7 +25,7 @@ func Dial(ctx context.Context, cfg Config, more ...kgo.Opt) (*kgo.Client, error)
 	if err != nil {
 		return nil, err
 	}
-	client, err := kgo.NewClient(append(opts, more...)...)
+	client, err := kgo.NewClient(slices.Concat([]kgo.Opt{offsetsByName()}, opts, more)...)
 	if err != nil {
 		return nil, fmt.Errorf("the options for Kafka are invalid: %w", err)
 	}
@@ -33,6 +34,14 @@ func Dial(ctx context.Context, cfg Config, more ...kgo.Opt) (*kgo.Client, error)
 		return nil, fmt.Errorf("cannot connect to Kafka at %s: %w", cfg.Address(), err)
 	}
 	return client, nil
+}
+
+// offsetsByName makes Kafka name the topics of a group's offsets. Later versions of the request return ids. The client
+// looks those up in a cache that concurrent requests prune, and then reports a live topic as missing.
+func offsetsByName() kgo.Opt {
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 9)
+	return kgo.MaxVersions(versions)
 }
 
 // probe asks the bootstrap servers for the cluster's brokers. If those have other addresses, it asks a few of them too.
