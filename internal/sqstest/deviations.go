@@ -116,5 +116,6 @@ func Deviations() []Deviation {
 		{ElasticMQServer, TotalVisibility, twelve, "it can be hidden for 12 hours from any time on"},
 		{ElasticMQServer, RedriveValidated, redrives, "a queue of the other type is taken"},
 		{ElasticMQServer, BatchErrors, "a batch without entries is refused", "it succeeds"},
+		{ElasticMQServer, DeadLetterSource, source, "its ARN has the region elasticmq, whatever the request has"},
 	}
 }

@@ -77,7 +77,8 @@ func configSchema() schema.Attribute {
 				Optional: true,
 				MarkdownDescription: "The AWS account id for the URLs and ARNs in manifests, as a string of 12 digits; " +
 					"credentials of another account are rejected. Defaults to the account of the credentials, " +
-					"from one STS `GetCallerIdentity` call per run if needed. Emulators require it and accept `000000000000`.",
+					"from one STS `GetCallerIdentity` call per run if needed. " +
+					"Emulators require it: `123456789012` on moto, and `000000000000` on most others.",
 			},
 			"max_retries": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{int64validator.Between(0, 100)},

@@ -43,6 +43,8 @@ type Client struct {
 	}
 	// dropped names the attributes that an emulator drops. It is nil on AWS.
 	dropped atomic.Pointer[[]string]
+	// regionless is true if an emulator ignores the region of requests.
+	regionless atomic.Bool
 }
 
 // pace is how long is waited between reads.
@@ -206,12 +208,16 @@ func (c *Client) isEmulator() bool {
 }
 
 func (c *Client) askAccount(ctx context.Context) (string, error) {
-	const setIt = `set sqs = { account_id = "..." } in the provider block`
+	setIt := `set sqs = { account_id = "..." } in the provider block`
+	if c.endpoint != "" && !isAWS(c.endpoint) {
+		setIt += " (123456789012 on moto, and 000000000000 on most other emulators)"
+	}
 	if held, err := c.aws.Credentials.Retrieve(ctx); err == nil && held.AccountID != "" {
 		return held.AccountID, nil
 	}
 	if c.isEmulator() {
-		return "", fmt.Errorf("%w: %s is not an AWS endpoint, so STS cannot identify its account; %s (emulators accept 000000000000)", ErrNoAccount, c.endpoint, setIt)
+		return "", fmt.Errorf("%w: %s is not an AWS endpoint, so STS cannot identify its account; %s",
+			ErrNoAccount, c.endpoint, setIt)
 	}
 	start := time.Now()
 	answer, err := sts.NewFromConfig(c.aws).GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})

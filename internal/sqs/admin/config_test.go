@@ -140,7 +140,7 @@ func TestAccount(t *testing.T) {
 		t.Errorf("an emulator has no STS: %s, %v", id, err)
 	}
 	_, err = account(Config{Endpoint: "http://127.0.0.1:4566"})
-	mentions(t, err, "http://127.0.0.1:4566 is not an AWS endpoint", "account_id", "000000000000")
+	mentions(t, err, "http://127.0.0.1:4566 is not an AWS endpoint", "account_id", "000000000000", "123456789012 on moto")
 	if !errors.Is(err, ErrNoAccount) {
 		t.Errorf("%v", err)
 	}

@@ -17,7 +17,7 @@ import (
 // attributes. On them, the client keeps those in tags, so that it reads what it wrote.
 const attributeTag = "redeliver:attribute:"
 
-// noteServer learns from a response which attributes the server drops.
+// noteServer learns from a response how the server differs from AWS.
 func (c *Client) noteServer(metadata middleware.Metadata) {
 	response, ok := awsmiddleware.GetRawResponse(metadata).(*smithyhttp.Response)
 	if !ok {
@@ -27,12 +27,31 @@ func (c *Client) noteServer(metadata middleware.Metadata) {
 	case "Werkzeug": // moto
 		c.dropped.Store(&[]string{sqstopology.AttrRedriveAllowPolicy})
 	case "pekko-http", "akka-http": // ElasticMQ
+		c.regionless.Store(true)
 		c.dropped.Store(&[]string{
 			sqstopology.AttrRedriveAllowPolicy, sqstopology.AttrRetention, sqstopology.AttrMaxMessageSize,
 			sqstopology.AttrPolicy, sqstopology.AttrManagedSSE, sqstopology.AttrKMSKey, sqstopology.AttrKMSReuse,
 			sqstopology.AttrDeduplicationScope, sqstopology.AttrFIFOThroughputLimit,
 		})
 	}
+}
+
+// attributesOf returns the attributes of a response. ElasticMQ serves the same queues in every region, and writes its
+// own region into ARNs. The client's region replaces it.
+func (c *Client) attributesOf(answer *sqs.GetQueueAttributesOutput) sqstopology.Attributes {
+	c.noteServer(answer.ResultMetadata)
+	attributes := sqstopology.Attributes(answer.Attributes)
+	if !c.regionless.Load() {
+		return attributes
+	}
+	target, _, _ := attributes.RedriveTarget()
+	for name, arn := range map[string]string{"QueueArn": attributes.ARN(), sqstopology.AttrRedrivePolicy: target} {
+		if where, queue, err := sqstopology.ParseARN(arn); err == nil {
+			here := sqstopology.Identity{Region: c.Region(), Account: where.Account}
+			attributes[name] = strings.Replace(attributes[name], arn, here.ARN(queue), 1)
+		}
+	}
+	return attributes
 }
 
 // writeDropped stores the attributes that the server drops in tags, and returns the others.

@@ -91,8 +91,8 @@ func (c *Client) attributes(ctx context.Context, q Address) (sqstopology.Attribu
 	if err != nil {
 		return nil, refused("read", q.ARN, sqstopology.ActionGetAttributes, err)
 	}
-	c.noteServer(answer.ResultMetadata)
-	return answer.Attributes, c.readDropped(ctx, q, answer.Attributes)
+	attributes := c.attributesOf(answer)
+	return attributes, c.readDropped(ctx, q, attributes)
 }
 
 // Missing says that there is no such queue, and that the caller may read all of one that is: what is made and cannot be
@@ -151,7 +151,7 @@ func (c *Client) PointingAt(ctx context.Context, q Address) ([]string, error) {
 			if err != nil {
 				return nil, refused("read a queue that redrives to", q.ARN, sqstopology.ActionGetAttributes, err)
 			}
-			attributes := sqstopology.Attributes(live.Attributes)
+			attributes := c.attributesOf(live)
 			if target, _, ok := attributes.RedriveTarget(); ok && target == q.ARN {
 				arns = append(arns, attributes.ARN())
 			}

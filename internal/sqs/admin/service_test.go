@@ -22,6 +22,8 @@ type answer struct {
 	// code is that of an error; "" is success.
 	code, message string
 	body          any
+	// server is the header Server.
+	server string
 }
 
 // service is SQS as a script: for what no emulator does. The last answer of an operation repeats.
@@ -62,6 +64,7 @@ func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	s.mu.Unlock()
 	w.Header().Set("Content-Type", "application/x-amz-json-1.0")
+	w.Header().Set("Server", next.server)
 	if next.code != "" {
 		if next.code == "QueueDoesNotExist" {
 			w.Header().Set("X-Amzn-Query-Error", "AWS.SimpleQueueService.NonExistentQueue;Sender")
