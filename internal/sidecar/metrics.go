@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/promtext"
 	"github.com/redeliver/terraform-provider-redeliver/internal/statmetrics"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -21,7 +22,7 @@ func (g Group) Monitor() http.Handler {
 	mux.Handle("GET /readyz", redeliver.HealthHandler(g))
 	mux.Handle("GET /livez", redeliver.HealthHandler())
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+		w.Header().Set("Content-Type", promtext.ContentType)
 		g.writeMetrics(w)
 	})
 	return mux
@@ -36,7 +37,7 @@ func (g Group) writeMetrics(w io.Writer) {
 	}
 	family := func(name, kind, help string, write func(name string, topic int)) {
 		name = strings.ReplaceAll(name, ".", "_")
-		fmt.Fprintf(w, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", name, help, kind)
+		promtext.Family(w, name, kind, help)
 		for i := range g {
 			write(name, i)
 		}
@@ -56,7 +57,7 @@ func (g Group) writeMetrics(w io.Writer) {
 		func(name string, i int) {
 			failures := stats[i].SetAsideFailures
 			for _, target := range slices.Sorted(maps.Keys(failures)) {
-				fmt.Fprintf(w, "%s{%s,%s} %d\n", name, labels[i], label("redeliver_target", target), failures[target])
+				fmt.Fprintf(w, "%s{%s,%s} %d\n", name, labels[i], promtext.Label("redeliver_target", target), failures[target])
 			}
 		})
 	gauge("redeliver_health_ratio", "Health: 0 ok, 1 degraded, 2 down.", func(i int) int {
@@ -75,20 +76,14 @@ func (g Group) writeMetrics(w io.Writer) {
 // labels returns each topic's labels. A second group of one topic also gets its manifest's position.
 func (g Group) labels() (all []string) {
 	for i, s := range g {
-		m := s.manifest
-		labels := label("messaging_system", m.Broker) + "," + label("messaging_destination_name", m.WorkQueue.Name) + "," +
-			label("redeliver_topic", m.Topic) + "," + label("redeliver_vhost", m.VHost)
+		labels := promtext.TopicLabels(s.manifest)
 		if slices.Contains(all, labels) {
-			labels += "," + label("redeliver_subscription", strconv.Itoa(i+1))
+			labels += "," + promtext.Label("redeliver_subscription", strconv.Itoa(i+1))
 		}
 		all = append(all, labels)
 	}
 	return all
 }
-
-var labelEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
-
-func label(name, value string) string { return name + `="` + labelEscapes.Replace(value) + `"` }
 
 type histogram struct {
 	counts       [len(statmetrics.DurationBounds) + 1]atomic.Uint64
