@@ -29,7 +29,9 @@ func (a *app) useBrokers(cmd *cobra.Command) {
 	})
 	a.brokers = brokers.Brokers{rmqtopology.Name: a.rabbitMQ}
 	for _, k := range brokers.Kinds {
-		a.brokers[k.Name] = k.New(brokers.Settings{Flag: a.flag, Prefix: a.scope.prefix, Version: a.version})
+		a.brokers[k.Name] = k.New(brokers.Settings{
+			Flag: a.flag, Prefix: a.scope.prefix, Version: a.version, StatusOnly: cmd.Name() == "status",
+		})
 	}
 }
 

@@ -28,6 +28,8 @@ type Status struct {
 	Policy   string `json:"-"`
 	// CountsDelayed says that the broker counts delayed messages, and reports neither consumers nor rates.
 	CountsDelayed bool `json:"-"`
+	// CountsRunning says that the broker tells running messages from waiting retries, so [Queue.Due] includes them.
+	CountsRunning bool `json:"-"`
 }
 
 // Queue is the state of one queue, and its JSON. A value that the broker does not report is nil.
@@ -54,6 +56,8 @@ type Queue struct {
 	Unseen        string `json:"unseen,omitempty"`
 	OldestSeconds *int64 `json:"oldest_seconds,omitempty"`
 
+	// Due counts the messages of a work or hold queue that need a worker now.
+	Due *int64 `json:"-"`
 	// Oldest is when the oldest message was created.
 	Oldest time.Time `json:"-"`
 	// Manifest is the queue's entry in the manifest.

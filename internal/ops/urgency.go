@@ -23,7 +23,7 @@ func (s Status) urgency() int {
 	switch {
 	case slices.ContainsFunc(s.Queues, func(q Queue) bool { return q.Missing || q.State != "" || q.Migration != "" }):
 		return 0
-	case len(s.Needs) > s.queuesWithFailures(): // each of those has one sentence
+	case s.Problems() > 0:
 		return 1
 	case len(s.Needs) > 0:
 		return 2
@@ -33,8 +33,9 @@ func (s Status) urgency() int {
 	return 4
 }
 
-func (s Status) queuesWithFailures() int {
-	return int(min(1, s.Messages(topology.RoleDeadLetter)) + min(1, s.Messages(topology.RoleParked)))
+// Problems counts the problems other than dead letters and parked messages, which have one sentence for each queue.
+func (s Status) Problems() int {
+	return len(s.Needs) - int(min(1, s.Messages(topology.RoleDeadLetter))+min(1, s.Messages(topology.RoleParked)))
 }
 
 // Messages sums the known message counts of the queues that have these roles.

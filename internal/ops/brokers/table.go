@@ -39,7 +39,9 @@ var Kinds = []Kind{
 			{"nats-domain", "JetStream domain (default: from the manifest, or REDELIVER_NATS_DOMAIN)"},
 		},
 		New: func(s Settings) Broker {
-			return nats.New(nats.Access{URL: s.Flag("nats-url"), Domain: s.Flag("nats-domain"), Prefix: s.Prefix})
+			return nats.New(nats.Access{
+				URL: s.Flag("nats-url"), Domain: s.Flag("nats-domain"), Prefix: s.Prefix, StatusOnly: s.StatusOnly,
+			})
 		},
 		AuditRules: natstopology.AuditRules(), ImportConfig: importer(nats.WriteConfig),
 	},
@@ -93,6 +95,8 @@ type Settings struct {
 	Flag func(name string) string
 	// Prefix limits discovery, audit and import to the names that start with it. Version is the product's.
 	Prefix, Version string
+	// StatusOnly says that the command needs only counts and settings.
+	StatusOnly bool
 }
 
 // Importer writes Terraform configuration for a broker that its kind's New returned.

@@ -37,6 +37,8 @@ type share struct {
 	committed, ours, full bool
 	// start and end are the offsets of the partition. The records before young are old.
 	start, young, end int64
+	// held is the first offset whose delay in a hold queue has not passed, or else the end.
+	held int64
 	// first is the first unread offset that can have a record. gaps counts the unread offsets that have none.
 	first, gaps int64
 	// guessed says that the one gap is a guess.
@@ -55,9 +57,12 @@ const probes = 16
 // the number of running brokers.
 func (c *conn) measure(ctx context.Context, backlogs []*backlog, now time.Time) (brokers int, err error) {
 	var topics, ids []string
-	ages := map[string]time.Duration{}
+	ages, heldSince := map[string]time.Duration{}, map[string]int64{}
 	for _, b := range backlogs {
 		topics, ids, ages[b.Topic] = append(topics, b.Topic), append(ids, b.Group), max(ages[b.Topic], b.age)
+		if b.Role == topology.RoleHold {
+			heldSince[b.Topic] = max(1, now.Add(-b.Wait).UnixMilli())
+		}
 	}
 	all, brokers, err := readLogs(ctx, c.client, topics)
 	if err != nil {
@@ -75,6 +80,7 @@ func (c *conn) measure(ctx context.Context, backlogs []*backlog, now time.Time) 
 		}
 		return max(1, now.Add(-ages[topic]).UnixMilli())
 	})
+	held := all.offsets(ctx, c.client, func(topic string) int64 { return heldSince[topic] })
 	limited, cancel = context.WithTimeout(ctx, api.RequestTimeout)
 	defer cancel()
 	var fetches errgroup.Group
@@ -86,7 +92,11 @@ func (c *conn) measure(ctx context.Context, backlogs []*backlog, now time.Time) 
 		}
 		for id, p := range b.partitions {
 			if p.Leader >= 0 {
-				b.shares = append(b.shares, b.share(p.Partition, start[b.Topic][id], young[b.Topic][id], end[b.Topic][id]))
+				s := b.share(p.Partition, start[b.Topic][id], young[b.Topic][id], end[b.Topic][id])
+				if s.held = min(held[b.Topic][id], s.end); s.held < 0 {
+					s.held = s.end
+				}
+				b.shares = append(b.shares, s)
 			}
 		}
 		for i := range b.shares {
@@ -163,6 +173,27 @@ func (c *conn) findGaps(ctx context.Context, b *backlog, s *share) {
 
 // messages counts the unsettled records.
 func (s share) messages() int64 { return s.Count(s.start, s.end) - s.gaps }
+
+// due counts the unsettled records that do not wait. It is nil if a commit could not list all retries.
+func (b *backlog) due(now time.Time) *int64 {
+	var sum int64
+	for _, s := range b.shares {
+		if s.full {
+			return nil
+		}
+		n := s.Count(s.start, s.held)
+		if !s.guessed { // a wrong guess would leave a record without a consumer
+			n -= s.gaps
+		}
+		for _, run := range s.Unsettled {
+			if from, to := max(run.From, s.start), min(run.To, s.held); run.Due.After(now) {
+				n -= max(0, to-from)
+			}
+		}
+		sum += max(0, n)
+	}
+	return &sum
+}
 
 // old counts the offsets of the unsettled records that are old.
 func (s share) old() int64 {

@@ -168,6 +168,7 @@ func (r reading) status(m topology.Manifest, backlogs []*backlog) ops.Status {
 		}
 	}
 	status := ops.NewStatus(m, queues, notes...)
+	status.CountsRunning = true
 	if m.Discovery != nil && m.ConsumerGroup != "" {
 		status.Topic = m.WorkQueue.Name // the groups of a Kafka topic would look alike
 	}
@@ -193,6 +194,7 @@ func (r reading) queue(m topology.Manifest, b *backlog) ops.Queue {
 	case len(b.offline()) > 0:
 		return q
 	}
+	q.Due = b.due(r.now)
 	var messages, delayed, unacked int64
 	consumed := b.group.Consumes(b.Topic)
 	for _, s := range b.shares {

@@ -23,6 +23,9 @@ type Access struct {
 	Domain string
 	// Prefix limits discovery to the streams whose names start with it.
 	Prefix string
+	// StatusOnly gets replies in a part of the operator's inbox. A user who may subscribe only to that part cannot see
+	// the messages that operators read.
+	StatusOnly bool
 }
 
 // Broker is one account on NATS. It is safe for concurrent use.
@@ -62,6 +65,9 @@ func (b *Broker) Close() {
 func (b *Broker) connect(ctx context.Context, inbox, domain string) (*api.Conn, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if b.access.StatusOnly {
+		inbox += ".status"
+	}
 	key := [2]string{inbox, domain}
 	if conn := b.conns[key]; conn != nil && !conn.IsClosed() {
 		return conn, nil

@@ -74,6 +74,7 @@ func (t *topic) read(ctx context.Context, q *ops.Queue) error {
 		q.Consumers = &c.NumWaiting
 	}
 	if q.Role == topology.RoleWork {
+		q.Due = q.Ready
 		f.report(q)
 	}
 	return nil

@@ -104,9 +104,31 @@ func status(ctx context.Context, client statsReader, m topology.Manifest) (ops.S
 		if q.Messages == nil {
 			q.Unseen = fmt.Sprintf("the message count of queue %q: the broker has no statistics yet, which is normal for a few seconds on a new queue", q.Name)
 		}
+		q.Due = due(m, *q)
 	}
 	reportFlow(queues, histories)
-	return ops.NewStatus(m, queues), nil
+	s := ops.NewStatus(m, queues)
+	s.CountsRunning = waitsOnBroker(m)
+	return s, nil
+}
+
+// waitsOnBroker reports whether long retries are known to leave the consumer. Otherwise they may be unacked.
+func waitsOnBroker(m topology.Manifest) bool {
+	return m.Discovery == nil && m.Retry.Strategy != topology.InPlace
+}
+
+func due(m topology.Manifest, q ops.Queue) *int64 {
+	switch {
+	case q.Ready == nil || q.Unacked == nil:
+		return nil
+	case q.Role != topology.RoleWork: // the broker moves a due message to the work queue
+		return new(int64(0))
+	case q.State != "" && q.State != "flow" && q.State != "idle": // its counts are from before it failed
+		return nil
+	case waitsOnBroker(m):
+		return new(*q.Ready + *q.Unacked)
+	}
+	return q.Ready
 }
 
 // count counts the messages of a queue that has no statistics yet.

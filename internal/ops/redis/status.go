@@ -47,26 +47,39 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 			notes = append(notes, more...)
 		}
 	}
-	return ops.NewStatus(t.m, queues, notes...), nil
+	s := ops.NewStatus(t.m, queues, notes...)
+	s.CountsRunning = true
+	return s, nil
 }
 
 // readWork counts the messages of the work queue, and adds its problems.
 func (t *topic) readWork(
 	ctx context.Context, q *ops.Queue, s redistopology.Stream, g redistopology.Group,
 ) (notes []string, err error) {
+	least := int64(-1) // of the unread entries, if they are too many to count
+
 	pastFirst := api.CompareIDs(g.LastDeliveredID, s.FirstID) >= 0 // otherwise all entries are unread
 	if g.Unread < 0 || g.Unread > 0 && pastFirst && !admin.CountersAreExact(ctx, t.conn) {
-		switch n, err := admin.CountUnread(ctx, t.conn, s.Name, g); {
+		switch n, exact, err := admin.CountUnread(ctx, t.conn, s.Name, g); {
 		case err != nil:
 			return nil, err
-		case n >= 0:
+		case exact:
 			g.Unread = n
+		case g.Unread < 0 && n > 0:
+			least = n
 		case g.Unread >= ops.ManyMessages:
 			notes = append(notes, fmt.Sprintf("After a restart, Redis before 7.4 can overstate the backlog of %q. "+
 				"With +xrange on its stream, status counts up to 10,000 entries itself.", q.Name))
 		}
 	}
 	count(q, s, g)
+	retries, err := admin.CountDue(ctx, t.conn, s.Name, g)
+	if err != nil {
+		return nil, err
+	}
+	if unread := max(g.Unread, least); unread >= 0 {
+		q.Due = new(unread + g.InFlight + retries)
+	}
 	failing, err := admin.LatestFailed(ctx, t.conn, s, g, ops.ManyMessages)
 	switch {
 	case q.Messages != nil && q.Consumers != nil && *q.Consumers == 0: // the status says that already

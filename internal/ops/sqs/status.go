@@ -93,6 +93,7 @@ func (t *topic) status(
 		if q.Role != topology.RoleWork {
 			continue
 		}
+		q.Due = q.Ready
 		switch {
 		case inFlight >= nearlyMaxInFlight:
 			q.Reportf("has %s in flight, and the SQS quota is %s: at the quota, SQS delivers no more until some are "+

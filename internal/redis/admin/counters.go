@@ -3,7 +3,9 @@ package admin
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -69,7 +71,7 @@ func countMissed(
 	return nil
 }
 
-// unreadScript counts the entries after an id. It stops at 10,000 entries or 8 MiB, and then returns -1.
+// unreadScript counts the entries after an id. It stops at 10,000 entries or 8 MiB, and then negates the count.
 const unreadScript = `
 local after, count, bytes = ARGV[1], 0, 0
 while count < 10000 and bytes < 2^23 do
@@ -81,13 +83,45 @@ while count < 10000 and bytes < 2^23 do
   end
   after = page[16][1]
 end
-return -1`
+return -count`
 
-// CountUnread counts a group's unread entries one by one. It returns -1 if there are too many, or if the user may not.
-func CountUnread(ctx context.Context, conn *api.Conn, stream string, g redistopology.Group) (int64, error) {
-	n, err := conn.Eval(ctx, unreadScript, []string{stream}, g.LastDeliveredID).Int64()
+// CountUnread counts a group's unread entries one by one. If there are too many, n is only a lower bound. If the user
+// may not read them, that bound is 0.
+func CountUnread(
+	ctx context.Context, conn *api.Conn, stream string, g redistopology.Group,
+) (n int64, exact bool, err error) {
+	n, err = conn.Eval(ctx, unreadScript, []string{stream}, g.LastDeliveredID).Int64()
 	if api.IsDenied(err) {
-		return -1, nil
+		return 0, false, nil
+	}
+	return max(n, -n), n >= 0, err
+}
+
+// CountDue counts a group's retries whose wait has ended. Retries with similar due times have one owner. If a whole
+// sample of an owner's retries is due, all of them count.
+func CountDue(ctx context.Context, conn *api.Conn, stream string, g redistopology.Group) (n int64, err error) {
+	if g.Waiting == 0 {
+		return 0, nil
+	}
+	owners, err := conn.XInfoConsumers(ctx, stream, g.Name).Result()
+	if err != nil {
+		return 0, err
+	}
+	pipe, owned := conn.Pipeline(), map[*redis.XPendingExtCmd]int64{}
+	for _, c := range owners {
+		if strings.HasPrefix(c.Name, redistopology.WaitingPrefix) && lastNumber(c.Name) <= time.Now().UnixMilli() {
+			owned[pipe.XPendingExt(ctx, &redis.XPendingExtArgs{
+				Stream: stream, Group: g.Name, Consumer: c.Name, Idle: redistopology.MaxDelay, Start: "-", End: "+", Count: sample,
+			})] = c.Pending
+		}
+	}
+	_, err = pipe.Exec(ctx)
+	for due, all := range owned {
+		if found := int64(len(due.Val())); found < sample {
+			n += found
+		} else {
+			n += all
+		}
 	}
 	return n, err
 }

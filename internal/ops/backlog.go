@@ -1,0 +1,43 @@
+package ops
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Backlog is a topic's work as an autoscaler needs it, and its JSON.
+type Backlog struct {
+	// Due counts the messages that need a worker now. It is at least 1 while any message is unsettled, so that a
+	// consumer stays for the retries.
+	Due int64 `json:"backlog"`
+	// Unsettled also counts the retries that wait.
+	Unsettled int64 `json:"unsettled"`
+	// CountsRunning says that Due includes the running messages.
+	CountsRunning bool `json:"counts_running"`
+}
+
+// Backlog sums the work and hold queues. The error says why the sum is unknown.
+func (s Status) Backlog() (Backlog, error) {
+	b, hasWork := Backlog{CountsRunning: s.CountsRunning}, false
+	for _, q := range s.Queues {
+		switch {
+		case q.Role != topology.RoleWork && (q.Role != topology.RoleHold || q.Missing):
+			continue
+		case q.Missing:
+			return Backlog{}, fmt.Errorf("work queue %q is missing: run terraform apply", q.Name)
+		case q.Due == nil || q.Migration != "":
+			return Backlog{}, fmt.Errorf("%s %q cannot be counted: %s", RoleName(q.Role), q.Name,
+				cmp.Or(q.Migration, q.Unseen, "it is "+cmp.Or(q.State, "without statistics")))
+		}
+		hasWork = hasWork || q.Role == topology.RoleWork
+		b.Due += *q.Due
+		b.Unsettled += max(*q.Due, *cmp.Or(q.Messages, q.Due))
+	}
+	if !hasWork {
+		return Backlog{}, fmt.Errorf("no work queue was found for %q: pass the topic's manifest", s.Topic)
+	}
+	b.Due = max(b.Due, min(1, b.Unsettled))
+	return b, nil
+}
