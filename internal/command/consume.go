@@ -5,9 +5,6 @@ import (
 	"fmt"
 	"io"
 	stdlog "log"
-	"log/slog"
-	"net"
-	"net/http"
 	"os"
 	"strings"
 	"time"
@@ -122,11 +119,7 @@ func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, l
 		return usagef("a file has several manifests, so one route would get the messages of %d topics: "+
 			"select one with --topic, or put {topic} into --url", len(manifests))
 	}
-	log := slog.New(slog.NewTextHandler(a.err, nil))
-	if a.json() {
-		a.logsJSON.Store(true)
-		log = slog.New(slog.NewJSONHandler(a.err, nil))
-	}
+	log := a.logger()
 	cfg.Consumer.Logger = log
 	s, err := sidecar.New(cfg, manifests...)
 	if err != nil {
@@ -137,18 +130,11 @@ func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, l
 		return err
 	}
 	if listen != "" {
-		listener, err := new(net.ListenConfig).Listen(ctx, "tcp", listen)
+		server, err := serveMonitor(ctx, listen, s.Monitor(), log, "serving /readyz, /livez and /metrics")
 		if err != nil {
-			return fmt.Errorf("%w: pass a free HOST:PORT or :PORT to --listen", err)
-		}
-		const patience = 10 * time.Second
-		server := &http.Server{
-			Handler: s.Monitor(), ReadTimeout: patience, WriteTimeout: patience,
-			ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
+			return err
 		}
 		defer server.Close()
-		go func() { _ = server.Serve(listener) }() // if it ends early, the liveness probe fails
-		log.Info("serving /readyz, /livez and /metrics", "address", listener.Addr().String())
 	}
 	stdlog.SetOutput(io.Discard) // net/http would log stray answers, which can quote a message
 	return s.Run(ctx, openers...)

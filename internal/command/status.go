@@ -7,14 +7,19 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/exporter"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 )
 
 // defaultInterval is how often --watch refreshes. RabbitMQ updates its statistics every 5 s.
 const defaultInterval = 2 * time.Second
 
+// listenInterval is the default pause between the polls of --listen.
+const listenInterval = 15 * time.Second
+
 func (a *app) statusCommand() *cobra.Command {
 	var watch bool
+	var listen string
 	interval := defaultInterval
 	cmd := &cobra.Command{
 		Use: "status [NAME | MANIFEST]...", Short: "Show the queue depths, rates, consumers and problems of topics",
@@ -33,6 +38,9 @@ without an ack for a minute, or many failures and no success.
 With --watch, it refreshes until you press Ctrl-C. It redraws in place on a terminal, and otherwise
 prints one update after another.
 
+With --listen, it polls until it is stopped, and serves /metrics for Prometheus, /backlog/TOPIC for
+an autoscaler, and /livez. It also checks manifests for drift. The port has no login.
+
 RabbitMQ's counts and rates can be up to 10 seconds old. Amazon SQS reports only approximate counts
 of available, in-flight and delayed messages.
 
@@ -45,13 +53,25 @@ or parked queue. To count those messages with exit code 0, use redeliver dlq lis
 		Example: `  redeliver status --vhost shop
   redeliver status --all-vhosts
   redeliver status orders-dlq --sqs --region eu-west-1
-  redeliver status --watch manifests/*.json`,
+  redeliver status --watch manifests/*.json
+  redeliver status --listen :9464 manifests/*.json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if interval < 100*time.Millisecond {
 				return usagef("--interval %s is too short: give 100ms or more", interval)
 			}
 			if a.allVHosts() && (len(args) > 0 || cmd.Flags().Changed("vhost") || len(a.selectedKinds()) > 0) {
 				return usagef("--all-vhosts cannot be combined with a name, a manifest, %s", selectors("--vhost"))
+			}
+			if cmd.Flags().Changed("listen") {
+				switch {
+				case watch:
+					return usagef("--listen and --watch cannot be combined: pass only one")
+				case listen == "":
+					return usagef("--listen is empty: pass HOST:PORT or :PORT")
+				case !cmd.Flags().Changed("interval"):
+					interval = listenInterval
+				}
+				return a.serveStatus(cmd.Context(), args, listen, interval)
 			}
 			read, err := a.statusesOf(cmd.Context(), args)
 			if err != nil {
@@ -80,7 +100,8 @@ or parked queue. To count those messages with exit code 0, use redeliver dlq lis
 	}
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh until interrupted")
 	cmd.Flags().Bool("all-vhosts", false, "show every RabbitMQ vhost that the user can see")
-	cmd.Flags().Var((*durationFlag)(&interval), "interval", "refresh interval for --watch")
+	cmd.Flags().Var((*durationFlag)(&interval), "interval", "pause between polls, by default 15s with --listen")
+	cmd.Flags().StringVar(&listen, "listen", "", "`address` that serves /metrics and /backlog/TOPIC, such as :9464")
 	return a.discovers(cmd)
 }
 
@@ -89,12 +110,14 @@ func (a *app) allVHosts() bool { return a.flag("all-vhosts") == "true" }
 // statusSource reads the statuses that a command line asks for.
 type statusSource func(context.Context) ([]ops.Status, error)
 
-// statusesOf reads the topics that the arguments name. Without arguments, each read discovers all topics and sorts them
-// worst first.
-func (a *app) statusesOf(ctx context.Context, args []string) (statusSource, error) {
+// topicSource lists the topics that a command line asks for.
+type topicSource func(context.Context) (ops.Discovered, error)
+
+// topicsOf lists the topics that the arguments name. Without arguments, each call discovers all topics.
+func (a *app) topicsOf(ctx context.Context, args []string) (topicSource, error) {
 	if len(args) > 0 {
 		manifests, err := a.topics(ctx, args)
-		return func(ctx context.Context) ([]ops.Status, error) { return a.brokers.Statuses(ctx, manifests) }, err
+		return func(context.Context) (ops.Discovered, error) { return ops.Discovered{Manifests: manifests}, nil }, err
 	}
 	place, err := a.place()
 	discover := func(ctx context.Context) (ops.Discovered, error) { return a.brokers.Discover(ctx, place) }
@@ -102,20 +125,45 @@ func (a *app) statusesOf(ctx context.Context, args []string) (statusSource, erro
 		discover = a.rabbitMQ.DiscoverAll
 	}
 	a.scope.whole = true
-	return func(ctx context.Context) ([]ops.Status, error) {
+	return func(ctx context.Context) (ops.Discovered, error) {
 		found, err := discover(ctx)
+		if err == nil {
+			a.scope.found = found
+			found.Manifests, err = a.selected(found.Manifests)
+		}
+		return found, err
+	}, err
+}
+
+// statusesOf reads the topics that the arguments name. Without arguments, it sorts all topics worst first.
+func (a *app) statusesOf(ctx context.Context, args []string) (statusSource, error) {
+	topics, err := a.topicsOf(ctx, args)
+	return func(ctx context.Context) ([]ops.Status, error) {
+		found, err := topics(ctx)
 		if err != nil {
 			return nil, err
 		}
-		a.scope.found = found
-		manifests, err := a.selected(found.Manifests)
-		if err != nil {
-			return nil, err
+		views, err := a.brokers.Statuses(ctx, found.Manifests)
+		if len(args) == 0 {
+			slices.SortStableFunc(views, ops.CompareUrgency)
 		}
-		views, err := a.brokers.Statuses(ctx, manifests)
-		slices.SortStableFunc(views, ops.CompareUrgency)
 		return views, err
 	}, err
+}
+
+// serveStatus runs the exporter until the context ends.
+func (a *app) serveStatus(ctx context.Context, args []string, address string, interval time.Duration) error {
+	topics, err := a.topicsOf(ctx, args)
+	if err != nil {
+		return err
+	}
+	e := &exporter.Exporter{Topics: topics, Brokers: a.brokers, Interval: interval, Log: a.logger()}
+	server, err := serveMonitor(ctx, address, e.Handler(), e.Log, "serving /metrics, /backlog/TOPIC and /livez")
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	return e.Run(ctx)
 }
 
 func (a *app) printStatuses(views []ops.Status) error {

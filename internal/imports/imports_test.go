@@ -97,6 +97,11 @@ var rules = []rule{
 		deny: []string{terraform, rabbitHole, amqp, aws, natsClient, goRedis, franz, cobra, module + "internal/command"},
 	},
 	{
+		why:  "the exporter reaches brokers only through ops",
+		dirs: []string{"internal/exporter"},
+		deny: []string{terraform, rabbitHole, amqp, aws, natsClient, goRedis, franz, cobra, module + "internal/command"},
+	},
+	{
 		why:    "the sidecar reaches brokers only through its table",
 		dirs:   []string{"internal/sidecar"},
 		except: []string{"brokers"},

@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,6 +52,8 @@ type topic struct {
 	// passwordVariable names the password in env. Without one, expire makes the broker refuse the credentials.
 	passwordVariable string
 	expire           func()
+	// readOnly creates the guide's read-only user. It returns the changes to env, and the flags that discover the topic.
+	readOnly func() (env []string, flags string)
 }
 
 type spec struct {
@@ -58,9 +61,12 @@ type spec struct {
 	sequenced bool
 	// lease is how soon the messages of a killed consumer return; 0 is the default.
 	lease time.Duration
+	// delay replaces the short delay of a retry.
+	delay time.Duration
 }
 
 func (s spec) retry(delay time.Duration) topology.RetryPolicy {
+	delay = max(delay, s.delay)
 	return topology.RetryPolicy{Strategy: topology.InPlace, MaxRetries: s.retries, Delays: []time.Duration{delay}}
 }
 
@@ -124,6 +130,14 @@ func onRabbitMQ(t *testing.T, s spec) (o topic) {
 	o.passwordVariable = config.EnvName("password")
 	o.publisher, err = rabbitmq.OpenPublisher(t.Context(), rabbitmq.Config{URL: b.AMQPURL(vhost), Manifest: o.manifest})
 	must(t, err)
+	o.readOnly = func() ([]string, string) {
+		none := documented(t, "RabbitMQ | configure, write and read")[0]
+		user, password := brokertest.User(t, b, vhost, none, none, none, documented(t, "RabbitMQ | user tag")...)
+		return []string{
+			config.EnvName("endpoints") + "=" + b.ManagementURL(), config.EnvName("vhost") + "=" + vhost,
+			config.EnvName("username") + "=" + user, config.EnvName("password") + "=" + password,
+		}, ""
+	}
 	drained := map[string][]string{}
 	o.failed = func(q *topology.ManifestTarget) []string {
 		for _, d := range brokertest.Drain(t, b, vhost, q.Name) {
@@ -167,6 +181,18 @@ func onSQS(t *testing.T, s spec) (o topic) {
 		return bodies
 	}
 	o.left = func() int { return len(service.Messages("orders")) }
+	o.readOnly = func() ([]string, string) {
+		allowed := documented(t, "Amazon SQS | actions")
+		front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			action := strings.Replace(r.Header.Get("X-Amz-Target"), "AmazonSQS.", "sqs:", 1)
+			if !slices.Contains(allowed, action) {
+				t.Errorf("the read-only user sent %q", action)
+			}
+			service.ServeHTTP(w, r)
+		}))
+		t.Cleanup(front.Close)
+		return []string{"AWS_ENDPOINT_URL_SQS=" + front.URL}, "--region " + fake.Region
+	}
 	o.expire = func() {
 		const code = "InvalidClientTokenId"
 		service.Fail("DeleteMessageBatch", -1, &fake.Error{Shape: code, Query: code, Status: http.StatusForbidden})
@@ -208,6 +234,13 @@ func onNATS(t *testing.T, s spec) (o topic) {
 		must(t, err)
 		return int(stream.CachedInfo().State.Msgs)
 	}
+	o.readOnly = func() ([]string, string) {
+		list := func(row string) string { return `["` + strings.Join(documented(t, row), `","`) + `"]` }
+		user, err := server.SetUser(t.Context(), "monitor",
+			`{"publish":`+list("NATS | publish")+`,"subscribe":`+list("NATS | subscribe")+`}`)
+		must(t, err)
+		return login(t, user, natsadmin.EnvName), "--nats"
+	}
 	o.kill = func() { server.Kill(0) }
 	return o
 }
@@ -242,6 +275,11 @@ func onRedis(t *testing.T, s spec) (o topic) {
 		must(t, err)
 		return int(groups[0].Pending) + len(unread)
 	}
+	o.readOnly = func() ([]string, string) {
+		user, err := server.SetUser(t.Context(), "monitor", strings.Join(documented(t, "Redis | ACL rules"), " "))
+		must(t, err)
+		return login(t, user, redisadmin.EnvName), "--redis"
+	}
 	o.kill = server.Kill
 	return o
 }
@@ -266,6 +304,17 @@ func onKafka(t *testing.T, s spec) (o topic) {
 		SASL: kafka.SASL{Mechanism: root.Mechanism, Username: root.Username, Password: root.Password},
 	})
 	must(t, err)
+	o.readOnly = func() ([]string, string) {
+		acls := []kafkatest.ACL{kafkatest.TopicACL(orders.Topic), kafkatest.GroupACL(orders.Topic)}
+		for i, kind := range []string{"topics", "groups"} {
+			for _, name := range documented(t, "Kafka | operations on all "+kind) {
+				var operation kadm.ACLOperation
+				must(t, operation.UnmarshalText([]byte(name)))
+				acls[i].Prefixed, acls[i].Operations = true, append(acls[i].Operations, operation)
+			}
+		}
+		return []string{kafkaadmin.EnvName("username") + "=" + cluster.User(t, acls...).Username}, "--kafka"
+	}
 	_, admin := cluster.Admin(t)
 	size := func(name string) (n int) {
 		ends, err := admin.ListEndOffsets(t.Context(), name)

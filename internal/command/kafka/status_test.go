@@ -52,6 +52,7 @@ func TestStatusWithMoreRetriesThanACommitLists(t *testing.T) {
 	f.produce(records...)
 	f.consume()
 	f.await("more retries wait in")
+	f.Listen("orders.json").Await("/backlog/"+f.name, "^503 .*more retries wait in")
 }
 
 // await waits until status fails with a text.

@@ -1,0 +1,37 @@
+package command
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+)
+
+// logger returns the log of a command that runs as a service.
+func (a *app) logger() *slog.Logger {
+	if a.json() {
+		a.logsJSON.Store(true)
+		return slog.New(slog.NewJSONHandler(a.err, nil))
+	}
+	return slog.New(slog.NewTextHandler(a.err, nil))
+}
+
+// serveMonitor serves a service's probes and metrics in the background, and logs a text with the address.
+func serveMonitor(
+	ctx context.Context, address string, handler http.Handler, log *slog.Logger, text string,
+) (*http.Server, error) {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	if err != nil {
+		return nil, fmt.Errorf("%w: pass a free HOST:PORT or :PORT to --listen", err)
+	}
+	const patience = 10 * time.Second
+	server := &http.Server{
+		Handler: handler, ReadTimeout: patience, WriteTimeout: patience,
+		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
+	}
+	go func() { _ = server.Serve(listener) }() // if it ends early, the liveness probe fails
+	log.Info(text, "address", listener.Addr().String())
+	return server, nil
+}

@@ -1,0 +1,60 @@
+package exporter
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
+)
+
+// checkDrift verifies the topics that have a manifest. A discovered topic has nothing to be compared with.
+func (e *Exporter) checkDrift(ctx context.Context) {
+	before, counts := e.drifts(), map[string]*int64{}
+	for _, t := range e.last.Load().topics {
+		if t.manifest.Discovery != nil {
+			continue
+		}
+		n, err := e.countDrift(ctx, *t.manifest)
+		if ctx.Err() != nil {
+			return
+		}
+		if last, checked := before[t.labels]; err != nil && (!checked || last != nil) {
+			e.Log.Warn("drift was not checked", "topic", t.manifest.Topic, "error", err)
+		}
+		counts[t.labels] = n
+	}
+	e.drift.Store(&counts)
+}
+
+func (e *Exporter) drifts() map[string]*int64 {
+	if counts := e.drift.Load(); counts != nil {
+		return *counts
+	}
+	return nil
+}
+
+// countDrift counts the missing and drifted objects. It returns 0 only if it has seen every object.
+func (e *Exporter) countDrift(ctx context.Context, m topology.Manifest) (*int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	defer cancel()
+	opened, err := e.Brokers.Open(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	report, err := opened.Verify(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var n int64
+	for _, o := range report.Objects {
+		if o.Status == verify.Missing || o.Status == verify.Drifted {
+			n++
+		}
+	}
+	if n == 0 && !report.InOrder() {
+		return nil, errors.New(strings.Join(report.Unseen, "; "))
+	}
+	return &n, nil
+}
