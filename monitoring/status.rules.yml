@@ -1,0 +1,68 @@
+# Prometheus alert rules for the metrics of "redeliver status --listen". docs/guides/alerts.md explains them.
+groups:
+  - name: redeliver-status
+    rules:
+      # last_over_time keeps an alert firing while the exporter restarts. A shared queue fires one alert.
+      - alert: RedeliverDeadLettersExist
+        expr: >-
+          max by (messaging_system, redeliver_vhost, cloud_region, redeliver_queue)
+          (last_over_time(redeliver_queue_messages{redeliver_role="dead_letter"}[10m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Dead-letter queue {{ $labels.redeliver_queue }} has messages"
+          description: "Run redeliver dlq summary with the queue's name to see the causes."
+
+      - alert: RedeliverParkedMessagesExist
+        expr: >-
+          max by (messaging_system, redeliver_vhost, cloud_region, redeliver_queue)
+          (last_over_time(redeliver_queue_messages{redeliver_role="parked"}[10m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Parked queue {{ $labels.redeliver_queue }} has messages"
+          description: "Run redeliver parked summary with the queue's name to see the causes."
+
+      - alert: RedeliverTopicProblem
+        expr: >-
+          max by (messaging_system, redeliver_vhost, cloud_region, redeliver_topic, messaging_destination_name)
+          (redeliver_topic_problems) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Topic {{ $labels.redeliver_topic }} has a broken queue or work that does not flow"
+          description: "Run redeliver status with the topic's name to see the problem."
+
+      - alert: RedeliverDrift
+        expr: >-
+          max by (messaging_system, redeliver_vhost, cloud_region, redeliver_topic, messaging_destination_name)
+          (redeliver_topic_drifted_objects) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Topic {{ $labels.redeliver_topic }} differs from its manifest"
+          description: "Run redeliver verify. If the manifest has changed, restart the exporter."
+
+      - alert: RedeliverStatusStale
+        expr: redeliver_status_up == 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The exporter cannot poll its broker"
+          description: "Dead letters fire no alert. Check the broker and the exporter's log."
+
+      - alert: RedeliverStatusDown
+        expr: >-
+          (up == 0 and on (job, instance) last_over_time(redeliver_status_up[1d]))
+          or on () absent(redeliver_status_up)
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus cannot scrape the exporter"
+          description: "Dead letters fire no alert. Check that redeliver status --listen runs."
+
+      - alert: RedeliverStatusIncomplete
+        expr: redeliver_status_unchecked > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The exporter cannot check some queues"
+          description: "Its log has the reasons, such as a missing permission."
