@@ -1,7 +1,7 @@
 package exporter
 
 import (
-	"reflect"
+	"bytes"
 	"slices"
 	"strconv"
 	"time"
@@ -41,7 +41,8 @@ func newSnapshot(found ops.Discovered, statuses []ops.Status) *snapshot {
 		if scope := ops.PlaceOf(*m).Scope; scope != m.VHost {
 			labels += "," + promtext.Label("cloud_region", scope)
 		}
-		if slices.ContainsFunc(alike[labels], func(other *topology.Manifest) bool { return reflect.DeepEqual(m, other) }) {
+		same := func(other *topology.Manifest) bool { return bytes.Equal(m.Encode(), other.Encode()) }
+		if slices.ContainsFunc(alike[labels], same) {
 			continue // two files have the same manifest
 		}
 		if alike[labels] = append(alike[labels], m); len(alike[labels]) > 1 {
