@@ -206,6 +206,12 @@ bench-dlq: withbroker ## time and peak memory of dlq summary and export on 25,00
 	@CGO_ENABLED=0 go build -o bin/redeliver ./cmd/redeliver
 	bin/withbroker -version $(RABBITMQ) -- bin/bench-dlq $(BENCHFLAGS)
 
+.PHONY: bench-status
+bench-status: withbroker ## requests and peak memory of status --listen on 100 and 1,000 RabbitMQ topics (Linux)
+	@go build -o bin/bench-status ./bench/status
+	@CGO_ENABLED=0 go build -o bin/redeliver ./cmd/redeliver
+	bin/withbroker -version $(RABBITMQ) -- bin/bench-status $(BENCHFLAGS)
+
 .PHONY: bench-sqs
 bench-sqs: emulators ## requests per message and idle requests on Amazon SQS: a table, and bench/sqs.json
 	@go build -o bin/bench-sqs ./bench/sqs

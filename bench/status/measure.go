@@ -1,0 +1,118 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testproc"
+)
+
+// polls is how many polls the peak memory covers.
+const polls = 6
+
+type measured struct {
+	scrape
+	requests int64
+	// peak is in MiB.
+	peak float64
+}
+
+// measure counts the requests of a start, a poll and a drift check. A second process shows the memory of several polls.
+func measure(ctx context.Context, program string, e *estate, files []string) (measured, error) {
+	once, err := watch(ctx, program, e, files, "1h", 1)
+	if err != nil {
+		return once, err
+	}
+	m, err := watch(ctx, program, e, files, "2s", polls)
+	m.requests = once.requests
+	return m, err
+}
+
+var (
+	deadLetter = regexp.MustCompile(`\nredeliver_queue_messages\{.*"dead_letter"\} 1\b`)
+	noDrift    = regexp.MustCompile(`\nredeliver_topic_drifted_objects\{.*\} 0\b`)
+)
+
+// watch scrapes the exporter every second, until n polls have shown each topic's dead letter and no drift.
+func watch(ctx context.Context, program string, e *estate, files []string, interval string, n int) (measured, error) {
+	var m measured
+	var requests atomic.Int64
+	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		requests.Add(1)
+		r.SetURL(e.management)
+	}})
+	defer proxy.Close()
+	ports, err := testproc.Ports(1)
+	if err != nil {
+		return m, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
+	defer cancel()
+	address := fmt.Sprint("127.0.0.1:", ports[0])
+	cmd := exec.CommandContext(ctx, program, append([]string{
+		"status", "--listen", address, "--interval", interval, "--vhost", e.vhost,
+		"--management-url", proxy.URL, "--username", e.management.User.Username(),
+	}, files...)...)
+	password, _ := e.management.User.Password()
+	cmd.Env, cmd.Stderr = []string{config.EnvName("password") + "=" + password}, os.Stderr
+	if err := cmd.Start(); err != nil {
+		return m, err
+	}
+	go func() { _ = cmd.Wait(); cancel() }()
+	for seen := map[string]bool{}; len(seen) < n; {
+		if err := sleep.For(ctx, time.Second); err != nil {
+			return m, fmt.Errorf("waiting for complete metrics: %w", err)
+		}
+		m.scrape = get(ctx, "http://"+address+"/metrics")
+		if m.count(deadLetter) == len(e.manifests) && m.count(noDrift) == len(files) {
+			seen[m.value("last_success_timestamp_seconds")] = true
+		}
+	}
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", cmd.Process.Pid))
+	if _, peak, _ := strings.Cut(string(status), "VmHWM:"); err == nil {
+		_, err = fmt.Sscan(peak, &m.peak)
+	}
+	m.requests, m.peak = requests.Load(), m.peak/1024
+	return m, err
+}
+
+type scrape struct {
+	text string
+	took time.Duration
+}
+
+// get returns an empty scrape if the exporter does not answer.
+func get(ctx context.Context, url string) scrape {
+	began := time.Now()
+	r, _ := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	response, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return scrape{}
+	}
+	defer response.Body.Close()
+	text, _ := io.ReadAll(response.Body)
+	return scrape{string(text), time.Since(began)}
+}
+
+func (s scrape) count(samples *regexp.Regexp) int { return len(samples.FindAllStringIndex(s.text, -1)) }
+
+// value returns one of the exporter's own metrics.
+func (s scrape) value(name string) string {
+	_, rest, _ := strings.Cut(s.text, "\nredeliver_status_"+name+" ")
+	value, _, _ := strings.Cut(rest, "\n")
+	return value
+}
