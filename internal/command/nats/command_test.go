@@ -41,7 +41,7 @@ func TestVerifyAndStatus(t *testing.T) {
 	f.Run("verify orders.json", 1, "2 missing, 2 drifted", "max_deliver", "stuck", "subjects", "deletes messages after 1h")
 
 	f.provision(spec("mail", "mail-dlq"))
-	f.Run("verify mail.json", 1, "4 unknown", `may not subscribe to "_INBOX.redeliver.operator.mail.>"`)
+	f.Run("verify mail.json", 1, "4 unknown", `may not subscribe to "_INBOX.redeliver.operator.mail.status.>"`)
 	f.Run("status mail.json", 1, "not checked")
 }
 
@@ -52,7 +52,7 @@ func TestFlags(t *testing.T) {
 		"status --nats --sqs":                                    "cannot be combined",
 		"status --nats --vhost shop":                             "cannot be combined",
 		"audit --nats --sqs":                                     "choose one source",
-		"status --nats":                                          `may not subscribe to "_INBOX.redeliver.discovery.>"`,
+		"status --nats":                                          `may not subscribe to "_INBOX.redeliver.discovery.status.>"`,
 		"status orders.json --sqs":                               "is not for the place",
 		"import-config --nats --convention acemq":                "does not work on NATS",
 		"dlq replay orders.json --keep-count":                    "--keep-count",
