@@ -54,10 +54,9 @@ func (e *estate) create(ctx context.Context) error {
 }
 
 func (e *estate) remove(ctx context.Context) error {
-	err := e.request(context.WithoutCancel(ctx), http.MethodDelete, "vhosts/"+e.vhost, "")
-	if errors.Is(err, io.EOF) { // the broker closes a request that takes long
-		fmt.Fprintf(os.Stderr, "bench-status: the broker did not confirm the deletion of vhost %q\n", e.vhost)
-		err = nil
+	err := io.EOF
+	for try := 0; try < 10 && errors.Is(err, io.EOF); try++ { // the broker abandons a deletion that takes long
+		err = e.request(context.WithoutCancel(ctx), http.MethodDelete, "vhosts/"+e.vhost, "")
 	}
 	return errors.Join(err, os.RemoveAll(e.dir))
 }
