@@ -52,7 +52,7 @@ func TestFlags(t *testing.T) {
 		"status --nats --sqs":                                    "cannot be combined",
 		"status --nats --vhost shop":                             "cannot be combined",
 		"audit --nats --sqs":                                     "choose one source",
-		"status --nats":                                          `may not subscribe to "_INBOX.redeliver.discovery.status.>"`,
+		"status --nats":                                          `not subscribe to "_INBOX.redeliver.discovery.status.>"`,
 		"status orders.json --sqs":                               "is not for the place",
 		"import-config --nats --convention acemq":                "does not work on NATS",
 		"dlq replay orders.json --keep-count":                    "--keep-count",
