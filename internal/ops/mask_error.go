@@ -1,7 +1,7 @@
 package ops
 
 import (
-	"net/http"
+	"net/http" //nolint:depguard // only for the names of status codes
 	"regexp"
 	"strconv"
 	"strings"
