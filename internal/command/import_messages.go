@@ -48,7 +48,7 @@ Exit codes:
     1  The target dropped messages (--accept-loss).
     2  The file is not valid, or the command failed or was interrupted.`, s.noun),
 		Example: fmt.Sprintf("  redeliver %[1]s import orders.json backup.jsonl\n"+
-			"  jq -c '.body |= sub(\"EURO\"; \"EUR\")' bad.jsonl | redeliver %[1]s import orders.json - --replay", s.use),
+			"  redeliver %[1]s import orders.json backup.jsonl --replay", s.use),
 		Args: topicAndFile("input"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
@@ -58,7 +58,11 @@ Exit codes:
 				return usagef("standard input (-) is given twice, but can be read only once: use a file for the manifest or the messages")
 			}
 			ctx := cmd.Context()
-			m, _, topic, err := a.openToChange(ctx, s, args[0], o.DryRun)
+			log, err := openActionLog(cmd)
+			if err != nil {
+				return err
+			}
+			m, q, topic, err := a.openToChange(ctx, s, args[0], o.DryRun)
 			if err != nil {
 				return err
 			}
@@ -67,15 +71,20 @@ Exit codes:
 				return err
 			}
 			defer to.Close(ctx)
-			got, err := a.importFile(ctx, to, args[1], o)
-			if err != nil && got.ResumeLine == 0 {
+			req := requestOf(cmd).On(m, q.Name)
+			req.Options["file"] = args[1:]
+			got, err := log.Import(ctx, req, to.Target(), o,
+				func(ctx context.Context, o ops.ImportOptions) (ops.Imported, error) {
+					return a.importFile(ctx, to, args[1], o)
+				})
+			if err != nil && got.ResumeLine == 0 && got.Published == 0 {
 				return fmt.Errorf("%s: %w; nothing was published", fileName(args[1]), err)
 			}
 			a.printImport(importedView{VHost: m.VHost, Topic: m.Topic, Target: to.Target(), DryRun: o.DryRun, Imported: got, Error: errorText(err)})
 			if err == nil && got.Lost > 0 {
 				return errFindings
-			} else if err == nil {
-				return nil
+			} else if got.ResumeLine == 0 {
+				return err
 			}
 			if got.Duplicates > 0 {
 				return fmt.Errorf("%s: %w; resume with --from-line %d, which may duplicate up to %s", fileName(args[1]), err, got.ResumeLine, ops.MessageCount(got.Duplicates))
@@ -88,6 +97,7 @@ Exit codes:
 	cmd.Flags().IntVar(&o.FromLine, "from-line", 1, "first line to publish")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "check the file and the target without publishing")
 	cmd.Flags().BoolVar(&target.AcceptLoss, "accept-loss", false, "continue even if the target may drop messages, or if its length limit cannot be checked")
+	addActionLog(cmd)
 	return a.connects(cmd)
 }
 

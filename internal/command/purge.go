@@ -61,7 +61,8 @@ can happen on Amazon SQS, and on RabbitMQ with priorities or another consumer. -
 deletes them.
 
 With --yes, --other-topics and no filter, it purges the whole queue in one operation. On Amazon SQS,
-that also deletes in-flight messages, and is allowed once every 60 seconds.
+that also deletes in-flight messages, and is allowed once every 60 seconds. With --action-log, it
+deletes the messages one by one instead, to record their ids.
 
 On NATS and Redis, purge also deletes unacked messages.
 
@@ -82,6 +83,10 @@ them. Purge refuses to run while HandleDead is running, and has the limit on gap
 				if inFile, err = readExported(cmd.Context(), exported); err != nil {
 					return err
 				}
+			}
+			log, err := openActionLog(cmd)
+			if err != nil {
+				return err
 			}
 			m, q, topic, err := a.openToChange(cmd.Context(), s, args[0], false)
 			if err != nil {
@@ -120,7 +125,7 @@ them. Purge refuses to run while HandleDead is running, and has the limit on gap
 					return a.confirmPurge(ctx, words, p, o.Filter != nil, q.Name, where)
 				}
 			}
-			purged, err := topic.Purge(ctx, s.role, o)
+			purged, err := log.Topic(topic, requestOf(cmd).On(m, q.Name)).Purge(ctx, s.role, o)
 			bar.end()
 			if err != nil {
 				a.sayLoss(purged.Lost)
@@ -153,6 +158,7 @@ them. Purge refuses to run while HandleDead is running, and has the limit on gap
 	cmd.Flags().StringVar(&exported, "exported", "", "delete only the messages in the export `FILE`")
 	addAcceptLoss(cmd, &o.AcceptLoss)
 	addOtherTopics(cmd, &o.OtherTopics)
+	addActionLog(cmd)
 	addFilters(cmd, &filters)
 	return a.connects(cmd)
 }

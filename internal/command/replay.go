@@ -27,6 +27,7 @@ func (f *moveFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.o.RoutingKey, "routing-key", "", "routing key for --to-exchange; on NATS, the subject to publish to")
 	addAcceptLoss(cmd, &f.o.AcceptLoss)
 	addOtherTopics(cmd, &f.o.OtherTopics)
+	addActionLog(cmd)
 	addFilters(cmd, &f.filters)
 }
 
@@ -57,9 +58,9 @@ number of messages, and on NATS before it would delete an unacked one. It report
 the broker dropped as lost.
 
 On Amazon SQS, replaying a whole dead-letter queue that has one source queue starts a message move
-task, which Ctrl-C cancels. With a filter, --limit, --rate or --to, or from a parked queue, each
-message is sent and then deleted. SQS has no exchanges. It does not support --keep-count, because
-each copy is a new message with a new receive count.
+task, which Ctrl-C cancels. With a filter, a patch, --action-log, --limit, --rate or --to, or from a
+parked queue, each message is sent and then deleted. SQS has no exchanges. It does not support
+--keep-count, because each copy is a new message with a new receive count.
 
 On NATS, each message goes to its original subject, or to --routing-key, and --to names a stream.
 Without --accept-loss, the command refuses a target that has no consumer for a message, or that
@@ -94,12 +95,20 @@ func (a *app) replayCommand(s failedQueue) *cobra.Command {
 the exchange that routes to the shards. It resets each message's retry count and age, unless you
 pass --keep-count. The retry counters of MassTransit, NServiceBus and Celery are not reset.
 
-` + moveHelp + "\n\n" + filterHelp,
+` + patchHelp + "\n\n" + moveHelp + "\n\n" + filterHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s replay orders.json --dry-run\n  redeliver %[1]s replay orders.json --limit 10\n"+
+			"  redeliver %[1]s replay orders.json --patch '{\"currency\":\"EUR\"}' --dry-run\n"+
 			"  redeliver %[1]s replay orders.json --reason delivery_limit --rate 50\n  redeliver %[1]s replay orders.json --where 'body.region == \"eu\"' --to orders-canary", s.use),
 		Args: manifestArgs(1, 1),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.move(cmd, s, &f, args[0], "replayed") },
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if f.o.Patch, err = readPatch(cmd); err != nil {
+				return err
+			}
+			return a.move(cmd, s, &f, args[0], "replayed")
+		},
 	}
+	cmd.Flags().String("patch", "", "edit each body with this `JSON` merge patch")
+	cmd.Flags().String("patch-file", "", "edit each body with the JSON merge patch in this `FILE`")
 	cmd.Flags().BoolVar(&f.o.KeepCount, "keep-count", false, "keep each message's retry count and age")
 	cmd.Flags().StringVar(&f.o.Queue, "to", "", "move messages to this queue instead of the work queue")
 	f.add(cmd)
@@ -137,6 +146,10 @@ func (a *app) move(cmd *cobra.Command, s failedQueue, f *moveFlags, manifest, do
 	for _, name := range emptyFilters(cmd) {
 		a.say("warning: --%s is empty, so it matches every message", name)
 	}
+	log, err := openActionLog(cmd)
+	if err != nil {
+		return err
+	}
 	m, q, topic, err := a.openToChange(cmd.Context(), s, manifest, f.o.DryRun)
 	if f.o.RoutingKey != "" && f.o.Exchange == "" && m.Topic != "" && !brokers.KindOf(m.Broker).RoutesByKey {
 		return usagef("--routing-key needs --to-exchange: to move messages to a queue, use --to")
@@ -154,7 +167,12 @@ func (a *app) move(cmd *cobra.Command, s failedQueue, f *moveFlags, manifest, do
 	}
 	p := a.newProgress(q.Name, f.o.Limit)
 	f.o.Progress = p.tell
-	moved, err := topic.Move(ctx, s.role, f.o)
+	var patched *ops.PatchView
+	if f.o.Patch != nil && f.o.DryRun {
+		patched = &ops.PatchView{}
+		f.o.Patched = patched.Add
+	}
+	moved, err := log.Topic(topic, requestOf(cmd).On(m, q.Name)).Move(ctx, s.role, f.o)
 	p.end()
 	err = withCommand(err, cmd, manifest)
 	for i := range moved.Failures {
@@ -173,7 +191,9 @@ func (a *app) move(cmd *cobra.Command, s failedQueue, f *moveFlags, manifest, do
 	if f.o.DryRun {
 		done = "would be " + done
 	}
-	return a.printMove(ops.NewMoveView(m, q.Name, f.o, moved, f.filters.Misfits(), err), moved, done, f.o.AcceptLoss, err)
+	view := ops.NewMoveView(m, q.Name, f.o, moved, f.filters.Misfits(), err)
+	view.Patch = patched
+	return a.printMove(view, moved, done, f.o.AcceptLoss, err)
 }
 
 // printMove prints what became of messages that were to be moved; failed is why the run ended early.
@@ -183,6 +203,9 @@ func (a *app) printMove(v ops.MoveView, r ops.Moved, done string, acceptLoss boo
 			return err
 		}
 	} else {
+		if v.Patch != nil {
+			a.printPatch(v.Patch)
+		}
 		a.printf("queue %s: %s\n", shown(v.Queue), sumUp(r, done))
 		for _, f := range r.Failures {
 			kind, stay := "not moved:", ops.Plural(f.Count, "stays", "stay")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -30,13 +31,21 @@ The page is read-only unless you pass --allow-writes. It reads messages only whe
 the same guards as dlq inspect. It polls the broker only while a tab is visible, once for all tabs.
 
 The link contains a token that changes with each start. Anyone who has the link and can reach the
-port can use the page. Broker credentials never reach the browser.`,
+port can use the page. Broker credentials never reach the browser.
+
+To share the page, put it behind a reverse proxy with TLS, and pass its address as --public-url.
+--link-token-file keeps the token across restarts. If the proxy has a login, pass --user-header
+and --proxy-secret-file instead. The proxy must send that secret in ` + web.SecretHeader + `, and
+its users need no token. --action-log records their replays and purges, and the page lists them.`,
 		Example: `  redeliver ui --vhost shop
   redeliver ui manifests/*.json --allow-writes
   redeliver ui --sqs --region eu-west-1 --interval 30s`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cfg.Interval < 100*time.Millisecond {
 				return usagef("--interval %s is too short: give 100ms or more", cfg.Interval)
+			}
+			if err := readSharing(cmd, &cfg); err != nil {
+				return err
 			}
 			listener, address, err := a.listen(listen, &cfg)
 			if err != nil {
@@ -49,10 +58,15 @@ port can use the page. Broker credentials never reach the browser.`,
 			}
 			server := web.New(cmd.Context(), cfg)
 			defer server.Close()
+			link := server.URL(address)
+			if public, _, secret := strings.Cut(link, "#"); secret && cfg.Token != "" && !isTerminal(a.std.Out) {
+				link = public // a lasting token must not reach a service's log
+				a.say("Add #token= and the content of --link-token-file to the link.")
+			}
 			if !a.json() {
 				a.say("Open this link in a browser. Press Ctrl-C to stop.")
-				a.printf("%s\n", server.URL(address))
-			} else if err := a.printJSON(map[string]string{"url": server.URL(address)}); err != nil {
+				a.printf("%s\n", link)
+			} else if err := a.printJSON(map[string]string{"url": link}); err != nil {
 				return err
 			}
 			return server.Serve(listener)
@@ -64,6 +78,7 @@ port can use the page. Broker credentials never reach the browser.`,
 	f.BoolVar(&cfg.AllowWrites, "allow-writes", false, "enable replay and purge")
 	f.BoolVar(&cfg.AcceptLoss, "accept-loss", false, "scan and replay even if that may lose messages")
 	f.Var((*durationFlag)(&cfg.Interval), "interval", "pause between polls of the broker")
+	addSharing(cmd)
 	cmd.PreRunE = addSchemaFlags(cmd)
 	return a.discovers(cmd)
 }

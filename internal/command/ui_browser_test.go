@@ -37,6 +37,7 @@ func (b *bundle) browser() tab {
 	ctx, cancel := chromedp.NewContext(t.Context(), chromedp.WithAllocatorOptions(
 		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.WindowSize(1280, 1200), chromedp.StartTimeout(browserPatience),
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-quic", true),
+		chromedp.Flag("ignore-certificate-errors", true), // the tests sign their own certificates
 	))
 	t.Cleanup(cancel)
 	if err := chromedp.Do(ctx); err != nil {

@@ -46,11 +46,12 @@ func (b *bundle) uiUntil(stop os.Signal, args ...string) string {
 	link = strings.TrimSpace(link)
 	b.t.Cleanup(func() {
 		_ = cmd.Wait() // it reports the end of the test's context
-		if _, token, _ := strings.Cut(link, "#token="); cmd.ProcessState.ExitCode() != 0 || strings.Contains(stderr.String(), token) {
+		if _, token, _ := strings.Cut(link, "#token="); cmd.ProcessState.ExitCode() != 0 ||
+			token != "" && strings.Contains(stderr.String(), token) {
 			b.t.Errorf("redeliver ui: %v\n%s", cmd.ProcessState, &stderr)
 		}
 	})
-	if err != nil || !strings.HasPrefix(link, "http://127.0.0.1:") {
+	if err != nil || !strings.HasPrefix(link, "http://127.0.0.1:") && !slices.Contains(args, "--public-url") {
 		b.t.Fatalf("the link is %q: %v", link, err)
 	}
 	return link
@@ -130,7 +131,7 @@ func TestUIInBrowser(t *testing.T) {
 	page.shows("Open the link from your terminal")
 	page.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf("location.href = %q", link)))
 	page.shows("1 topic needs attention")
-	page.waitFor("!location.href.includes('token') && sessionStorage.token && !localStorage.length")
+	page.waitFor("!location.href.includes('token') && localStorage.length === 1")
 
 	// By keyboard to the topic.
 	page.do(chromedp.KeyEvent("/nothing"))

@@ -10,8 +10,8 @@ import (
 func bodyOf(msg *Message) (body, payload any) {
 	body = contentOf(msg)
 	envelope, _ := body.(map[string]any)
-	message, isText := envelope["Message"].(string)
-	if !isText || envelope["Type"] != "Notification" || envelope["TopicArn"] == nil {
+	message, wrapped := snsMessage(body)
+	if !wrapped {
 		return body, body
 	}
 	inner := Message{schemas: msg.schemas}
@@ -24,6 +24,13 @@ func bodyOf(msg *Message) (body, payload any) {
 	both := maps.Clone(fields)
 	maps.Copy(both, envelope)
 	return both, payload
+}
+
+// snsMessage returns the message of a decoded body that is an Amazon SNS envelope.
+func snsMessage(body any) (message string, ok bool) {
+	envelope, _ := body.(map[string]any)
+	message, ok = envelope["Message"].(string)
+	return message, ok && envelope["Type"] == "Notification" && envelope["TopicArn"] != nil
 }
 
 // contentOf returns decoded JSON, or else text, or else nil. It decodes a compressed or binary body first.

@@ -8,6 +8,7 @@
 //	origin.go   operations on a discovered queue: a replay returns each message to its origin
 //	message.go  a message that failed, and its JSON
 //	filter.go   which messages are wanted
+//	patch.go    the edit of a replayed body
 //	audit.go    the result of an audit, which needs no topic
 //	view.go     the JSON of the other results
 //	text.go     numbers in words

@@ -16,6 +16,8 @@ type Failed[M any] struct {
 	Open func(context.Context, topology.ManifestQueue) (transfer.Queue[M], error)
 	// Message says how a stored message of that queue failed.
 	Message func(topology.ManifestQueue, M) Message
+	// Edited returns a copy of a stored message with another body, and with mark as its [topology.HeaderEdited].
+	Edited func(q topology.ManifestQueue, from M, body []byte, mark string) M
 	// Shown, if set, changes a message that a peek returns. Filters see it unchanged.
 	Shown func(Message) Message
 }
@@ -68,7 +70,7 @@ func (q openQueue[M]) scan(ctx context.Context, o PeekOptions, discard bool) (ou
 	collect := out.Collect(o, stop)
 	chosen := transfer.Selection[M]{
 		Own: q.own(o.OtherTopics), Limit: o.Limit, Progress: o.Progress, DryRun: !discard, Discard: discard,
-		Counted: o.counted,
+		Counted: o.counted, Observer: o.observer,
 	}
 	if !discard || o.Filter != nil {
 		chosen.Filter = func(from M) bool {
@@ -118,6 +120,7 @@ func (f Failed[M]) Move(ctx context.Context, role topology.Role, o MoveOptions) 
 	}
 	chosen := transfer.Selection[M]{
 		Own: q.own(o.OtherTopics), Limit: o.Limit, Rate: o.Rate, DryRun: o.DryRun, Progress: o.Progress,
+		Patch: q.patcher(o), Observer: o.Observer,
 	}
 	if o.Filter != nil {
 		chosen.Filter = func(from M) bool { return o.Filter(new(q.Message(q.source, from))) }
@@ -154,7 +157,8 @@ func (f Failed[M]) Purge(ctx context.Context, role topology.Role, o PurgeOptions
 	if err != nil {
 		return Purged{}, err
 	}
-	if all, can := q.Queue.(transfer.Purger); can && o.Confirm == nil && o.Filter == nil && q.own(o.OtherTopics) == nil {
+	unread := o.Confirm == nil && o.Filter == nil && o.Observer == nil && q.own(o.OtherTopics) == nil
+	if all, can := q.Queue.(transfer.Purger); can && unread {
 		r, err := all.Purge(ctx)
 		out := Purged{Messages: r.Moved, Approximate: r.Approximate, Unacked: r.Unacked, Notes: r.Warnings}
 		if r.Unacked != nil {

@@ -45,3 +45,15 @@ func Decode(body []byte) *Decoded {
 	}
 	return &d
 }
+
+// encode is the reverse of [Decode] for new content.
+func (d *Decoded) encode(content []byte) []byte {
+	var out bytes.Buffer
+	w := gzip.NewWriter(&out)
+	_, _ = w.Write(content) // a buffer does not fail
+	_ = w.Close()
+	if d.Encoding == "gzip" {
+		return out.Bytes()
+	}
+	return base64.StdEncoding.AppendEncode(nil, out.Bytes())
+}

@@ -33,6 +33,8 @@ type Importer interface {
 	Target() string
 	// Check returns why a record cannot be published. note is a sentence about what its copy would lack, or "".
 	Check(r *jsonl.Record) (note string, err error)
+	// ID returns the id that a checked record had when it was exported.
+	ID(r *jsonl.Record) string
 	// Guard returns an error if the target may drop messages when it gets n more.
 	Guard(ctx context.Context, n int) error
 	// Publish publishes checked records in order, and returns a result for each: nil if the broker confirmed it. It may stop
@@ -62,6 +64,9 @@ type ImportOptions struct {
 	DryRun   bool
 	// Progress, if set, is called after each batch.
 	Progress func(transfer.Report)
+	// Start, if set, is called before the first publish, and can refuse it. Observer receives the results.
+	Start    func() error
+	Observer transfer.Observer
 }
 
 // Imported is the result of an import.
@@ -87,6 +92,9 @@ func Import(ctx context.Context, to Importer, from io.Reader, again func() (io.R
 	}
 	if err == nil && !o.DryRun {
 		from, err = again()
+	}
+	if err == nil && !o.DryRun && o.Start != nil {
+		err = o.Start()
 	}
 	if err != nil || o.DryRun {
 		return run.Imported, err
@@ -164,13 +172,18 @@ func (i *importRun) flush(ctx context.Context) error {
 	}
 	var failed error
 	for n, err := range i.to.Publish(context.WithoutCancel(ctx), i.batch) {
+		result := transfer.Unconfirmed
 		if err == nil {
 			i.Published++
+			result = transfer.Done
 		} else if failed == nil {
 			failed, i.ResumeLine = fmt.Errorf("line %d: %w", i.lines[n], err), i.lines[n]
 		}
 		if failed != nil {
 			i.Duplicates++
+		}
+		if i.o.Observer != nil {
+			i.o.Observer(i.to.ID(i.batch[n]), result)
 		}
 	}
 	if failed != nil {

@@ -141,6 +141,7 @@ func (t discovered) replay(ctx context.Context, role topology.Role, o MoveOption
 		o: o, queue: queue, open: t.open, origins: newOrigins(t.m.Discovery.Topics, queue.Name), total: NotMoved(),
 		selected: map[*topology.Manifest]KeyCounts{},
 	}
+	r.total.Observer = o.Observer
 	if t.m.Discovery.InUse {
 		r.noTarget = t.mayChange(role)
 	}

@@ -51,6 +51,7 @@ func (o PurgeOptions) PurgeMatching(scan func(o PeekOptions, discard bool) (Peek
 		}
 		options.Filter, options.Limit = confirmed.Take, counted.Messages
 	}
+	options.observer = o.Observer
 	seen, err := scan(options, true)
 	got := o.purged(seen)
 	if got.Others = max(got.Others, counted.Others); counted.Missed > got.Missed {

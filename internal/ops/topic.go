@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/mergepatch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
@@ -59,7 +60,8 @@ type PeekOptions struct {
 	// Progress, if set, is called a few times a second. The report counts matching messages as Moved.
 	Progress func(transfer.Report)
 
-	counted bool // see [PurgeOptions].Counted
+	counted  bool              // see [PurgeOptions].Counted
+	observer transfer.Observer // of a scan that deletes
 }
 
 // Peeked is what Peek read.
@@ -96,6 +98,11 @@ type MoveOptions struct {
 	DryRun, AcceptLoss, OtherTopics bool
 	// Progress is called a few times a second; nil is not.
 	Progress func(transfer.Report)
+	// Patch, if set, edits each copy's body. Patched, if set, then receives each message's id with its changes.
+	Patch   *mergepatch.Patch
+	Patched func(id string, changes []mergepatch.Change)
+	// Observer is that of [transfer.Selection].
+	Observer transfer.Observer
 }
 
 // Moved is what became of messages that were to be moved.
@@ -124,6 +131,8 @@ type PurgeOptions struct {
 	Counted bool
 	// Progress, if set, is called a few times a second. With Filter and Confirm there are two scans.
 	Progress func(transfer.Report)
+	// Observer is that of [transfer.Selection].
+	Observer transfer.Observer
 }
 
 // Purged is what was discarded.

@@ -50,6 +50,7 @@ type MoveView struct {
 	Failures []failureView `json:"failures"`
 	Notes    []string      `json:"notes"`
 	Error    string        `json:"error,omitempty"`
+	Patch    *PatchView    `json:"patch,omitempty"`
 	MisfitView
 }
 

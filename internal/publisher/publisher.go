@@ -70,7 +70,7 @@ func New(m topology.Manifest, cfg redeliver.PublisherConfig, transport Transport
 		history: append(h.Counts(),
 			h.FirstSeen, h.Error, h.ErrorType, h.FirstFailedAt, h.LastFailedAt, h.OriginalExchange, h.OriginalRoutingKey, h.OriginalQueue,
 			topology.HeaderOriginalExchange, topology.HeaderOriginalRoutingKey, topology.HeaderOriginalPriority, topology.HeaderFailedIn,
-			topology.HeaderOrderingKey, topology.HeaderMessageID, topology.HeaderReplays,
+			topology.HeaderOrderingKey, topology.HeaderMessageID, topology.HeaderReplays, topology.HeaderEdited,
 		),
 	}
 }

@@ -23,6 +23,9 @@ const (
 	HeaderReplays = "x-redeliver-replays"
 )
 
+// HeaderEdited marks a message whose body a replay has patched. Its value is the digest of the latest patch.
+const HeaderEdited = "x-redeliver-edited"
+
 // HeaderMessageID is where shove keeps a message's id.
 const HeaderMessageID = "x-message-id"
 

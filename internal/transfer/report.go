@@ -42,6 +42,41 @@ type Report struct {
 	Exchange, RoutingKey string
 	// Warnings are sentences about side effects, such as other consumers that receive the copies.
 	Warnings []string
+	// Observer is that of the run's [Selection].
+	Observer Observer
+}
+
+// Result is what became of one selected message.
+type Result string
+
+// The results. A report counts them as Moved, Failed and Doubtful.
+const (
+	Done        Result = "done"
+	Failed      Result = "failed"
+	Unconfirmed Result = "unconfirmed"
+)
+
+// Observer receives the id and the result of each selected message.
+type Observer func(id string, result Result)
+
+// Tell calls the observer, unless it is nil.
+func (o Observer) Tell(id string, result Result) {
+	if o != nil {
+		o(id, result)
+	}
+}
+
+// Count counts the result of a message.
+func (r *Report) Count(id string, result Result) {
+	switch result {
+	case Done:
+		r.Moved++
+	case Failed:
+		r.Failed++
+	case Unconfirmed:
+		r.Doubtful++
+	}
+	r.Observer.Tell(id, result)
 }
 
 // Scanned is how many messages the run has read.
@@ -63,9 +98,9 @@ type Failure struct {
 // and same whether two errors are one reason.
 func (r *Report) Fail(id string, err error, unknown bool, same func(a, b error) bool) {
 	if unknown {
-		r.Doubtful++
+		r.Count(id, Unconfirmed)
 	} else {
-		r.Failed++
+		r.Count(id, Failed)
 	}
 	i := slices.IndexFunc(r.Failures, func(f Failure) bool { return f.Unknown == unknown && same(f.Err, err) })
 	if i < 0 {

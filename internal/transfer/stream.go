@@ -23,6 +23,19 @@ type Selection[M any] struct {
 	Counted bool
 	// Progress, if set, is called a few times a second.
 	Progress func(Report)
+	// Patch, if set, returns the message to copy in place of a selected one, which it must not change. After an error
+	// the message fails and stays, and does not count towards Limit.
+	Patch func(M) (M, error)
+	// Observer, if set, makes the run handle each message itself. Do not set it in a dry run.
+	Observer Observer
+}
+
+// Edited applies Patch, if it is set.
+func (s Selection[M]) Edited(m M) (M, error) {
+	if s.Patch == nil {
+		return m, nil
+	}
+	return s.Patch(m)
 }
 
 // Stream is a queue that can be read without changing it. Its functions take no context, because a run must know what
@@ -35,10 +48,13 @@ type Stream[M any] struct {
 	Read func(n int) ([]M, error)
 	// Move moves messages and counts each in the report. Its error ends the run.
 	Move func([]M) error
+	// ID returns a message's id.
+	ID func(M) string
 }
 
 // Run moves the selected messages. If ctx ends, it finishes the messages in flight.
 func (s Selection[M]) Run(ctx context.Context, from Stream[M], r *Report) error {
+	r.Observer = s.Observer
 	batch, pace := from.Window, rate.NewLimiter(rate.Inf, 0)
 	if s.Rate > 0 && !s.DryRun {
 		batch = int(min(float64(batch), max(1, s.Rate/10)))
@@ -57,7 +73,7 @@ func (s Selection[M]) Run(ctx context.Context, from Stream[M], r *Report) error 
 		}
 		for len(messages) > 0 && !s.full(r, 0) { // a failure frees a place under the limit
 			var chosen []M
-			if chosen, messages = s.choose(ctx, messages, r); len(chosen) > 0 {
+			if chosen, messages = s.choose(ctx, messages, from.ID, r); len(chosen) > 0 {
 				err = from.Move(chosen)
 			}
 			if err = cmp.Or(err, context.Cause(ctx)); err != nil {
@@ -85,7 +101,7 @@ func (s Selection[M]) full(r *Report, chosen int) bool {
 }
 
 // choose returns the messages to move and those that it did not reach. It counts the others.
-func (s Selection[M]) choose(ctx context.Context, messages []M, r *Report) (chosen, rest []M) {
+func (s Selection[M]) choose(ctx context.Context, messages []M, id func(M) string, r *Report) (chosen, rest []M) {
 	for i, m := range messages {
 		switch {
 		case ctx.Err() != nil || s.full(r, len(chosen)):
@@ -96,7 +112,11 @@ func (s Selection[M]) choose(ctx context.Context, messages []M, r *Report) (chos
 		case s.Filter != nil && !s.Filter(m):
 			r.Skipped++
 		default:
-			chosen = append(chosen, m)
+			if edited, err := s.Edited(m); err != nil {
+				r.Fail(id(m), err, false, func(a, b error) bool { return a.Error() == b.Error() })
+			} else {
+				chosen = append(chosen, edited)
+			}
 		}
 	}
 	return chosen, nil

@@ -93,7 +93,7 @@ func (s *Server) startJob(r *http.Request) (jobView, *refusal) {
 	}
 	s.jobs.mu.Lock()
 	defer s.jobs.mu.Unlock()
-	view := jobView{Action: req.Action, To: req.To}
+	view := jobView{Action: req.Action, To: req.To, asked: req}
 	var run work
 	switch req.Action {
 	case actionSummary:
@@ -178,7 +178,7 @@ func (s *Server) confirm(r *http.Request) (jobView, *refusal) {
 			const text = "this preview is incomplete, expired or already used: preview the action again"
 			return jobView{}, &refusal{http.StatusConflict, text}
 		}
-		return s.act(j, j.view.Action, c.Rate)
+		return s.act(j, s.user(r), j.view.Action, c.Rate)
 	})
 }
 
@@ -191,18 +191,20 @@ func (s *Server) purgeExported(r *http.Request) (jobView, *refusal) {
 		if v := j.view; !v.confirmed || v.selected == nil || v.file != nil {
 			return jobView{}, &refusal{http.StatusConflict, "this export was not saved or has expired: export again"}
 		}
-		return s.act(j, actionPurge, 0)
+		return s.act(j, s.user(r), actionPurge, 0)
 	})
 }
 
 // act starts an action on the selection of a job, and uses that selection up. The caller holds s.jobs.mu.
-func (s *Server) act(j *job, a action, rate float64) (jobView, *refusal) {
+func (s *Server) act(j *job, user string, a action, rate float64) (jobView, *refusal) {
 	selected, to := j.view.selected, j.view.To
 	total := selected.Size() // with those that a dry run refused, which count towards a limit too
-	view, refused := s.start(j.target, jobView{Action: a, To: to, Total: total, confirmed: true},
+	next := jobView{Action: a, To: to, Total: total, confirmed: true, asked: j.view.asked, user: user}
+	view, refused := s.start(j.target, next,
 		func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
 			o := s.peekOptions(maps.Clone(selected).Take, progress)
 			o.Limit = total
+			topic = s.cfg.Actions.Topic(topic, s.logged(j.target, next))
 			switch a {
 			case actionReplay:
 				return replay(ctx, topic, j.role, o, ops.MoveOptions{Queue: to, Rate: rate})

@@ -2,6 +2,8 @@
 //
 //	server.go    the configuration, the routes and the lifetime
 //	guard.go     the token, the Host and Origin checks, and the response headers
+//	proxy.go     the public URL, and the user that a reverse proxy names
+//	log.go       what the action log records, and its recent actions
 //	cache.go     a value that all tabs share, reloaded only while one asks for it
 //	poll.go      the topics, their statuses and their history
 //	overview.go  the list of topics

@@ -27,8 +27,9 @@ func (s *Server) guard(next http.Handler) http.Handler {
 		for name, value := range securityHeaders {
 			w.Header().Set(name, value)
 		}
-		if !s.answersTo((&url.URL{Host: r.Host}).Hostname()) {
-			(&refusal{http.StatusForbidden, "this server does not answer to that host name: open the link that redeliver ui printed"}).write(w)
+		host, public := hostname(r), s.cfg.PublicURL
+		if !s.answersTo(host) && (public == nil || !strings.EqualFold(host, public.Hostname())) {
+			(&refusal{http.StatusForbidden, "this server does not answer to that host name: " + linkAdvice}).write(w)
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -42,17 +43,53 @@ func (s *Server) answersTo(host string) bool {
 	return strings.EqualFold(host, "localhost") || host != "" && strings.EqualFold(host, s.cfg.Hostname)
 }
 
-// authorize applies to the API. The token comes in a header, because a browser sends a cookie to every port of a host.
+func hostname(r *http.Request) string { return (&url.URL{Host: r.Host}).Hostname() }
+
+// isOwnOrigin accepts the public origin with any Host, because a proxy may replace that header.
+func (s *Server) isOwnOrigin(origin string, r *http.Request) bool {
+	public := s.cfg.PublicURL
+	return origin == "http://"+r.Host && s.answersTo(hostname(r)) ||
+		public != nil && origin == public.Scheme+"://"+public.Host
+}
+
+// tokenHeader leaves Authorization to a proxy. A cookie would not do, because a browser sends it to every port of a
+// host. The page sends this header even without a token, which a form on another site cannot do.
+const tokenHeader = "X-Redeliver-Token" //nolint:gosec // a header's name
+
+func sameSecret(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
+
+// authorize applies to the API.
 func (s *Server) authorize(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		origin, site := r.Header.Get("Origin"), r.Header.Get("Sec-Fetch-Site")
-		switch {
-		case origin != "" && origin != "http://"+r.Host, site != "" && site != "same-origin":
-			(&refusal{http.StatusForbidden, "the request comes from another origin: open the link that redeliver ui printed"}).write(w)
-		case subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte("Bearer "+s.token)) != 1:
-			(&refusal{http.StatusUnauthorized, "the token is missing or from an earlier run: open the link that redeliver ui printed"}).write(w)
-		default:
-			next.ServeHTTP(w, r)
+		if refused := s.admit(r); refused != nil {
+			refused.write(w)
+			return
 		}
+		next.ServeHTTP(w, r)
 	})
+}
+
+// noToken is a text whose start api.js knows.
+const noToken = "the token is missing or from an earlier run: open the link that redeliver ui printed"
+
+const linkAdvice = "open the link that redeliver ui printed, or pass a proxy's address as --public-url"
+
+func (s *Server) admit(r *http.Request) *refusal {
+	origin, site, token := r.Header.Get("Origin"), r.Header.Get("Sec-Fetch-Site"), r.Header.Get(tokenHeader)
+	switch {
+	case origin != "" && !s.isOwnOrigin(origin, r), site != "" && site != "same-origin":
+		return &refusal{http.StatusForbidden, "the request comes from another origin: " + linkAdvice}
+	case s.fromProxy(r) && s.user(r) == "":
+		return &refusal{http.StatusForbidden, "the proxy did not name one user: make it set " + s.cfg.UserHeader}
+	case s.fromProxy(r) && token != "", sameSecret(token, s.token),
+		sameSecret(r.Header.Get("Authorization"), "Bearer "+s.token):
+		return nil
+	case s.cfg.ProxySecret != "" && !s.fromProxy(r):
+		return &refusal{http.StatusForbidden, "the proxy's secret is missing or wrong: open " + s.URL("") +
+			", and make the proxy set " + SecretHeader}
+	case token != "": // after a 401, a browser forgets its login at the proxy
+		return &refusal{http.StatusForbidden, noToken}
+	default:
+		return &refusal{http.StatusUnauthorized, noToken}
+	}
 }

@@ -72,19 +72,3 @@ func TestAssetsParseNoMarkup(t *testing.T) {
 		}
 	}
 }
-
-func TestRedact(t *testing.T) {
-	t.Parallel()
-	for text, want := range map[string]string{
-		`dial "amqp://ops:p@ss@host:5672/v": refused`:   `dial "amqp://[redacted]@host:5672/v": refused`,
-		"proxy said: Authorization: Basic b3BzOnBhc3M=": "proxy said: Authorization: Basic [redacted]",
-		"Bearer eyJhbGci.eyJzdWIi.c2ln was refused":     "Bearer [redacted] was refused",
-		"x-amz-security-token:IQoJb3/+= host":           "x-amz-security-token:[redacted] host",
-		"Credential=AKIA/2026/sqs, Signature=9f":        "Credential=[redacted], Signature=[redacted]",
-		`queue "a@b" at http://host/api: no token`:      `queue "a@b" at http://host/api: no token`,
-	} {
-		if got := redact(text); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-}

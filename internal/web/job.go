@@ -75,7 +75,9 @@ type jobView struct {
 	Total int `json:"total"`
 	result
 
-	confirmed bool // a replay, export or purge, and not its preview
+	confirmed bool       // a replay, export or purge, and not its preview
+	asked     jobRequest // the request of its preview
+	user      string     // who confirmed it, if known
 }
 
 // result is what a job found or did, even if it was cancelled or failed.
@@ -181,6 +183,9 @@ func (s *Server) finish(j *job, r result, err error, cancelled bool) {
 			v.Action, j.name, v.State, ops.Count(v.Count), ops.MessageCount(v.Total), v.Failed, v.Unconfirmed)
 		if v.Lost > 0 {
 			line += fmt.Sprintf(", %d lost", v.Lost)
+		}
+		if v.user != "" {
+			line += fmt.Sprintf(", user %q", v.user)
 		}
 		if v.To != "" {
 			line += fmt.Sprintf(", target %q", v.To)

@@ -16,14 +16,19 @@ type pollView struct {
 	Interval   float64   `json:"interval_seconds"`
 	Writable   bool      `json:"writable"`
 	AcceptLoss bool      `json:"accept_loss"`
+	User       string    `json:"user,omitempty"`
+	ActionLog  bool      `json:"action_log"`
 }
 
-func (s *Server) pollView(r reading[snapshot]) pollView {
+func (s *Server) pollView(req *http.Request, r reading[snapshot]) pollView {
 	var age time.Duration
 	if !r.At.IsZero() {
 		age = time.Since(r.At)
 	}
-	return pollView{r.At, r.Error, age.Seconds(), s.cfg.Interval.Seconds(), s.cfg.AllowWrites, s.cfg.AcceptLoss}
+	return pollView{
+		r.At, r.Error, age.Seconds(), s.cfg.Interval.Seconds(), s.cfg.AllowWrites, s.cfg.AcceptLoss,
+		s.user(req), s.cfg.Actions != nil,
+	}
 }
 
 type overviewView struct {
@@ -47,9 +52,9 @@ type topicRow struct {
 	Last  sample `json:"last"`
 }
 
-func (s *Server) overview(*http.Request) (overviewView, *refusal) {
+func (s *Server) overview(r *http.Request) (overviewView, *refusal) {
 	polled := s.poll()
-	v := overviewView{pollView: s.pollView(polled), Topics: []topicRow{}}
+	v := overviewView{pollView: s.pollView(r, polled), Topics: []topicRow{}}
 	if polled.Value == nil {
 		return v, nil
 	}

@@ -142,7 +142,7 @@ func topicID(m topology.Manifest) string {
 func redactStatus(s ops.Status) ops.Status {
 	s.Unseen, s.Notes, s.Queues = redactAll(s.Unseen), redactAll(s.Notes), slices.Clone(s.Queues)
 	for i := range s.Queues {
-		s.Queues[i].Unseen = redact(s.Queues[i].Unseen)
+		s.Queues[i].Unseen = ops.Redact(s.Queues[i].Unseen)
 	}
 	return s
 }

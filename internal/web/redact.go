@@ -1,17 +1,11 @@
 package web
 
-import "regexp"
-
-// credentials matches the user information of a URL, and the authorization that a proxy or AWS may quote in an error.
-var credentials = regexp.MustCompile(`(://)[^/\s]*(@)|\b((?:Basic|Bearer) )[\w.~+/=-]{8,}|` +
-	`(?i:((?:x-amz-security-token|credential|signature|password|token)=|x-amz-security-token: ?)[^\s&,"']+)`)
-
-func redact(text string) string { return credentials.ReplaceAllString(text, "$1$3$4[redacted]$2") }
+import "github.com/redeliver/terraform-provider-redeliver/internal/ops"
 
 func redactAll(texts []string) []string {
 	out := make([]string, len(texts))
 	for i, text := range texts {
-		out[i] = redact(text)
+		out[i] = ops.Redact(text)
 	}
 	return out
 }
@@ -21,5 +15,5 @@ func errorText(err error) string {
 	if err == nil {
 		return ""
 	}
-	return redact(err.Error())
+	return ops.Redact(err.Error())
 }

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"embed"
@@ -9,10 +10,12 @@ import (
 	"io/fs"
 	"net"
 	"net/http"
+	"net/url"
 	"path"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/actionlog"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -46,6 +49,14 @@ type Config struct {
 	// Hostname is a name to answer to, besides localhost and loopback addresses. Remote adds all other IP addresses.
 	Hostname string
 	Remote   bool
+	// PublicURL, if set, is the page's address at a reverse proxy: see [ParsePublicURL].
+	PublicURL *url.URL
+	// Token replaces the random token.
+	Token string
+	// A request with ProxySecret in [SecretHeader] needs no token, and has its user's name in UserHeader.
+	UserHeader, ProxySecret string
+	// Actions, if set, records replays and purges.
+	Actions *actionlog.Log
 	// Log receives one line for each finished replay, export and purge.
 	Log func(line string)
 }
@@ -65,14 +76,15 @@ type Server struct {
 	jobs   jobs
 }
 
-// New returns a server with a new token. It sends no request to the broker until a page asks. Call Close when done.
+// New returns a server. It sends no request to the broker until a page asks. Call Close when done.
 func New(ctx context.Context, cfg Config) *Server {
-	s := &Server{cfg: cfg, token: rand.Text(), poller: poller{cfg: cfg}}
+	s := &Server{cfg: cfg, token: cmp.Or(cfg.Token, rand.Text()), poller: poller{cfg: cfg}}
 	s.ctx, s.stop = context.WithCancelCause(ctx)
 
 	api := http.NewServeMux()
 	api.Handle("GET /api/overview", endpoint(s.overview))
 	api.Handle("GET /api/topics/{id}", endpoint(s.topic))
+	api.Handle("GET /api/actions", endpoint(s.recentActions))
 	api.Handle("POST /api/jobs", endpoint(s.startJob))
 	api.Handle("GET /api/jobs/{id}", endpoint(s.showJob))
 	api.Handle("POST /api/jobs/{id}/cancel", endpoint(s.cancelJob))
@@ -84,12 +96,21 @@ func New(ctx context.Context, cfg Config) *Server {
 	mux := http.NewServeMux()
 	mux.Handle("/api/", s.authorize(api))
 	mux.HandleFunc("/", serveAsset)
-	s.Handler = s.guard(mux)
+	s.Handler = s.guard(s.underPrefix(mux))
 	return s
 }
 
 // URL is the link that opens the page. The token is in the fragment, which a browser sends to no server.
-func (s *Server) URL(address string) string { return "http://" + address + "/#token=" + s.token }
+func (s *Server) URL(address string) string {
+	link := "http://" + address + "/"
+	if s.cfg.PublicURL != nil {
+		link = s.cfg.PublicURL.String() + "/"
+	}
+	if s.cfg.ProxySecret != "" {
+		return link
+	}
+	return link + "#token=" + s.token
+}
 
 // Serve answers requests until the context of New ends.
 func (s *Server) Serve(listener net.Listener) error {

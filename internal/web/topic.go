@@ -37,7 +37,7 @@ type topicDetail struct {
 
 func (s *Server) topic(r *http.Request) (topicView, *refusal) {
 	polled := s.poll()
-	v := topicView{pollView: s.pollView(polled)}
+	v := topicView{pollView: s.pollView(r, polled)}
 	if polled.Value == nil {
 		return v, nil
 	}

@@ -43,6 +43,7 @@ func (r *run) run(ctx context.Context) error {
 	finish := context.WithoutCancel(ctx)
 	err := r.Run(ctx, transfer.Stream[*kgo.Record]{
 		Window: Window,
+		ID:     record.ID,
 		Done:   r.source.done,
 		Read:   func(n int) ([]*kgo.Record, error) { return r.source.read(ctx, n) },
 		Move:   func(records []*kgo.Record) error { return r.move(finish, records) },
@@ -124,7 +125,9 @@ func (r *run) pass(ctx context.Context, records []*kgo.Record) error {
 		r.fail(err, r.route != nil || errors.Is(err, ErrUnconfirmed), records...)
 		return err
 	}
-	r.Moved += len(records)
+	for _, done := range records {
+		r.Count(record.ID(done), transfer.Done)
+	}
 	return nil
 }
 

@@ -41,7 +41,9 @@ func Move(ctx context.Context, o Options) (transfer.Report, error) {
 	if err := r.open(ctx); err != nil {
 		return r.Report, err
 	}
-	err := o.Run(ctx, transfer.Stream[*Message]{Window: Window, Done: r.source.done, Read: r.source.read, Move: r.move}, &r.Report)
+	err := o.Run(ctx, transfer.Stream[*Message]{
+		Window: Window, Done: r.source.done, Read: r.source.read, Move: r.move, ID: (*Message).ID,
+	}, &r.Report)
 	if !errors.Is(err, ErrUnconfirmed) {
 		if stream, err := o.Conn.Stream(context.WithoutCancel(ctx), o.Source); err == nil {
 			r.Left = Count(stream)
@@ -128,7 +130,7 @@ func (r *run) move(messages []*Message) (fatal error) {
 	}
 	for i, err := range r.source.remove(messages) {
 		if err == nil {
-			r.Moved++
+			r.Count(messages[i].ID(), transfer.Done)
 			continue
 		}
 		r.Fail(messages[i].ID(), err, true, SameReason)

@@ -3,6 +3,7 @@ package kafka
 import (
 	"cmp"
 	"context"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -60,4 +61,12 @@ func (i *importer) Publish(ctx context.Context, records []*jsonl.Record) []error
 		}
 	}
 	return i.route.Add(ctx, stored)
+}
+
+func (i *importer) ID(r *jsonl.Record) string {
+	stored, _ := importOf(r)                                                  // it was checked
+	partition, _ := strconv.ParseInt(r.Properties[propertyPartition], 10, 32) // the place is optional
+	stored.Offset, _ = strconv.ParseInt(r.Properties[propertyOffset], 10, 64)
+	stored.Topic, stored.Partition = r.Properties[propertyTopic], int32(partition)
+	return messageOf(i.m, stored).ID
 }

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -19,6 +20,7 @@ func (t *topic) failed() ops.Failed[*kgo.Record] {
 			msg.OriginalRoutingKey = "" // it repeats the group
 			return msg
 		},
+		Edited: edited,
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*kgo.Record], error) {
 			return kafkatransfer.Open(t.client, t.m, q), nil
 		},
@@ -35,4 +37,13 @@ func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions)
 
 func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
 	return t.failed().Purge(ctx, role, o)
+}
+
+func edited(_ topology.ManifestQueue, from *kgo.Record, body []byte, mark string) *kgo.Record {
+	made := *from
+	made.Value = body
+	isMark := func(h kgo.RecordHeader) bool { return h.Key == topology.HeaderEdited }
+	made.Headers = append(slices.DeleteFunc(slices.Clone(from.Headers), isMark),
+		kgo.RecordHeader{Key: topology.HeaderEdited, Value: []byte(mark)})
+	return &made
 }

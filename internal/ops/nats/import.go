@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/nats-io/nats.go"
@@ -88,4 +89,11 @@ func (i *importer) Publish(_ context.Context, records []*jsonl.Record) (results 
 		}
 	}
 	return results
+}
+
+func (i *importer) ID(r *jsonl.Record) string {
+	m, _ := storedOf(r) // it was checked
+	m.Stream = r.Properties[propertyStream]
+	m.Sequence, _ = strconv.ParseUint(r.Properties[propertySequence], 10, 64) // it is optional
+	return m.ID()
 }

@@ -2,6 +2,7 @@ package nats
 
 import (
 	"context"
+	"maps"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
 	natstransfer "github.com/redeliver/terraform-provider-redeliver/internal/nats/transfer"
@@ -20,8 +21,17 @@ func newTopic(conn *api.Conn, m topology.Manifest) *topic {
 	return &topic{conn: conn, m: m, Failed: ops.Failed[*natstransfer.Message]{
 		Manifest: m,
 		Message:  func(_ topology.ManifestQueue, from *natstransfer.Message) ops.Message { return messageOf(m, from) },
+		Edited:   edited,
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*natstransfer.Message], error) {
 			return natstransfer.Open(conn, m, q), nil
 		},
 	}}
+}
+
+func edited(_ topology.ManifestQueue, from *natstransfer.Message, body []byte, mark string) *natstransfer.Message {
+	made := *from
+	made.Data, made.Header = body, map[string][]string{}
+	maps.Copy(made.Header, from.Header)
+	made.Header.Set(topology.HeaderEdited, mark)
+	return &made
 }

@@ -238,3 +238,8 @@ func (i *importer) Close(ctx context.Context) {
 	defer cancel()
 	_, _ = i.publisher.Close(ctx), i.conn.Close(ctx) // every message has its result
 }
+
+func (i *importer) ID(r *jsonl.Record) string {
+	d, _ := deliveryOf(r) // it was checked
+	return d.MessageId
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/rabbitmq/amqp091-go"
 
@@ -29,6 +30,7 @@ func (t *topic) failed() ops.Failed[*amqp091.Delivery] {
 	return ops.Failed[*amqp091.Delivery]{
 		Manifest: t.m,
 		Message:  func(_ topology.ManifestQueue, d *amqp091.Delivery) ops.Message { return messageOf(t.m, d) },
+		Edited:   edited,
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*amqp091.Delivery], error) {
 			queue, err := t.open(q)
 			return advisedQueue{queue, func(err error) error { return advised(t.m, q, err) }}, err
@@ -83,4 +85,12 @@ func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOption
 		err = fmt.Errorf("%w; or pass --yes --other-topics to delete all messages, including those from other topics", err)
 	}
 	return purged, err
+}
+
+func edited(_ topology.ManifestQueue, from *amqp091.Delivery, body []byte, mark string) *amqp091.Delivery {
+	made := *from
+	made.Body, made.Headers = body, amqp091.Table{}
+	maps.Copy(made.Headers, from.Headers)
+	made.Headers[topology.HeaderEdited] = mark
+	return &made
 }

@@ -60,3 +60,8 @@ func (i *importer) Publish(ctx context.Context, records []*jsonl.Record) []error
 	}
 	return i.route.Add(ctx, entries)
 }
+
+func (i *importer) ID(r *jsonl.Record) string {
+	e, _ := entryOf(r, i.queue.BodyField) // it was checked
+	return e.MessageID()
+}

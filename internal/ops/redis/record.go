@@ -18,9 +18,7 @@ import (
 
 // messageOf is an entry of a queue with what it says about its failure.
 func messageOf(m topology.Manifest, q topology.RedisQueue, e *transfer.Entry) ops.Message {
-	if m.Discovery != nil {
-		q.BodyField = redistopology.GuessBodyField(e.Fields)
-	}
+	q.BodyField = bodyFieldOf(m, q, e)
 	fields, h := redistopology.Decode(e.ID, q.BodyField, e.Fields), m.Headers
 	if shove := redistopology.Headers(topology.Shove); m.Discovery != nil && fields.Headers[shove.OriginalQueue] != nil {
 		h = shove
@@ -32,6 +30,13 @@ func messageOf(m topology.Manifest, q topology.RedisQueue, e *transfer.Entry) op
 	out := ops.NewMessage(m, dead)
 	out.Record = func() jsonl.Record { return recordOf(q, e) }
 	return out
+}
+
+func bodyFieldOf(m topology.Manifest, q topology.RedisQueue, e *transfer.Entry) string {
+	if m.Discovery != nil {
+		return redistopology.GuessBodyField(e.Fields)
+	}
+	return q.BodyField
 }
 
 // The properties of a record. An entry without a body has no propertyBodyField.

@@ -155,3 +155,7 @@ func (i *importer) send(ctx context.Context, batch []entry) []error {
 	}
 	return results
 }
+
+func (i *importer) ID(r *jsonl.Record) string {
+	return r.Properties[idProperty]
+}

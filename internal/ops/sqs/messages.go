@@ -2,6 +2,7 @@ package sqs
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
@@ -27,6 +28,7 @@ func newTopic(r *Region, m topology.Manifest) *topic {
 	return &topic{Region: r, m: m, Failed: ops.Failed[*types.Message]{
 		Manifest: m, Shown: shown,
 		Message: func(_ topology.ManifestQueue, from *types.Message) ops.Message { return messageOf(m, from) },
+		Edited:  edited,
 		Open: func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*types.Message], error) {
 			_, err := r.Attributes(ctx, q) // its error has advice on credentials and endpoints
 			if denied, _ := sqsapi.Denied(err); err != nil && !denied {
@@ -62,7 +64,7 @@ func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOption
 	if o.Confirm != nil {
 		return t.purgeConfirmed(ctx, role, o)
 	}
-	if o.Filter != nil {
+	if o.Filter != nil || o.Observer != nil {
 		return t.Failed.Purge(ctx, role, o)
 	}
 	if o.OtherTopics {
@@ -96,4 +98,14 @@ func (t *topic) purgeConfirmed(ctx context.Context, role topology.Role, o ops.Pu
 			"run the command again.")
 	}
 	return out, err
+}
+
+func edited(_ topology.ManifestQueue, from *types.Message, body []byte, mark string) *types.Message {
+	made := *from
+	made.Body, made.MessageAttributes = new(string(body)), map[string]types.MessageAttributeValue{}
+	maps.Copy(made.MessageAttributes, from.MessageAttributes)
+	made.MessageAttributes[topology.HeaderEdited] = types.MessageAttributeValue{
+		DataType: new("String"), StringValue: &mark,
+	}
+	return &made
 }

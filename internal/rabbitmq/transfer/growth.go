@@ -111,7 +111,7 @@ func (m *mover) settleGrowing(d *amqp091.Delivery) error {
 		g.oldest = append(g.oldest, d)
 		m.source.hold(d.DeliveryTag)
 	} else {
-		m.ack(settled{d.DeliveryTag, true})
+		m.ack(moved(d))
 	}
 	if g.consumed {
 		return nil
@@ -197,7 +197,7 @@ func (m *mover) ackOldest() {
 	}
 	m.source.release(m.growth.oldest)
 	for _, d := range m.growth.oldest {
-		m.ack(settled{d.DeliveryTag, true})
+		m.ack(moved(d))
 	}
 	m.growth.oldest = nil
 }

@@ -29,7 +29,7 @@ func (m *mover) mayOvertake(d *amqp091.Delivery) bool {
 // discard deletes a selected message, or postpones that if it may be late.
 func (m *mover) discard(d *amqp091.Delivery) {
 	if m.guard == nil || m.guard.acceptLoss || m.o.Counted || m.report.Consumers == 0 && !m.mayOvertake(d) {
-		m.ack(settled{d.DeliveryTag, true})
+		m.ack(moved(d))
 		return
 	}
 	if !m.needsCopy(d) {
@@ -64,7 +64,7 @@ func (m *mover) checkArrivals(ctx context.Context) error {
 	}
 	for _, d := range m.takeSuspects() {
 		m.report.Skipped--
-		m.deferred = append(m.deferred, settled{d.DeliveryTag, true})
+		m.deferred = append(m.deferred, moved(d))
 	}
 	return nil
 }

@@ -41,6 +41,7 @@ type mover struct {
 
 	flying   int       // copies whose fate is not known
 	chosen   int       // messages that the filter wanted
+	replaced int       // messages that do not count towards the limit
 	inARow   int       // failures since the last success
 	deferred []settled // copied, to be acknowledged when the broker sends nothing for it
 	closing  bool      // the run is ending, and every ack is deferred
@@ -66,7 +67,7 @@ type mover struct {
 func Move(ctx context.Context, o Options) (transfer.Report, error) { return move(ctx, o, nil) }
 
 func move(ctx context.Context, o Options, g *guard) (transfer.Report, error) {
-	report := transfer.Report{Left: -1, Exchange: o.Exchange, RoutingKey: o.RoutingKey}
+	report := transfer.Report{Left: -1, Exchange: o.Exchange, RoutingKey: o.RoutingKey, Observer: o.Observer}
 	o, err := o.withDefaults()
 	if err != nil {
 		return report, err
@@ -127,7 +128,7 @@ func (m *mover) prepare(ctx context.Context) error {
 	if m.o.Follow {
 		m.most = math.MaxInt32
 	}
-	if m.o.Limit > 0 && m.o.Filter == nil { // it grows by one for each that is another topic's
+	if m.o.Limit > 0 && m.o.Filter == nil { // readAnother raises it
 		m.most = min(m.most, m.o.Limit)
 	}
 	if m.most == 0 || !m.o.hasTarget() {

@@ -126,9 +126,7 @@ func (m *mover) delivered(ctx context.Context, d *amqp091.Delivery, ok bool) (er
 	case m.o.Own != nil && !m.o.Own(d):
 		m.report.Skipped++
 		m.report.Others++
-		if m.o.Limit > 0 && m.o.Filter == nil && m.o.Limit+m.report.Others <= m.report.Found {
-			m.most++
-		}
+		m.readAnother()
 	case m.o.Filter != nil && !m.o.Filter(d):
 		m.report.Skipped++
 	default:
@@ -136,4 +134,11 @@ func (m *mover) delivered(ctx context.Context, d *amqp091.Delivery, ok bool) (er
 	}
 	m.keepUnsettled()
 	return err
+}
+
+// readAnother replaces a message that does not count towards the limit.
+func (m *mover) readAnother() {
+	if m.replaced++; m.o.Limit > 0 && m.o.Filter == nil && m.o.Limit+m.replaced <= m.report.Found {
+		m.most++
+	}
 }

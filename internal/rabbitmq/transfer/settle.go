@@ -9,13 +9,17 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 // settled is a delivery that can be acked. moved is false if its copy went back to the source.
 type settled struct {
 	tag   uint64
 	moved bool
+	id    string
 }
+
+func moved(d *amqp091.Delivery) settled { return settled{d.DeliveryTag, true, d.MessageId} }
 
 // result is what became of a copy.
 type result struct {
@@ -35,8 +39,14 @@ func (m *mover) keepUnsettled() {
 
 // selected moves, deletes or counts a message that the selection wants.
 func (m *mover) selected(ctx context.Context, d *amqp091.Delivery) error {
+	edited, refused := m.o.Edited(d)
+	if refused != nil {
+		m.failed(d.MessageId, refused)
+		m.readAnother()
+		return nil
+	}
 	m.chosen++
-	refused := m.refused
+	refused = m.refused
 	if refused == nil && m.o.Check != nil {
 		refused = m.o.Check(d)
 	}
@@ -53,13 +63,13 @@ func (m *mover) selected(ctx context.Context, d *amqp091.Delivery) error {
 		if err := m.awaitRoom(ctx); err != nil {
 			return err
 		}
-		m.publish(d)
+		m.publish(d, edited)
 	}
 	return nil
 }
 
-func (m *mover) publish(d *amqp091.Delivery) {
-	msg, key := amqp.Copy(d, nil, nil), m.o.RoutingKey
+func (m *mover) publish(d, edited *amqp091.Delivery) {
+	msg, key := amqp.Copy(edited, nil, nil), m.o.RoutingKey
 	if m.o.Route != nil {
 		key = m.o.Route(d)
 	}
@@ -88,7 +98,7 @@ func (m *mover) settle(r result) error {
 		if m.growth != nil {
 			return m.settleGrowing(r.of)
 		}
-		m.ack(settled{r.of.DeliveryTag, true})
+		m.ack(moved(r.of))
 		return nil
 	}
 	m.failed(r.of.MessageId, r.err)
@@ -120,9 +130,9 @@ func (m *mover) count(d settled, acked bool) {
 	switch {
 	case !d.moved:
 	case acked:
-		m.report.Moved++
+		m.report.Count(d.id, transfer.Done)
 	default:
-		m.report.Doubtful++
+		m.report.Count(d.id, transfer.Unconfirmed)
 	}
 }
 

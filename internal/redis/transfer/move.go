@@ -44,6 +44,7 @@ func Move(ctx context.Context, o Options) (transfer.Report, error) {
 	finish := context.WithoutCancel(ctx)
 	err := o.Run(ctx, transfer.Stream[*Entry]{
 		Window: Window,
+		ID:     (*Entry).MessageID,
 		Done:   r.source.done,
 		Read:   func(n int) ([]*Entry, error) { return r.source.read(finish, n) },
 		Move:   func(entries []*Entry) error { return r.move(finish, entries) },
@@ -96,6 +97,11 @@ func (r *run) move(ctx context.Context, entries []*Entry) (fatal error) {
 		}
 		r.Moved += n
 		r.skip(len(entries) - n)
+		if n == len(entries) {
+			r.observe(transfer.Done, entries...)
+		} else if n > 0 { // Redis does not say which entries the other client removed
+			r.observe(transfer.Unconfirmed, entries...)
+		}
 		return nil
 	}
 	from := r.Source
@@ -113,6 +119,7 @@ func (r *run) move(ctx context.Context, entries []*Entry) (fatal error) {
 			copied = append(copied, e)
 		default:
 			r.Moved++
+			r.observe(transfer.Done, e)
 		}
 	}
 	if len(copied) > 0 {
@@ -120,8 +127,19 @@ func (r *run) move(ctx context.Context, entries []*Entry) (fatal error) {
 			return r.fail(err, true, copied...)
 		}
 		r.Moved += len(copied)
+		r.observe(transfer.Done, copied...)
 	}
 	return fatal
+}
+
+// observe decodes the ids only if the run has an observer.
+func (r *run) observe(result transfer.Result, entries ...*Entry) {
+	if r.Report.Observer == nil {
+		return
+	}
+	for _, e := range entries {
+		r.Report.Observer(e.MessageID(), result)
+	}
 }
 
 func (r *run) skip(gone int) { r.Skipped, r.gone = r.Skipped+gone, r.gone+gone }

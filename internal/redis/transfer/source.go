@@ -27,6 +27,18 @@ type Entry struct {
 // MessageID is the id that the message was first published with, or else the entry's.
 func (e *Entry) MessageID() string { return redistopology.Decode(e.ID, "", e.Fields).ID }
 
+// With returns a copy in which the first field of that name has the value. It adds a missing field.
+func (e *Entry) With(name, value string) *Entry {
+	fields := slices.Clone(e.Fields)
+	for pair := range slices.Chunk(fields, 2) {
+		if pair[0] == name {
+			pair[1] = value
+			return &Entry{e.ID, fields}
+		}
+	}
+	return &Entry{e.ID, append(fields, name, value)}
+}
+
 // copyFields returns the fields without the named ones. The copy keeps the message's id.
 func (e *Entry) copyFields(without []string) []any {
 	fields, hasID := make([]any, 0, len(e.Fields)+2), false

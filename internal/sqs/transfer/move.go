@@ -276,10 +276,7 @@ func (r *run) process(ctx context.Context, messages []types.Message) error {
 		if IsFIFO(r.target) && groupOf(&m) == "" { // SQS would refuse its whole batch
 			unfit = errNoGroup
 		} else if r.to.IsSet() {
-			var note string
-			if note, unfit = r.copier.Rewrite(&m); note != "" {
-				r.warn(note)
-			}
+			unfit = r.rewrite(&m)
 		}
 		if unfit == nil {
 			chosen = append(chosen, m)
@@ -298,6 +295,27 @@ func (r *run) process(ctx context.Context, messages []types.Message) error {
 		}
 	}
 	return r.moveAll(ctx, chosen)
+}
+
+// rewrite turns a message into its copy.
+func (r *run) rewrite(m *types.Message) error {
+	edited, err := r.Edited(m)
+	if err != nil {
+		return err
+	}
+	note, err := r.copier.Rewrite(edited)
+	switch {
+	case err != nil:
+		return err
+	case len(edited.MessageAttributes) > sqsapi.AttributesMax && edited != m:
+		return errors.New("the copy has no free attribute to record the edit: export, edit and import the message")
+	case Size(edited) > r.maxSize && edited != m:
+		return fmt.Errorf("the edited copy exceeds the target's limit of %d bytes: use a smaller patch", r.maxSize)
+	case note != "":
+		r.warn(note)
+	}
+	*m = *edited
+	return nil
 }
 
 // selects reports whether the run takes a message, and counts it if not.

@@ -99,7 +99,7 @@ func (o *options) check(ctx context.Context) error {
 	if err := o.checkCountable(); err != nil {
 		return err
 	}
-	if next, receives, ok := live.RedriveTarget(); ok && (o.DryRun || o.Filter != nil) {
+	if next, receives, ok := live.RedriveTarget(); ok && (o.DryRun || o.Filter != nil || o.Patch != nil) {
 		return fmt.Errorf("a scan may move messages out of queue %q: its redrive policy moves a message to %s after %d "+
 			"receives, and a scan counts as a receive; remove that policy, or accept the loss (--accept-loss)",
 			o.source.Name, next, receives)
@@ -113,7 +113,7 @@ func (o *options) check(ctx context.Context) error {
 
 // newReport is the report of a run that has not read a message yet.
 func (o options) newReport() transfer.Report {
-	r := transfer.Report{Found: o.start.waiting(), Left: -1, RoutingKey: o.target.Name}
+	r := transfer.Report{Found: o.start.waiting(), Left: -1, RoutingKey: o.target.Name, Observer: o.Observer}
 	if o.start.known {
 		r.Unacked = new(int64(o.start.inFlight))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
 	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 var errBehind = errors.New("an earlier message in its group could not be moved, so it stays to keep the group in order")
@@ -210,7 +211,7 @@ func (r *run) remove(ctx context.Context, messages []types.Message) error {
 		if f, failed := failureOf(out.Failed, i); failed {
 			r.fail(m, sqsapi.EntryError(f), !r.Discard)
 		} else {
-			r.Moved++
+			r.Count(aws.ToString(m.MessageId), transfer.Done)
 		}
 	}
 	return nil

@@ -51,7 +51,8 @@ var errNoTasks = errors.New("message move tasks are not available")
 // the receive loop, because a task may also move the messages that arrive while it runs. So is a topic of shove,
 // because a task keeps the attribute with the retry count.
 func (o options) suitsTask(ctx context.Context) bool {
-	whole := o.to.Replay && o.to.Queue == "" && o.Limit == 0 && o.Rate == 0 && o.Filter == nil && !o.DryRun
+	whole := o.to.Replay && o.to.Queue == "" && o.Limit == 0 && o.Rate == 0 && o.Filter == nil && !o.DryRun &&
+		o.Patch == nil && o.Observer == nil
 	redriven := o.m.Final == topology.FinalBroker && o.m.DeadLetter != nil && o.m.DeadLetter.Name == o.source.Name
 	return whole && redriven && !sqstopology.MayUseShove(o.m) && (o.Own == nil || o.isOnlySource(ctx))
 }

@@ -1,10 +1,11 @@
-// Talks to the server. The token is kept in session storage, which belongs to one port and ends with the tab.
+// Talks to the server. The token is kept in local storage, which belongs to one origin, so a new tab has it too.
 
+const key = 'redeliver-token:' + location.pathname; // a proxy may serve several pages
 let token = '';
 
 function withStorage(use) {
   try {
-    return use(sessionStorage);
+    return use(localStorage);
   } catch {
     return null; // storage is blocked: the token lasts until the page is reloaded
   }
@@ -12,32 +13,34 @@ function withStorage(use) {
 
 // takeToken moves the token out of the address bar. It is stored only after the server has accepted it.
 export function takeToken() {
-  const given = location.hash.match(/^#token=(\w+)$/)?.[1];
+  const given = location.hash.match(/^#token=([\w.~+/=-]+)$/)?.[1];
   if (given) history.replaceState(null, '', '#/');
-  token = given || token || withStorage((storage) => storage.getItem('token')) || '';
+  token = given || token;
 }
 
 // request throws an error that has an HTTP status only if the server itself refused.
 export async function request(method, path, body) {
-  const sent = token;
+  const sent = token || withStorage((storage) => storage.getItem(key));
   let response;
   try {
     response = await fetch('api/' + path, {
       method,
-      headers: { Authorization: 'Bearer ' + sent },
+      headers: { 'X-Redeliver-Token': sent || 'none' },
       body: body && JSON.stringify(body),
       referrerPolicy: 'same-origin', // under no-referrer, some browsers send "Origin: null"
     });
   } catch {
-    throw new Error('redeliver ui is not responding: check that it is still running in your terminal');
+    throw new Error('redeliver ui is not responding: check that it is still running, and reload the page');
   }
   if (response.ok) {
-    withStorage((storage) => storage.setItem('token', sent));
+    if (sent) withStorage((storage) => storage.setItem(key, sent));
     return response;
   }
   const answer = await response.json().catch(() => null);
   if (!answer?.error) throw new Error(`the request failed with status ${response.status}`);
-  throw Object.assign(new Error(answer.error), { status: response.status });
+  const needsToken = answer.error.startsWith('the token is missing');
+  if (needsToken && sent === token) token = ''; // another tab may store a newer token
+  throw Object.assign(new Error(answer.error), { status: response.status, needsToken });
 }
 
 export const get = async (path) => (await request('GET', path)).json();

@@ -3,6 +3,7 @@
 import { get, takeToken } from './api.js';
 import { dialog } from './action.js';
 import { h, patch, plain } from './dom.js';
+import { log } from './log.js';
 import { overview } from './overview.js';
 import { clock, empty, loading, name, notice, number, roles, sentence } from './parts.js';
 import { queue } from './queue.js';
@@ -19,7 +20,7 @@ async function poll() {
   clearTimeout(timer);
   const mine = ++polls;
   if (document.hidden) return;
-  const [answer, error] = await get(route.id ? 'topics/' + route.id : 'overview').then((a) => [a, null], (e) => [null, e]);
+  const [answer, error] = await get(route.id ? 'topics/' + route.id : route.log ? 'actions' : 'overview').then((a) => [a, null], (e) => [null, e]);
   if (mine !== polls) return;
   failure = error;
   data = answer ?? (error.status ? null : data);
@@ -32,8 +33,9 @@ async function poll() {
 function navigate() {
   takeToken();
   const [, id, role] = location.hash.match(/^#\/topics\/(\w+)(?:\/(dead_letter|parked))?$/) ?? [];
-  if (id !== route.id) data = failure = null;
-  route = { id, role };
+  const isLog = location.hash === '#/actions';
+  if (id !== route.id || isLog !== route.log) data = failure = null;
+  route = { id, role, log: isLog };
   draw();
   document.querySelector('main').focus({ preventScroll: true });
   scrollTo(0, 0);
@@ -43,15 +45,15 @@ function navigate() {
 const isStale = () => Boolean(failure || data?.error || data?.age_seconds > 3 * data?.interval_seconds + 10);
 
 function content() {
-  if (failure?.status === 401) {
-    return empty('Open the link from your terminal', h('p', 'Each start of ', h('code', 'redeliver ui'), ' prints a link with a new token.'));
+  if (failure?.needsToken) {
+    return empty('Open the link from your terminal', h('p', h('code', 'redeliver ui'), ' prints a link with a token. If your team shares this page, ask for that link.'));
   }
   if (failure?.status === 404) return empty('No such topic', h('p', sentence(failure.message), '.'), h('a', { href: '#/' }, 'All topics'));
   const error = failure?.message ?? data?.error;
   const banner = error && notice('bad', failure ? 'Disconnected' : 'Cannot read from the broker', h('p', failure ? error : sentence(error)),
     h('p.muted', data?.at && `The numbers below are from ${clock(data.at)}. `, 'This page keeps trying.'));
-  if (!data?.at) return banner || loading('Reading from the broker…');
-  const view = route.id ? [heading(data.topic), route.role ? queue(data.topic, route.role, data) : topic(data.topic)] : overview(data);
+  if (!data?.at) return banner || loading(route.log ? 'Reading the action log…' : 'Reading from the broker…');
+  const view = route.id ? [heading(data.topic), route.role ? queue(data.topic, route.role, data) : topic(data.topic)] : route.log ? log(data) : overview(data);
   return [banner, h('div.view', { 'data-key': location.hash, class: isStale() && 'stale' }, view)];
 }
 
@@ -70,8 +72,10 @@ function draw() {
   patch(document.body, h('body',
     h('header.bar',
       h('a.brand', { href: '#/' }, h('img', { src: 'icon.svg', alt: '' }), 'redeliver'),
-      route.id && h('a', { href: '#/' }, 'All topics'),
+      (route.id || route.log) && h('a', { href: '#/' }, 'All topics'),
+      data?.action_log && h('a', { href: '#/actions', id: 'recent' }, 'Recent actions'),
       h('span.grow'),
+      data?.user && name(data.user),
       data?.accept_loss && h('span.badge.bad', 'Scans may lose messages'),
       data && h('span.badge', { class: data.writable && 'warn' }, data.writable ? 'Writes allowed' : 'Read-only'),
       data?.at && h('span.dot', { class: isStale() ? 'warn' : 'good' }, isStale() ? 'Last update ' : 'Updated ', clock(data.at))),
@@ -104,7 +108,7 @@ function onKey(event) {
     const search = document.querySelector('[type=search]');
     search?.focus();
     search?.select();
-  } else if (event.key === 'Escape' && route.id) {
+  } else if (event.key === 'Escape' && (route.id || route.log)) {
     location.hash = route.role ? '#/topics/' + route.id : '#/';
   } else {
     return;

@@ -1,0 +1,33 @@
+package command_test
+
+import (
+	"testing"
+
+	"github.com/rabbitmq/amqp091-go"
+)
+
+func TestPatchDryRunShowsTheDifference(t *testing.T) {
+	b := setup(t)
+	b.provision(b.spec())
+	b.send("orders-dlq", amqp091.Publishing{MessageId: "a", Body: []byte(`{"price":{"in":"EURO"},"old":1}`)},
+		amqp091.Publishing{MessageId: "b", Body: []byte(`{"price":{"in":"EUR"}}`)},
+		amqp091.Publishing{MessageId: "c", Body: []byte{0xff, 0}})
+	b.write("fix.json", []byte("\ufeff{\r\n\"price\": {\"in\": \"EUR\"}, \"old\": null}\r\n"))
+	b.run("dlq", "replay", "orders.json", "--patch-file", "fix.json", "--dry-run").exits(1).says(
+		`- price.in: "EURO"`, `+ price.in: "EUR"`, "- old: 1", "leaves 1 unchanged", "2 would be replayed",
+		`"c": the body is not a JSON object`)
+	b.run("dlq", "replay", "orders.json", "--patch", "").exits(2).says("not valid JSON")
+	b.run("dlq", "replay", "orders.json", "--action-log", "").exits(2).says("is empty")
+	b.waitDepth("orders-dlq", 3)
+}
+
+func TestALimitedReplayWarnsAboutTheOrder(t *testing.T) {
+	b := setup(t)
+	b.provision(b.spec())
+	ids := numbered("m", 10)
+	b.publish("orders-dlq", ids...)
+	b.run("dlq", "summary", "orders.json").exits(0)
+	b.run("dlq", "replay", "orders.json", "--limit", "1", "--where", "id == '"+ids[2]+"'").exits(0).
+		says("The order may have changed")
+	t.Log(b.drained("orders-dlq"))
+}

@@ -1,0 +1,108 @@
+// Package actionlog records who replayed, moved, imported or purged which messages, as JSON Lines without bodies.
+//
+//	log.go     the format and the file
+//	run.go     the recorded operations
+//	recent.go  the latest actions, for the web page
+package actionlog
+
+import (
+	"fmt"
+	"os"
+	"syscall"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
+)
+
+// version changes only if a key changes its meaning.
+const version = 1
+
+// The events of a run.
+const (
+	eventStart   = "start"
+	eventMessage = "message"
+	eventEnd     = "end"
+)
+
+// Line is one line of the log. A run has a start line, a line for each message, and an end line.
+type Line struct {
+	Version int       `json:"version"`
+	Time    time.Time `json:"time"`
+	Run     string    `json:"run"`
+	Event   string    `json:"event"`
+	Action  string    `json:"action"`
+	Request
+	Target     string `json:"target,omitempty"`
+	Exchange   string `json:"exchange,omitempty"`
+	RoutingKey string `json:"routing_key,omitempty"`
+	Patch      string `json:"patch,omitempty"`
+	ID         string `json:"id,omitempty"`
+	// Result is a message's [transfer.Result]. At the end it is done, partial or stopped.
+	Result string  `json:"result,omitempty"`
+	Counts *Counts `json:"counts,omitempty"`
+	Error  string  `json:"error,omitempty"`
+}
+
+// Request says who asks for an action, and on which messages.
+type Request struct {
+	// User is "" if the page does not know its user. Via is "command" or "page".
+	User   string `json:"user"`
+	Via    string `json:"via,omitempty"`
+	Broker string `json:"broker,omitempty"`
+	Scope  string `json:"scope,omitempty"`
+	Topic  string `json:"topic,omitempty"`
+	Queue  string `json:"queue"`
+	// Options are the filters and options, by the names of the command's flags.
+	Options map[string][]string `json:"options,omitempty"`
+}
+
+// Counts sums up a run. The fields are those of [transfer.Report].
+type Counts struct {
+	Done        int `json:"done"`
+	Failed      int `json:"failed"`
+	Unconfirmed int `json:"unconfirmed"`
+	Missed      int `json:"missed"`
+	Lost        int `json:"lost"`
+}
+
+func countsOf(r transfer.Report) Counts {
+	return Counts{r.Moved, r.Failed, r.Doubtful, r.Missed, r.Lost}
+}
+
+// Log is a log file, which several processes may share. Each run opens it anew, so it can be rotated. A nil Log
+// records nothing.
+type Log struct {
+	path   string
+	recent recent
+}
+
+// Open creates the file if it is missing, and checks that it is writable.
+func Open(path string) (*Log, error) {
+	l := &Log{path: path}
+	file, err := l.open()
+	if err != nil {
+		return nil, unwritable(err)
+	}
+	return l, file.Close()
+}
+
+// open does not wait for the reader of a named pipe.
+func (l *Log) open() (*os.File, error) {
+	return os.OpenFile(l.path, os.O_WRONLY|os.O_APPEND|os.O_CREATE|syscall.O_NONBLOCK, 0o600)
+}
+
+func unwritable(err error) error {
+	return fmt.Errorf("cannot write the action log: %w; check its directory, its permissions and the free space", err)
+}
+
+// torn reports whether the last line lacks its end, as after a full disk.
+func (l *Log) torn(size int64) bool {
+	file, err := os.Open(l.path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	var last [1]byte
+	_, err = file.ReadAt(last[:], size-1)
+	return err == nil && last[0] != '\n'
+}

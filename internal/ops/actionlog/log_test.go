@@ -1,0 +1,91 @@
+package actionlog
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
+)
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newLog(t testing.TB, content string) *Log {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "log")
+	must(t, os.WriteFile(path, []byte(content), 0o600))
+	l, err := Open(path)
+	must(t, err)
+	return l
+}
+
+// topic purges 30 messages, and then returns err.
+type topic struct {
+	ops.Topic
+	err error
+}
+
+func (f topic) Purge(_ context.Context, _ topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
+	if o.Confirm != nil {
+		if err := o.Confirm(ops.Purged{}); err != nil {
+			return ops.Purged{}, err
+		}
+	}
+	for range 30 {
+		o.Observer("a\nb", transfer.Done)
+	}
+	return ops.Purged{Messages: 30}, f.err
+}
+
+func TestWritersShareAFileThatIsTornAndRotated(t *testing.T) {
+	t.Parallel()
+	l := newLog(t, `{"version":2,"run":"x"}`+"\n"+`{"version":1,"ru`)
+	purge := func(answer, failure error) {
+		o := ops.PurgeOptions{Confirm: func(ops.Purged) error { return answer }}
+		_, _ = (&Log{path: l.path}).Topic(topic{err: failure}, Request{}).Purge(t.Context(), "", o) // the log says it
+	}
+	var all sync.WaitGroup
+	for range 4 {
+		all.Go(func() { purge(nil, nil) })
+	}
+	all.Wait()
+	purge(errors.New("declined"), nil)
+	got, skipped, err := l.Recent()
+	if len(got) != 4 || skipped != 2 || err != nil || got[3].Recorded != 30 || got[3].Result != "done" {
+		t.Errorf("%+v, %d skipped, %v", got, skipped, err)
+	}
+	must(t, os.Rename(l.path, l.path+".1"))
+	purge(nil, errors.New("dial amqp://ops:hunter2@host"))
+	if got, _, _ = l.Recent(); len(got) != 1 || got[0].Result != "stopped" || strings.Contains(got[0].Error, "hunter2") {
+		t.Errorf("after the rotation: %+v", got)
+	}
+}
+
+func TestAFailedWriteStopsTheRun(t *testing.T) {
+	t.Parallel()
+	ctx, r := newLog(t, "").newRun(t.Context(), Line{})
+	must(t, r.start())
+	must(t, r.file.Close())
+	if r.observe("a", transfer.Done); ctx.Err() == nil || r.end(nil) == nil {
+		t.Error("the run went on")
+	}
+}
+
+func FuzzRecent(f *testing.F) {
+	f.Add(`{"version":1,"run":"a","event":"message"}` + "\r\n" + `{"version":1,"run":"a","event":"end"}`)
+	f.Fuzz(func(t *testing.T, content string) {
+		_, _, err := newLog(t, content).Recent()
+		must(t, err)
+	})
+}

@@ -1,0 +1,110 @@
+package actionlog
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"sync"
+)
+
+// The limits of [Log.Recent]: actions, ids of each action, and bytes that one call reads.
+const (
+	recentActions = 100
+	recentIDs     = 20
+	recentBytes   = 64 << 20
+)
+
+// Action is a run's end line, or its start line if it has not ended.
+type Action struct {
+	Line
+	// Messages are its first messages, and Recorded counts all of them.
+	Messages []Message `json:"messages"`
+	Recorded int       `json:"recorded"`
+}
+
+// Message is the result of one message.
+type Message struct {
+	ID     string `json:"id"`
+	Result string `json:"result"`
+}
+
+// recent is what the file says up to offset.
+type recent struct {
+	mu      sync.Mutex
+	file    fs.FileInfo
+	offset  int64
+	actions []Action
+	skipped int
+}
+
+// Recent returns the latest actions of all processes, newest first. skipped counts the lines that are damaged or have
+// another version. It reads only what was added since the last call.
+func (l *Log) Recent() (actions []Action, skipped int, err error) {
+	r := &l.recent
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err := r.read(l.path); err != nil && !errors.Is(err, fs.ErrNotExist) { // a rotation has moved it
+		return nil, 0, fmt.Errorf("cannot read the action log: %w", err)
+	}
+	return slices.Clone(r.actions), r.skipped, nil
+}
+
+func (r *recent) read(path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if !info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a regular file: pass a file to --action-log to see its actions here", path)
+	}
+	file, err := os.Open(path) //nolint:gosec // the user names the file
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if !os.SameFile(info, r.file) || info.Size() < r.offset {
+		r.file, r.offset, r.actions, r.skipped = info, 0, nil, 0
+	}
+	midLine := info.Size()-r.offset > recentBytes
+	r.offset = max(r.offset, info.Size()-recentBytes)
+	for lines := bufio.NewReader(io.NewSectionReader(file, r.offset, info.Size()-r.offset)); ; midLine = false {
+		text, err := lines.ReadBytes('\n')
+		if err != nil && !errors.Is(err, io.EOF) {
+			return err
+		} else if err != nil && !json.Valid(text) { // the rest may still be written
+			return nil
+		}
+		r.offset += int64(len(text))
+		if text = bytes.Trim(text, "\ufeff \t\r\n"); len(text) > 0 && !midLine {
+			r.add(text)
+		}
+	}
+}
+
+func (r *recent) add(text []byte) {
+	var line Line
+	if json.Unmarshal(text, &line) != nil || line.Version != version || line.Run == "" {
+		r.skipped++
+		return
+	}
+	i := slices.IndexFunc(r.actions, func(a Action) bool { return a.Run == line.Run })
+	if i < 0 {
+		first := Action{Line: line}
+		first.ID, first.Result = "", "" // the start line may be in an older part of the log
+		i, r.actions = 0, slices.Insert(r.actions[:min(len(r.actions), recentActions-1)], 0, first)
+	}
+	switch a := &r.actions[i]; line.Event {
+	case eventEnd:
+		a.Line = line
+	case eventMessage:
+		if a.Recorded++; a.Recorded <= recentIDs {
+			a.Messages = append(a.Messages, Message{line.ID, line.Result})
+		}
+	}
+}

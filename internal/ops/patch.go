@@ -1,0 +1,81 @@
+package ops
+
+import (
+	"errors"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/mergepatch"
+)
+
+// patcher returns the function that patches a stored message, or nil. A message that needs no change gets no mark.
+func (q openQueue[M]) patcher(o MoveOptions) func(M) (M, error) {
+	if o.Patch == nil {
+		return nil
+	}
+	return func(from M) (M, error) {
+		msg := q.Message(q.source, from)
+		body, changes, err := patchBody(o.Patch, msg.Body)
+		if err == nil && o.Patched != nil {
+			o.Patched(msg.ID, changes)
+		}
+		if err != nil || len(changes) == 0 {
+			return from, err
+		}
+		return q.Edited(q.source, from, body, o.Patch.Digest), nil
+	}
+}
+
+// patchBody patches the payload that a filter sees: it looks inside gzip and an Amazon SNS envelope.
+func patchBody(p *mergepatch.Patch, body []byte) ([]byte, []mergepatch.Change, error) {
+	return insideGzip(body, func(content []byte) ([]byte, []mergepatch.Change, error) {
+		decoded, _ := decodeJSON(content) // Apply reports a body that is not JSON
+		message, wrapped := snsMessage(decoded)
+		if !wrapped {
+			return p.Apply(content)
+		}
+		inner, changes, err := insideGzip([]byte(message), p.Apply)
+		if err == nil {
+			content, _, err = mergepatch.SetText("Message", string(inner)).Apply(content)
+		}
+		return content, changes, err
+	})
+}
+
+type applyFunc func(body []byte) ([]byte, []mergepatch.Change, error)
+
+// insideGzip applies a patch to a body, or to its content if it is compressed.
+func insideGzip(body []byte, apply applyFunc) ([]byte, []mergepatch.Change, error) {
+	d := Decode(body)
+	if d == nil {
+		return apply(body)
+	}
+	if d.Cut {
+		return nil, nil, errors.New("the gzip body has more than 1 MiB of content: export, edit and import the message")
+	}
+	content, changes, err := apply(d.Body)
+	return d.encode(content), changes, err
+}
+
+// PatchView is what a patch would change, as JSON.
+type PatchView struct {
+	// Changed and Unchanged count messages. Examples are the first changed messages.
+	Changed   int            `json:"changed"`
+	Unchanged int            `json:"unchanged"`
+	Examples  []PatchExample `json:"examples,omitempty"`
+}
+
+// PatchExample has the changes of one message.
+type PatchExample struct {
+	ID      string              `json:"id"`
+	Changes []mergepatch.Change `json:"changes"`
+}
+
+const patchExamples = 10
+
+// Add counts a message.
+func (v *PatchView) Add(id string, changes []mergepatch.Change) {
+	if len(changes) == 0 {
+		v.Unchanged++
+	} else if v.Changed++; v.Changed <= patchExamples {
+		v.Examples = append(v.Examples, PatchExample{id, changes})
+	}
+}

@@ -1,0 +1,38 @@
+// The recent actions of the action log.
+
+import { h } from './dom.js';
+import { ago, count, empty, name, notice, number, sentence } from './parts.js';
+import { listing } from './table.js';
+
+const view = { start: 0 };
+const columns = [['When'], ['Who', (a) => a.user], ['Action', (a) => a.action], ['Queue', (a) => a.queue], ['Result'], ['Messages']];
+
+export function log({ actions, skipped, problem }) {
+  return [
+    h('div.title', h('h1', 'Recent actions'), h('span.muted', 'The latest 100 in the action log')),
+    skipped > 0 && notice('warn', `${count(skipped, 'line')} of the log could not be read`,
+      h('p', 'Such a line is damaged, is not UTF-8, or comes from a newer redeliver.')),
+    problem ? notice('bad', sentence(problem)) : h('section.panel', actions?.length
+      ? listing('log', view, columns, actions, row)
+      : empty('No actions yet', h('p', 'Replays, moves, imports and purges appear here.'))),
+  ];
+}
+
+const small = (...content) => h('small.muted.block', content);
+
+function row(a) {
+  const target = a.target ?? a.exchange ?? a.routing_key;
+  const counts = Object.entries(a.counts ?? {}).filter(([, n]) => n > 0).map(([what, n]) => `${number(n)} ${what}`);
+  const messages = a.messages ?? [];
+  return h('tr', { 'data-key': a.run },
+    h('td', ago(a.time)),
+    h('td', a.user ? name(a.user) : 'Unknown', small(a.via)),
+    h('td', sentence(a.action), target && [' to ', name(target)], a.patch && small('patch ', a.patch),
+      Object.entries(a.options ?? {}).map(([flag, values]) => small(flag, ': ', values?.length > 3 ? count(values.length, 'value') : values?.join(', ')))),
+    h('td', name(a.queue), small(a.scope)),
+    h('td', h('span.dot', { class: { done: 'good', stopped: 'bad' }[a.result] ?? 'warn' }, sentence(a.result ?? 'running or killed')),
+      small(counts.join(', ')), small(a.error)),
+    h('td', messages.length > 0 && h('details', h('summary', count(a.recorded)),
+      messages.map((m) => small(name(m.id || '(no id)'), m.result !== 'done' && ` (${m.result})`)),
+      a.recorded > messages.length && small('The file has the others, under run ', a.run))));
+}

@@ -1,0 +1,40 @@
+package web
+
+import (
+	"maps"
+	"net/http"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/actionlog"
+)
+
+// logged describes a confirmed job for the action log.
+func (s *Server) logged(t target, v jobView) actionlog.Request {
+	options := map[string][]string{"group": v.asked.Groups, "key": v.asked.Keys, "search": {v.asked.Search}}
+	maps.DeleteFunc(options, func(_ string, values []string) bool { return len(values) == 0 || values[0] == "" })
+	if s.cfg.AcceptLoss {
+		options["accept-loss"] = []string{"true"}
+	}
+	return actionlog.Request{User: v.user, Via: "page", Options: options}.On(t.manifest, t.name)
+}
+
+type actionsView struct {
+	pollView
+	Actions []actionlog.Action `json:"actions"`
+	Skipped int                `json:"skipped"`
+	// Problem says why there is no list.
+	Problem string `json:"problem,omitempty"`
+}
+
+// recentActions does not ask the broker.
+func (s *Server) recentActions(r *http.Request) (actionsView, *refusal) {
+	v := actionsView{pollView: s.pollView(r, reading[snapshot]{At: time.Now()})}
+	if s.cfg.Actions == nil {
+		v.Problem = "actions are not recorded: restart redeliver ui with --action-log"
+		return v, nil
+	}
+	var err error
+	v.Actions, v.Skipped, err = s.cfg.Actions.Recent()
+	v.Problem = errorText(err)
+	return v, nil
+}
