@@ -127,10 +127,10 @@ func TestUIRefusesBadSharingFlags(t *testing.T) {
 		"--public-url https://a:hunter2@ops.test": "write it like",
 		"--public-url https://ops.test/a/../{b}":  "write it like",
 		"--user-header X-User":                    "only together",
-		"--link-token-file short":                      "openssl rand",
+		"--link-token-file short":                 "openssl rand",
 		"--action-log .":                          "cannot write",
 		proxy + "Authorization":                   "not a header for a name",
-		proxy + "X-User --link-token-file long":        "two secrets",
+		proxy + "X-User --link-token-file long":   "two secrets",
 	} {
 		b.run(strings.Fields("ui " + flags)...).exits(2).says(want).lacks("hunter2")
 	}

@@ -51,6 +51,9 @@ func (f topic) Purge(_ context.Context, _ topology.Role, o ops.PurgeOptions) (op
 func TestWritersShareAFileThatIsTornAndRotated(t *testing.T) {
 	t.Parallel()
 	l := newLog(t, `{"version":2,"run":"x"}`+"\n"+`{"version":1,"ru`)
+	if _, skipped, _ := l.Recent(); skipped != 2 {
+		t.Errorf("%d lines were skipped", skipped)
+	}
 	purge := func(answer, failure error) {
 		o := ops.PurgeOptions{Confirm: func(ops.Purged) error { return answer }}
 		_, _ = (&Log{path: l.path}).Topic(topic{err: failure}, Request{}).Purge(t.Context(), "", o) // the log says it

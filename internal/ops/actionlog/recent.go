@@ -52,7 +52,10 @@ func (l *Log) Recent() (actions []Action, skipped int, err error) {
 	if err := r.read(l.path); err != nil && !errors.Is(err, fs.ErrNotExist) { // a rotation has moved it
 		return nil, 0, fmt.Errorf("cannot read the action log: %w", err)
 	}
-	return slices.Clone(r.actions), r.skipped, nil
+	if skipped = r.skipped; r.file != nil && r.offset < r.file.Size() { // an unfinished last line
+		skipped++
+	}
+	return slices.Clone(r.actions), skipped, nil
 }
 
 func (r *recent) read(path string) error {
@@ -69,8 +72,9 @@ func (r *recent) read(path string) error {
 	}
 	defer file.Close()
 	if !os.SameFile(info, r.file) || info.Size() < r.offset {
-		r.file, r.offset, r.actions, r.skipped = info, 0, nil, 0
+		r.offset, r.actions, r.skipped = 0, nil, 0
 	}
+	r.file = info
 	midLine := info.Size()-r.offset > recentBytes
 	r.offset = max(r.offset, info.Size()-recentBytes)
 	for lines := bufio.NewReader(io.NewSectionReader(file, r.offset, info.Size()-r.offset)); ; midLine = false {

@@ -15,7 +15,7 @@ import (
 
 // On returns the request with its topic and queue.
 func (r Request) On(m topology.Manifest, queue string) Request {
-	r.Broker, r.Scope, r.Topic, r.Queue = string(m.Broker), ops.PlaceOf(m).Scope, m.Topic, queue
+	r.Broker, r.Scope, r.Topic, r.Queue = m.Broker, ops.PlaceOf(m).Scope, m.Topic, queue
 	return r
 }
 

@@ -90,7 +90,8 @@ func (g *guard) reportOverflow(m *mover) {
 // reportRequeues describes what a scan did to the messages that stay in a quorum queue.
 func (g *guard) reportRequeues(m *mover) {
 	r := m.report
-	requeued := r.Skipped
+	unpatched := m.replaced - r.Others
+	requeued := r.Skipped + unpatched
 	if m.o.DryRun {
 		requeued += r.Moved
 	}
