@@ -6,12 +6,14 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -49,22 +51,58 @@ func TestWorkPartitionsAreSpreadEvenly(t *testing.T) {
 	}
 }
 
-// Earlier releases offer only cooperative-sticky. The other two are the defaults of librdkafka.
+// A Java leader that assigns by range ignores the partitions that members still own.
+func TestGroupWithJavaDefaultsStaysCooperative(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, partitions(3), noReplayTopic)
+	var seen calls
+	o.consume(redeliver.Config{}, seen.acking())
+	for range 2 {
+		o.consume(redeliver.Config{}, seen.acking(), kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()))
+	}
+	o.untilEven("cooperative-sticky", 3)
+}
+
+// synced tells each assignment of its member.
+type synced struct {
+	kgo.GroupBalancer
+	tell func(map[string][]int32)
+}
+
+func (b synced) ParseSyncAssignment(assignment []byte) (map[string][]int32, error) {
+	got, err := b.GroupBalancer.ParseSyncAssignment(assignment)
+	b.tell(got)
+	return got, err
+}
+
+// Earlier releases offer only cooperative-sticky. The defaults of librdkafka include roundrobin.
 func TestMemberWithOneBalancerTakesNoRunningRecord(t *testing.T) {
 	t.Parallel()
-	for _, b := range []kgo.GroupBalancer{kgo.CooperativeStickyBalancer(), kgo.RangeBalancer(), kgo.RoundRobinBalancer()} {
+	for _, b := range []kgo.GroupBalancer{kgo.CooperativeStickyBalancer(), kgo.RoundRobinBalancer()} {
 		t.Run(b.ProtocolName(), func(t *testing.T) {
 			t.Parallel()
 			o := newTopic(t, partitions(2), noReplayTopic)
 			o.produce(0, "a")
 			o.produce(1, "b")
 			var seen calls
-			ours := o.consume(redeliver.Config{}, seen.acking(func(context.Context, *redeliver.Message) redeliver.Outcome {
-				time.Sleep(3 * time.Second)
+			joined := make(chan struct{})
+			patient := redeliver.Config{DrainTimeout: time.Minute}
+			ours := o.consume(patient, seen.acking(func(context.Context, *redeliver.Message) redeliver.Outcome {
+				select {
+				case <-joined:
+				case <-t.Context().Done():
+				}
 				return redeliver.Ack()
 			}))
 			seen.are(t, "a@0", "b@0")
-			other := o.consume(redeliver.Config{}, seen.acking(), kgo.Balancers(b))
+			var once sync.Once
+			other := o.consume(redeliver.Config{}, seen.acking(), kgo.Balancers(synced{b, func(got map[string][]int32) {
+				once.Do(func() {
+					if close(joined); len(got[o.work]) > 0 {
+						t.Errorf("the new member got %v while their handlers ran", got)
+					}
+				})
+			}}))
 			o.untilEven(b.ProtocolName(), 2)
 			must(t, ours.Close())
 			o.untilEven(b.ProtocolName(), 1)
@@ -80,6 +118,7 @@ func TestMemberWithOneBalancerTakesNoRunningRecord(t *testing.T) {
 }
 
 func TestFailedKeyPausesOnlyItsPartition(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ keys, records int }{"20 keys": {20, 40_000}, "one key": {1, 12_000}} {
 		t.Run(name, func(t *testing.T) {

@@ -2,17 +2,18 @@ package kafka
 
 import (
 	"bytes"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/progress"
-	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // These are generous estimates of the bytes in a commit: for a single record, for consecutive records of one key, and
-// for the history of a failed one. maxListed is the space for them before base64, less the commit's other fields.
+// for the history of a failed one. otherBytes is for the commit's other fields.
 const (
 	singleBytes, burstBytes, historyBytes = 3, 5, 3
-	maxListed                             = progress.MaxMetadata*3/4 - 64
+	otherBytes                            = 64
+	// minListed keeps records flowing on a broker that takes almost no metadata.
+	minListed = 128
 )
 
 // backlog estimates what a commit needs for the entries of a sequenced partition, in whatever order their keys finish.
@@ -52,9 +53,10 @@ func (s *session) isFull(p *partition) bool {
 	if !s.sequenced {
 		return false
 	}
+	maxListed := max(minListed, p.member.metadataLimit*3/4-otherBytes) // before base64
 	beyondShare := func(own, all, limit int) bool { return all >= limit/2 && own >= limit/2/len(p.member.partitions) }
 	return p.backlog.listed+p.backlog.failed*historyBytes >= maxListed || p.unsettled.count > s.b.settings.Workers &&
-		(beyondShare(p.unsettled.count, s.unsettled.count, redeliver.DefaultMaxWaiting) ||
+		(beyondShare(p.unsettled.count, s.unsettled.count, s.widest) ||
 			beyondShare(p.unsettled.bytes, s.unsettled.bytes, consumer.MaxWaitingBytes))
 }
 
@@ -63,10 +65,11 @@ func (s *session) isPaused(p *partition) bool {
 	return p.backlog.failed >= max(1, p.running) && len(p.fetched) > 0 && s.isFull(p)
 }
 
-// isHungry reports whether deliveries depend on the next poll.
+// isHungry reports whether deliveries depend on the next poll. A full partition that drains quickly does not count
+// as blocked, because more polls would only pause its fetches.
 func (s *session) isHungry() bool {
 	for _, p := range s.ready {
-		if !s.isPaused(p) {
+		if !s.isFull(p) || time.Since(p.entries.succ.taken) < pollEvery {
 			return false
 		}
 	}

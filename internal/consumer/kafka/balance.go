@@ -7,14 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// balancers are those that the member offers. A group uses one that all its members have.
+// balancers are those that the member offers. A group uses one that all its members have. Java members would
+// vote for range if it were offered, and their leader would then reassign partitions whose handlers still run.
 func (m *member) balancers(serverSide bool) kgo.Opt {
 	sticky := kgo.CooperativeStickyBalancer()
 	if !serverSide { // the client uses KIP-848 only with a balancer of its own
 		sticky = byTopic{sticky}
 	}
-	return kgo.Balancers(sticky,
-		&eager{GroupBalancer: kgo.RangeBalancer(), m: m}, &eager{GroupBalancer: kgo.RoundRobinBalancer(), m: m})
+	return kgo.Balancers(sticky, &eager{GroupBalancer: kgo.RoundRobinBalancer(), m: m})
 }
 
 // planOf runs one of the client's balancers.

@@ -105,7 +105,7 @@ func (m *member) commit(ctx context.Context, snapshots []snapshot) error {
 	}
 	err := m.send(ctx, snapshots)
 	for errors.Is(err, kerr.OffsetMetadataTooLarge) && m.metadataLimit > 0 {
-		m.metadataLimit /= 2
+		m.s.change(func() { m.metadataLimit /= 2 })
 		err = m.send(ctx, snapshots)
 	}
 	if err != nil {

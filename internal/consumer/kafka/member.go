@@ -34,7 +34,7 @@ type member struct {
 	disconnect context.CancelFunc
 	// hungry asks for a poll, and urgent for a commit.
 	hungry, urgent chan struct{}
-	// turn is held from the snapshot of a commit until its answer. metadataLimit belongs to it.
+	// turn is held from the snapshot of a commit until its answer. A change of metadataLimit needs the lock too.
 	turn          chan struct{}
 	metadataLimit int
 

@@ -81,6 +81,8 @@ type entry struct {
 	prev, succ *entry
 	record     *kgo.Record
 	history    progress.History
+	// taken is when it was delivered.
+	taken time.Time
 	// seen is true if an earlier owner had it. careful is true if its handler calls are committed before they begin.
 	seen, careful bool
 	// detached is true if the record has its own memory.

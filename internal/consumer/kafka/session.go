@@ -60,6 +60,8 @@ type session struct {
 	unsettled load
 	// window bounds inWindow. A full window reopens at refillAt, so that deliveries come in bursts.
 	window, refillAt int
+	// widest is the window when it is not narrowed. Sequenced partitions share it.
+	widest int
 	// copying counts the copies in flight, of which the window makes up for at most copyCredit.
 	copying, copyCredit int
 	// revoked is true until Receive has told the engine of lost deliveries.
@@ -122,6 +124,7 @@ func (s *session) takeBatch() error {
 	}
 	b := &s.batch
 	for b.entries, b.next, b.taken = b.entries[:0], 0, time.Now(); ; e = s.take() {
+		e.taken = b.taken
 		if !e.detached && (e.seen || e.delay > 0 || s.sequenced) { // it may wait before any call
 			e.detach()
 		}
@@ -327,6 +330,7 @@ func (s *session) Resize(w consumer.Window) {
 	const burst = 64
 	s.change(func() {
 		s.window = w.Places + w.Held
+		s.widest = max(s.widest, s.window)
 		s.refillAt, s.copyCredit = s.window-1, 0
 		if w.Slack > 0 { // else the window is fixed, or narrow for a reason
 			s.copyCredit = maxCopying
