@@ -120,6 +120,37 @@ func TestReplayWithoutTasks(t *testing.T) {
 	}
 }
 
+func TestReplayFallsBackOnlyIfTasksAreUnsupported(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		status, replayed int
+		body             string
+	}{
+		{400, 3, `{"__type":"InvalidAction"}`},
+		{500, 3, "<html>not implemented</html>"},
+		{501, 3, `{"__type":"InternalFailure"}`},
+		{400, 0, `{"__type":"RequestThrottled"}`},
+		{500, 0, `{"__type":"InternalFailure"}`},
+		{503, 0, ""},
+	} {
+		t.Run(fmt.Sprint(c.status), func(t *testing.T) {
+			inFake(t, func(w *world) {
+				w.fail("orders", ids(3)...)
+				w.between = func(r *http.Request, do send) (*http.Response, error) {
+					if !strings.HasSuffix(r.Header.Get("X-Amz-Target"), "ListMessageMoveTasks") {
+						return do(r)
+					}
+					return &http.Response{StatusCode: c.status, Body: io.NopCloser(strings.NewReader(c.body))}, nil
+				}
+				report, err := w.replay(w.t.Context(), redeliver.ReplayOptions{})
+				if report.Replayed != c.replayed || (err != nil) != (c.replayed == 0) {
+					t.Errorf("%s: %+v, %v", c.body, report, err)
+				}
+			})
+		})
+	}
+}
+
 // TestReplayStopped: what a run that is told to stop has not tried has not failed, and is there at once.
 func TestReplayStopped(t *testing.T) {
 	inFake(t, func(w *world) {

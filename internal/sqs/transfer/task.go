@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	sqsapi "github.com/redeliver/terraform-provider-redeliver/internal/sqs/api"
@@ -46,6 +48,18 @@ var errTaskCancelled = errors.New("another client cancelled the message move tas
 
 // errNoTasks says that the caller may not use tasks, or that the server has none.
 var errNoTasks = errors.New("message move tasks are not available")
+
+// lacksTasks reports whether a request for tasks is denied or unsupported. Emulators agree on no code for that, and
+// some answer with a bare 500.
+func lacksTasks(err error) bool {
+	answer, ok := errors.AsType[*smithyhttp.ResponseError](err)
+	if !ok || sqsapi.Throttled(err) {
+		return false
+	}
+	status := answer.HTTPStatusCode()
+	return status/100 == 4 || status == http.StatusNotImplemented ||
+		status == http.StatusInternalServerError && sqsapi.Unanswered(err)
+}
 
 // suitsTask reports whether the run is a replay of the whole dead-letter queue at full speed. A paced run is left to
 // the receive loop, because a task may also move the messages that arrive while it runs. So is a topic of shove,
@@ -124,8 +138,10 @@ func (o options) runTask(ctx context.Context, r *transfer.Report) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
-	if err != nil { // a task could not be followed
+	if lacksTasks(err) {
 		return errNoTasks
+	} else if err != nil {
+		return requestError("listing the message move tasks of", o.source, sqstopology.ActionListMoves, err)
 	}
 	newest, _ := taskOf(earlier, nil, 0)
 	before := newest.StartedTimestamp
