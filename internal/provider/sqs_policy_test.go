@@ -132,6 +132,13 @@ resource "redeliver_sqs_topic" "orders" {
 }
 
 func TestSQSMoveWarnsOfItsIDAndOfDroppedTags(t *testing.T) {
+	for _, to := range []string{"redeliver_sqs_topic", "redeliver_sqs_dead_letter_queue"} {
+		t.Run(to, func(t *testing.T) { checkMoveWarnings(t, to) })
+	}
+}
+
+func checkMoveWarnings(t *testing.T, to string) {
+	t.Helper()
 	b := setupSQS(t)
 	name := b.name(".fifo")
 	_, err := b.client.CreateQueue(t.Context(), &sqs.CreateQueueInput{
@@ -140,7 +147,11 @@ func TestSQSMoveWarnsOfItsIDAndOfDroppedTags(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const to = "redeliver_sqs_topic"
+	b.set(name, map[string]string{"Policy": b.sendFrom("sns.amazonaws.com")})
+	values, nameKey := map[string]any{"topic": b.topic, "name": name, "fifo": true, "convention": "custom"}, "name"
+	if to == "redeliver_sqs_topic" {
+		values, nameKey = map[string]any{"name": b.topic, "fifo": true, "allow_message_loss": true}, "queue_name"
+	}
 	p := b.protocol()
 	moved, err := p.server.MoveResourceState(t.Context(), &tfprotov6.MoveResourceStateRequest{
 		SourceProviderAddress: "registry.terraform.io/hashicorp/aws", SourceTypeName: "aws_sqs_queue", TargetTypeName: to,
@@ -149,8 +160,8 @@ func TestSQSMoveWarnsOfItsIDAndOfDroppedTags(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := p.read(to, moved.TargetState, moved.TargetIdentity, moved.TargetPrivate).state["queue_name"]; got != name {
-		t.Errorf("queue_name is %v, want %s", got, name)
+	if got := p.read(to, moved.TargetState, moved.TargetIdentity, moved.TargetPrivate).state[nameKey]; got != name {
+		t.Errorf("%s is %v, want %s", nameKey, got, name)
 	}
 	read, err := p.server.ReadResource(t.Context(), &tfprotov6.ReadResourceRequest{
 		TypeName: to, CurrentState: moved.TargetState, CurrentIdentity: moved.TargetIdentity, Private: moved.TargetPrivate,
@@ -159,10 +170,8 @@ func TestSQSMoveWarnsOfItsIDAndOfDroppedTags(t *testing.T) {
 		t.Fatal(err)
 	}
 	plan := func(tag string) (text string) {
-		config := p.value(p.resourceType(to), map[string]any{
-			"name": b.topic, "fifo": true, "allow_message_loss": true,
-			"tags": map[string]tftypes.Value{tag: tftypes.NewValue(tftypes.String, "shop")},
-		})
+		values["tags"] = map[string]tftypes.Value{tag: tftypes.NewValue(tftypes.String, "shop")}
+		config := p.value(p.resourceType(to), values)
 		got, err := p.server.PlanResourceChange(t.Context(), &tfprotov6.PlanResourceChangeRequest{
 			TypeName: to, PriorState: read.NewState, PriorPrivate: read.Private, PriorIdentity: read.NewIdentity,
 			Config: config, ProposedNewState: config,
@@ -177,4 +186,7 @@ func TestSQSMoveWarnsOfItsIDAndOfDroppedTags(t *testing.T) {
 	}
 	expect(t, plan("other"), "X.url", "loses tags", `"team"`)
 	expectNot(t, plan("team"), "loses tags")
+	if text := plan("team"); strings.Count(text, "X.url") != 1 {
+		t.Errorf("want the advice once: %s", text)
+	}
 }

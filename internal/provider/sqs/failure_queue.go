@@ -229,6 +229,7 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 		return
 	}
 	imported := state.Attributes.IsNull()
+	tfutil.NoteImported(ctx, imported, resp)
 	live, place, found, ok := r.rt.read(ctx, &state.queueModel, state.Name.ValueString(), &resp.Diagnostics)
 	if !ok {
 		return

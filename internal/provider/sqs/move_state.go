@@ -62,6 +62,12 @@ func mover[Model any](role topology.Role, form tfutil.IdentityForm, imported fun
 // movedKey marks, in the private state, a resource that was an aws_sqs_queue.
 const movedKey = "moved"
 
+// isMoving reports whether this run moves the resource.
+func isMoving(ctx context.Context, private tfutil.PrivateState) bool {
+	moved, _ := private.GetKey(ctx, movedKey)
+	return moved != nil && tfutil.WasImported(ctx, private)
+}
+
 const useURL = "This resource's id is an ARN, but the id of an aws_sqs_queue is a URL. Change each reference such as " +
 	"queue_url = X.id to X.url before you apply. Otherwise Terraform replaces an aws_sqs_queue_policy, " +
 	"which removes the access policy and then fails."
@@ -72,7 +78,7 @@ func (p *planning) warnOfMove(ctx context.Context, private tfutil.PrivateState) 
 		return
 	}
 	name, diags := p.before.queueName(), &p.resp.Diagnostics
-	if moved, _ := private.GetKey(ctx, movedKey); moved != nil {
+	if isMoving(ctx, private) {
 		diags.AddWarning("A moved queue's id is no longer its URL", fmt.Sprintf("Queue %q moves here. %s", name, useURL))
 	}
 	dropped := p.before.TagsAll.Elements()

@@ -56,10 +56,13 @@ func (p *planning) planPolicy(ctx context.Context, req resource.ModifyPlanReques
 	}
 	if !p.ownsPolicy && !before.IsNull() {
 		_, queue, _ := sqstopology.ParseARN(p.before.ARN.ValueString())
+		detail := "The imported queue has an access policy, but the configuration has none. " +
+			"This resource does not change the policy. To manage it here, set policy."
+		if !isMoving(ctx, req.Private) { // a move has its own warning
+			detail += " " + useURL
+		}
 		p.resp.Diagnostics.AddAttributeWarning(path.Root("policy"),
-			fmt.Sprintf("The access policy of queue %q is not managed here", queue),
-			"The imported queue has an access policy, but the configuration has none. "+
-				"This resource does not change the policy. To manage it here, set policy. "+useURL)
+			fmt.Sprintf("The access policy of queue %q is not managed here", queue), detail)
 	}
 }
 
