@@ -104,6 +104,8 @@ type KafkaQueue struct {
 	ReplicationFactor int16 `json:"replication_factor,omitempty"`
 	// Configs are the topic configs that are managed; absent unless this is the topic's own work queue.
 	Configs map[string]string `json:"configs,omitempty"`
+	// AcceptsSizeLimits allows retention.bytes on all queues but hold queues; absent unless this is the work queue.
+	AcceptsSizeLimits bool `json:"accepts_size_limits,omitempty"`
 }
 
 // KafkaSource is a hold queue on Kafka, and the consumer group that reads it.

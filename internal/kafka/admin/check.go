@@ -82,6 +82,13 @@ func say(lines *[]string, format string, args ...any) {
 	*lines = append(*lines, fmt.Sprintf(format, args...))
 }
 
+func messages(n int64) string {
+	if n == 1 {
+		return "1 message"
+	}
+	return fmt.Sprint(n, " messages")
+}
+
 // readGroups reads all groups once. The resource's own groups must be readable.
 func (c *checker) readGroups(ctx context.Context) error {
 	if c.cluster.Groups != nil {
@@ -150,11 +157,14 @@ func (c *checker) unread(t kafkatopology.Topic, g kafkatopology.Group, end []int
 	case n == 0:
 		return ""
 	case c.FailureQueue && g.Name == kafkatopology.CursorGroup(t.Name):
+		if n == 1 {
+			return fmt.Sprintf("Topic %q holds 1 message that was not replayed or purged.", t.Name)
+		}
 		return fmt.Sprintf("Topic %q holds %d messages that were not replayed or purged.", t.Name, n)
 	case g.Name == "":
-		return fmt.Sprintf("Topic %q holds %d messages that no group has read.", t.Name, n)
+		return fmt.Sprintf("Topic %q holds %s that no group has read.", t.Name, messages(n))
 	}
-	return fmt.Sprintf("Topic %q holds %d messages that group %q has not finished.", t.Name, n, g.Name)
+	return fmt.Sprintf("Topic %q holds %s that group %q has not finished.", t.Name, messages(n), g.Name)
 }
 
 // checkLeft checks the Kafka topics that the change deletes, and describes those that it retires.
@@ -332,7 +342,7 @@ func (c *checker) checkRetention(ctx context.Context, t kafkatopology.Topic, ret
 		return err
 	}
 	limit := topology.FormatDuration(retention)
-	say(&c.Notes, "With a retention of %s, Kafka soon deletes %d stored records of topic %q.", limit, n, t.Name)
+	say(&c.Notes, "With a retention of %s, Kafka soon deletes %s of topic %q.", limit, messages(n), t.Name)
 	c.unknownReaders(t)
 	for _, g := range c.readers(t.Name) {
 		if text := c.unread(t, g, kept[t.Name]); text != "" {

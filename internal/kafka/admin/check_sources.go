@@ -112,11 +112,11 @@ func (c *checker) handOver(t kafkatopology.Topic, old, next kafkatopology.Group)
 			advice = "If that is your application's group, add the parameter group_id to the import id. Otherwise " +
 				"choose an unused group."
 		}
-		say(&c.Losses, "Topic %q holds %d messages that group %q has not finished, and that group %q has passed. %s",
-			t.Name, skipped, old.Name, next.Name, advice)
+		say(&c.Losses, "Topic %q holds %s that group %q has not finished, and that group %q has passed. %s",
+			t.Name, messages(skipped), old.Name, next.Name, advice)
 	}
 	if repeated > 0 {
-		say(&c.Repeats, "Group %q is %d messages behind group %q in topic %q.", next.Name, repeated, old.Name, t.Name)
+		say(&c.Repeats, "Group %q is %s behind group %q in topic %q.", next.Name, messages(repeated), old.Name, t.Name)
 	}
 	say(&c.Repeats, "Group %q repeats what the consumers of group %q handle in topic %q after the apply. To avoid that, "+
 		"stop them first.", next.Name, old.Name, t.Name)

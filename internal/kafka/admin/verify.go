@@ -83,8 +83,8 @@ func (v *verifier) compare(q kafkatopology.Part, live kafkatopology.Topic) []top
 		v.workConfigs = live.Configs
 	}
 	for _, d := range kafkatopology.Losses(live.Configs) {
-		// The manifest does not tell whether a loss is accepted. Diff has found a limit that contradicts it.
-		acceptable := d.Key == kafkatopology.RetentionBytes && q.Role != topology.RoleHold
+		acceptable := d.Key == kafkatopology.RetentionBytes && q.Role != topology.RoleHold &&
+			v.manifest.WorkQueue.Kafka.AcceptsSizeLimits
 		if acceptable || isWork && len(q.Configs) == 0 { // its owner may want this
 			v.warn(q, d)
 		} else {

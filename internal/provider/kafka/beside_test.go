@@ -53,8 +53,8 @@ func TestBrokerWithAHigherSizeLimit(t *testing.T) {
 
 func TestExistingTopicMayAppearAfterThePlan(t *testing.T) {
 	w := quick(t)
-	w.with(lone(existing)).Run(true, "plan", "-out=first.tfplan").Says("does not exist yet", "depends_on")
-	w.create("@", 1)
+	w.with(dlq(), topic(existing)).Run(true, "plan", "-out=first.tfplan").Says("does not exist yet", "depends_on")
+	w.create("@", 1, "max.message.bytes=10000000")
 	w.Run(true, "apply", "first.tfplan")
 	w.hasCommit("@-consumer", "@", 0, "")
 }
@@ -102,4 +102,31 @@ func TestImportTakesTheConfiguredGroup(t *testing.T) {
 			w.hasCommit("@-app", "@", 2, "theirs")
 		})
 	}
+}
+
+func TestVerifyFailsOnASizeLimitUntilItIsAccepted(t *testing.T) {
+	w := quick(t)
+	limited := dlq(`extra_configs = { "retention.bytes" = 1000000000 }`, "allow_message_loss = true")
+	applied := w.with(limited, lone(toDLQ), manifestOutput).Apply()
+	if report, _ := w.verify(); report.InOrder() {
+		t.Error("verify accepts a limit that the manifest does not")
+	}
+	applied.Says("kafka-size-limit")
+	w.with(limited, lone(toDLQ, `acknowledge_warnings = ["kafka-size-limit"]`), manifestOutput).Apply().Omits("Warning")
+	w.converged()
+}
+
+func TestImportKeepsThePartitions(t *testing.T) {
+	w := quick(t)
+	w.create("@", 3)
+	w.with(lone(), importing("topic", "@"), manifestOutput).Apply().Omits("grows")
+	w.converged()
+	w.with(lone("partitions = 4")).Apply().Says("grows from 3 to 4")
+}
+
+func TestUnsetPartitionsReturnToTheDefault(t *testing.T) {
+	w := full(t)
+	w.with(lone("partitions = 3")).Apply()
+	w.with(lone()).Apply().Says("grows from 3 to 6")
+	w.PlanIsEmpty()
 }

@@ -21,6 +21,8 @@ import (
 // The warnings that acknowledge_warnings suppresses.
 const warningUnmanaged, warningLossy = "kafka-unmanaged-config", "kafka-lossy-config"
 
+const warningSizeLimit = string(kafkatopology.RuleSizeLimit)
+
 // Check implements [streams.Driver].
 func (rt *runtime) Check(ctx context.Context, client *kgo.Client, e edit, diags, found *diag.Diagnostics) error {
 	c := rt.changeOf(ctx, e)

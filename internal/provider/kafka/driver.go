@@ -27,6 +27,11 @@ func (rt *runtime) Compute(ctx context.Context, e edit, known bool, diags *diag.
 	_, m.ConsumerGroup = rt.Names(m.Convention, m.ConsumerGroup, m.Convention, e.State.shared().ConsumerGroup)
 	m.ID, m.TopicSettings = types.StringUnknown(), types.MapUnknown(settingsType)
 	m.setRetired(nil)
+	topic, isTopic := e.Plan.(*topicModel)
+	keeps, _ := e.Private.GetKey(ctx, keepsPartitionsKey)
+	if len(keeps) > 0 && m.Partitions.IsNull() && (!isTopic || !topic.Existing.ValueBool()) {
+		m.Partitions = e.State.shared().Partitions
+	}
 	e.Plan.resolve(ctx)
 	w := e.Plan.wanted(ctx, diags)
 	if known && m.namesKnown() && !diags.HasError() {
@@ -49,6 +54,9 @@ type change struct {
 
 // formerGroupsKey is the private state that lists the groups which a topic has left.
 const formerGroupsKey = "former_groups"
+
+// keepsPartitionsKey is the private state of an imported resource. The default must not grow its Kafka topics.
+const keepsPartitionsKey = "keeps_partitions"
 
 // assumedKey is the private state of a resource that has not been written since its import.
 const assumedKey = "assumed"

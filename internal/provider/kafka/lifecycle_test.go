@@ -210,7 +210,7 @@ func TestReplace(t *testing.T) {
 	w := full(t)
 	w.with(lone()).Apply()
 	w.publish("@", 1, time.Second)
-	w.PlanFails("-replace=redeliver_kafka_topic.a").Says("holds 1 messages")
+	w.PlanFails("-replace=redeliver_kafka_topic.a").Says("holds 1 message that")
 	w.with(lone(accept)).Apply("-replace=redeliver_kafka_topic.a").Says("1 added, 0 changed, 1 destroyed")
 	w.holds(map[string]int64{"@": 0})
 	w.hasConfigs("@", "retention.bytes=-1")

@@ -65,7 +65,7 @@ func TestDeleteRefusesUnreadRecords(t *testing.T) {
 	}
 	w.commit("@-consumer", "@", 2, "")
 	w.commit("@-other", "@", 1, "")
-	w.with().PlanFails().Says(w.name(`"@" holds 1 messages that group "@-other"`), w.name(`"@-replay" holds 2`),
+	w.with().PlanFails().Says(w.name(`"@" holds 1 message that group "@-other"`), w.name(`"@-replay" holds 2`),
 		"2 messages that were not replayed or purged", w.name(`"@-hold-5s" holds 2`))
 
 	w.commit("@-other", "@", 2, "")
@@ -74,7 +74,7 @@ func TestDeleteRefusesUnreadRecords(t *testing.T) {
 	w.commit("@-dlq-redeliver", "@-dlq", 2, "")
 	w.Run(true, "plan", "-out=destroy.tfplan")
 	w.publish("@-dlq", 1, 0) // after the plan
-	w.Run(false, "apply", "destroy.tfplan").Says("holds 1 messages")
+	w.Run(false, "apply", "destroy.tfplan").Says("holds 1 message that")
 	w.holds(map[string]int64{"@-dlq": 3})
 }
 
@@ -115,7 +115,7 @@ func TestShorterRetentionKeepsUnreadRecords(t *testing.T) {
 	w.with(lone(`retention = "1d"`)).PlanFails().Says("holds 2 messages", "too old for a retention of 1d")
 	w.hasConfigs("@", "retention.ms=604800000")
 	w.commit("@-consumer", "@", 2, "")
-	w.Apply().Says("soon deletes 2 stored records")
+	w.Apply().Says("soon deletes 2 messages")
 }
 
 func TestShorterRetentionCoversRunningConsumers(t *testing.T) {
@@ -156,7 +156,7 @@ func TestRenameStrandsNothing(t *testing.T) {
 	w.publish("@-dlq", 1, 0)
 	w.with(dlq(`name = "@-failed"`), topic()).PlanFails().Says("Replay or purge them")
 	w.commit("@-dlq-redeliver", "@-dlq", 1, "")
-	w.with(dlq(`name = "@-failed"`), topic(`name = "@-2"`)).PlanFails().Says("holds 1 messages", "add a second resource")
+	w.with(dlq(`name = "@-failed"`), topic(`name = "@-2"`)).PlanFails().Says("holds 1 message that", "add a second resource")
 	w.commit("@-consumer", "@", 1, "")
 	consumer := w.join("@-consumer", []string{"@"})
 	w.PlanFails().Says("has consumers")
@@ -164,8 +164,8 @@ func TestRenameStrandsNothing(t *testing.T) {
 	w.Apply().Says("0 added, 2 changed, 0 destroyed")
 
 	w.publish("@", 1, 0) // a publisher still has the old name
-	w.PlanIsEmpty().Says(w.name(`Topic "@" is retired`), w.name(`Topic "@" holds 1 messages`))
-	w.PlanFails("-destroy").Says(w.name(`Topic "@" holds 1 messages`))
+	w.PlanIsEmpty().Says(w.name(`Topic "@" is retired`), w.name(`Topic "@" holds 1 message that`))
+	w.PlanFails("-destroy").Says(w.name(`Topic "@" holds 1 message that`))
 	w.with(dlq(`name = "@-failed"`, accept), topic(accept)).Apply()
 	w.holds(map[string]int64{"@": 2, "@-replay": 0, "@-failed": 0})
 }
@@ -183,7 +183,7 @@ func TestTierIsDrainedBeforeItIsRemoved(t *testing.T) {
 	if _, sources := w.verify(); !slices.Contains(sources, "@-hold-5s") {
 		t.Errorf("consumers read only %v", sources)
 	}
-	w.with(without...).PlanFails().Says("holds 1 messages")
+	w.with(without...).PlanFails().Says("holds 1 message that")
 
 	w.Must(old.CommitRecords(t.Context(), old.PollFetches(t.Context()).Records()...))
 	w.Apply().Says(w.name(`Topic "@-hold-5s" is retired`))

@@ -46,6 +46,7 @@ func (rt *runtime) Refresh(
 ) error {
 	if tfutil.WasImported(ctx, private) {
 		diags.Append(private.SetKey(ctx, assumedKey, []byte("true"))...)
+		diags.Append(private.SetKey(ctx, keepsPartitionsKey, []byte("true"))...)
 	}
 	m, w := state.shared(), state.wanted(ctx, &diag.Diagnostics{})
 	retired := tfutil.StringsOf(ctx, m.Retired)

@@ -94,7 +94,11 @@ func withShared(
 			MarkdownDescription: "Tells several readers of one Kafka topic apart. It becomes part of derived names, such as " +
 				"`orders-billing-dlq`, except under `spring`. Under `shove` it defaults to the provider's.",
 		},
-		"partitions": number(math.MaxInt32, "The number of partitions, which can only grow. "+partitions),
+		"partitions": schema.Int64Attribute{
+			Optional: true, Computed: true, Validators: []validator.Int64{int64validator.Between(1, math.MaxInt32)},
+			MarkdownDescription: "The number of partitions, which can only grow. " + partitions +
+				" If it is not set, an imported Kafka topic keeps its number.",
+		},
 		"replication_factor": number(math.MaxInt16, "The number of replicas of a new Kafka topic. To change it later, "+
 			"reassign the partitions first. Defaults to the broker's."),
 		"retention": schema.StringAttribute{Optional: true, MarkdownDescription: retention},
@@ -118,7 +122,7 @@ func withShared(
 			MarkdownDescription: "The Kafka topics that the resource had before an edit. They keep working until you delete " +
 				"them, set `delete_non_empty`, or destroy the resource.",
 		},
-		"acknowledge_warnings": tfutil.WarningsAttribute(warningUnmanaged, warningLossy),
+		"acknowledge_warnings": tfutil.WarningsAttribute(warningUnmanaged, warningLossy, warningSizeLimit),
 	})
 	maps.Copy(attributes, own)
 	return attributes

@@ -99,6 +99,9 @@ func (rt *runtime) checkNeeds(ctx context.Context, client *kgo.Client, c change,
 		} else if !rt.await(ctx, c, func() bool { return len(flaws()) == 0 }) {
 			diags.AddError(fmt.Sprintf("Topic %q cannot keep the messages of topic %q", name, s.Topic),
 				strings.Join(flaws(), "\n")+onDestroy)
+		} else if len(kafkatopology.Losses(configs(name))) > 0 && !s.Queue().AcceptsSizeLimits {
+			diags.AddWarning(fmt.Sprintf("Topic %q has retention.bytes", name), fmt.Sprintf("redeliver verify reports "+
+				"that as drift. To accept the limit, add %q to acknowledge_warnings.", warningSizeLimit))
 		}
 	}
 	return nil

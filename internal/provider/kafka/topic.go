@@ -162,6 +162,8 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) kafkatop
 		AllowMessageLoss: m.AllowMessageLoss.ValueBool(),
 	}
 	s.GroupID = m.GroupID.ValueString()
+	s.AcknowledgesSizeLimit = slices.ContainsFunc(m.AcknowledgeWarnings.Elements(),
+		types.StringValue(warningSizeLimit).Equal)
 	s.ReplayRetention = retentionOf("replay_retention", m.ReplayRetention, diags)
 	if tfutil.FullyKnown(m.ReplayConfigs) {
 		s.ReplayConfigs = tfutil.MapOf(ctx, m.ReplayConfigs)

@@ -92,6 +92,8 @@ type Spec struct {
 	DeadLetterQueue, ParkedQueue string
 	// AllowMessageLoss accepts a topic without a dead-letter queue, and limits that delete unread records.
 	AllowMessageLoss bool
+	// AcknowledgesSizeLimit says that a dead-letter or parked queue has retention.bytes on purpose.
+	AcknowledgesSizeLimit bool
 	// Retry has the delays of the hold queues that consumers write to under [topology.Republish].
 	Retry topology.RetryPolicy
 	// Ladder has the delays of all hold queues, if there are more. Consumers only drain the others.
@@ -135,6 +137,9 @@ func (s Spec) Queue() topology.KafkaQueue {
 		q.ReplayTopic = replay.Topic
 	}
 	_, q.Draining = s.Holds()
+	// AllowMessageLoss alone must not change the manifests of earlier releases.
+	q.AcceptsSizeLimits = s.AllowMessageLoss &&
+		(s.AcknowledgesSizeLimit || len(Losses(s.ExtraConfigs))+len(Losses(s.ReplayConfigs)) > 0)
 	return q
 }
 
