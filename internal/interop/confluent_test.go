@@ -57,7 +57,11 @@ output "manifest" { value = redeliver_kafka_topic.t.manifest }`)
 		t.Helper()
 		until(func() bool {
 			sent++
-			w.publish(strconv.Itoa(sent))
+			func() {
+				mu.Unlock() // handlers must not wait for the publisher
+				defer mu.Lock()
+				w.publish(strconv.Itoa(sent))
+			}()
 			return !slices.ContainsFunc(members, func(member string) bool { return !active[member] })
 		})
 		until(func() bool { return len(calls) == sent })

@@ -344,15 +344,12 @@ func TestShutdownHandlesWhatItsPollBrings(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, onSQS, spec{retries: 0})
 	f.serve(accept)
-	f.start()
+	f.start("--drain-timeout", "2m")
 	f.untilReadiness(http.StatusOK)
-	var publishing sync.WaitGroup
-	publishing.Go(func() {
-		f.untilLog("shutting down")
-		f.publish(numbers(0, 8)...)
-	})
-	f.stop()
-	publishing.Wait()
+	must(t, f.cmd.Process.Signal(syscall.SIGTERM))
+	f.untilLog("shutting down")
+	f.publish(numbers(0, 8)...)
+	f.wantExit(0, "")
 	f.start()
 	f.until("the queue is empty", func() bool { return f.left() == 0 })
 	for _, body := range numbers(0, 8) {
