@@ -40,7 +40,7 @@ func (c *Consumer) facts(t *task) Facts {
 	f.Count = t.Count
 	f.Age, f.AgeKnown = t.Message.Age(now)
 	if s, ok := t.session.Session.(Retainer); ok {
-		f.Retention = s.Retention()
+		f.Retention = s.Retention(&t.Delivery)
 	}
 	return f
 }

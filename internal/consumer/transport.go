@@ -117,7 +117,7 @@ var ErrRevoked = fmt.Errorf("its partition was revoked: %w", redeliver.ErrLeaseL
 // Retainer is a session that knows the live retention of its queue, which the manifest may not state.
 type Retainer interface {
 	// Retention is the age at which the broker deletes a message; 0 is never.
-	Retention() time.Duration
+	Retention(d *Delivery) time.Duration
 }
 
 // Monitor is a transport that knows more about its service than what becomes of

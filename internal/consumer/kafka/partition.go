@@ -44,6 +44,8 @@ type partition struct {
 	noOffset bool
 	// next follows the last delivered offset, and end the last fetched one.
 	next, end int64
+	// newest is the highest timestamp of the delivered records, in milliseconds.
+	newest int64
 	// carefulTo ends the offsets that may have crashed the last owner. checked is true after the first fetch.
 	carefulTo int64
 	checked   bool
@@ -83,6 +85,8 @@ type entry struct {
 	history    progress.History
 	// taken is when it was delivered.
 	taken time.Time
+	// keptFrom is the timestamp from which its retention counts.
+	keptFrom int64
 	// seen is true if an earlier owner had it. careful is true if its handler calls are committed before they begin.
 	seen, careful bool
 	// detached is true if the record has its own memory.
@@ -191,6 +195,7 @@ func (p *partition) rewind(offset int64) {
 		p.fetched, p.fetchedBytes = p.fetched[:n-1], p.fetchedBytes-sizeOf(p.fetched[n-1].Record)
 	}
 	p.inherited, p.next, p.end = truncate(p.inherited, offset), min(p.next, offset), offset
+	p.newest = 0
 	p.version++
 }
 
@@ -217,6 +222,8 @@ func (p *partition) take() *entry {
 	}
 	e := &entry{partition: p, record: r, prev: p.entries.prev, succ: &p.entries, seen: r.Offset < p.inherited.Mark}
 	e.prev.succ, p.entries.prev = e, e
+	p.newest = max(p.newest, r.Timestamp.UnixMilli())
+	e.keptFrom = p.newest
 	if e.seen {
 		_, e.history = p.inherited.Next(r.Offset)
 	}

@@ -341,8 +341,15 @@ func (s *session) Resize(w consumer.Window) {
 	})
 }
 
-// Retention implements consumer.Retainer.
-func (s *session) Retention() time.Duration { return time.Duration(s.retention.Load()) }
+// Retention implements consumer.Retainer. Kafka deletes a log from its start, so a record stays as long as any before
+// it, whatever its own timestamp is.
+func (s *session) Retention(d *consumer.Delivery) time.Duration {
+	retention := time.Duration(s.retention.Load())
+	if retention == 0 {
+		return 0
+	}
+	return retention + max(0, time.UnixMilli(entryOf(d).keptFrom).Sub(d.Message.FirstSeen))
+}
 
 // Stop implements consumer.Session. The consumer keeps its partitions until Close.
 func (s *session) Stop(context.Context) error {

@@ -111,7 +111,7 @@ func (s *session) keep() {
 func (s *session) ackWait() time.Duration { return s.b.live.Load().ackWait }
 
 // Retention implements consumer.Retainer.
-func (s *session) Retention() time.Duration { return s.b.live.Load().maxAge }
+func (s *session) Retention(*consumer.Delivery) time.Duration { return s.b.live.Load().maxAge }
 
 // Receive implements consumer.Session.
 func (s *session) Receive(d *consumer.Delivery) error {
