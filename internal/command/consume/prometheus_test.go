@@ -54,7 +54,7 @@ func TestPrometheusAlertsOnOneDeadLetter(t *testing.T) {
 	must(t, err)
 	shell.Write("status.rules.yml", rules)
 	config := between(t, "templates/guides/alerts.md", "```yaml", "```")
-	shell.Write("prometheus.yml", []byte("global: {scrape_interval: 1s, evaluation_interval: 1s}"+
+	shell.Write("prometheus.yml", []byte("global: {scrape_interval: 3s, evaluation_interval: 1s}"+
 		strings.Replace(config, "redeliver-status:9464", e.Address, 1)))
 	ports, err := testproc.Ports(1)
 	must(t, err)

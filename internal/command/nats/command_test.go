@@ -41,7 +41,7 @@ func TestVerifyAndStatus(t *testing.T) {
 	f.Run("verify orders.json", 1, "2 missing, 2 drifted", "max_deliver", "stuck", "subjects", "deletes messages after 1h")
 
 	f.provision(spec("mail", "mail-dlq"))
-	f.Run("verify mail.json", 1, "4 unknown", `may not subscribe to "_INBOX.redeliver.operator.mail.status.>"`)
+	f.Run("verify mail.json", 1, "4 unknown", `may not subscribe to "_INBOX.redeliver.operator.mail.>"`)
 	f.Run("status mail.json", 1, "not checked")
 }
 
