@@ -20,16 +20,27 @@ func addSchemaFlags(cmd *cobra.Command) (load func(*cobra.Command, []string) err
 	avro := f.StringArray("avro-schema", nil, "decode Avro bodies with the schema in this `FILE`; repeatable")
 	return func(cmd *cobra.Command, _ []string) error {
 		var schemas []ops.Schema
+		var files []bodyschema.File
 		for _, path := range *avro {
-			schema, err := readSchema(path, bodyschema.Avro)
+			content, err := readSchema(path)
 			if err != nil {
 				return fmt.Errorf("--avro-schema %q: %w", path, err)
+			}
+			files = append(files, bodyschema.File{Name: path, Content: content})
+		}
+		if len(files) > 0 {
+			schema, err := bodyschema.Avro(files...)
+			if err != nil {
+				return fmt.Errorf("--avro-schema %w", err)
 			}
 			schemas = append(schemas, schema)
 		}
 		if *descriptors != "" {
-			parse := func(file []byte) (ops.Schema, error) { return bodyschema.Protobuf(file, *protoType) }
-			schema, err := readSchema(*descriptors, parse)
+			var schema ops.Schema
+			content, err := readSchema(*descriptors)
+			if err == nil {
+				schema, err = bodyschema.Protobuf(content, *protoType)
+			}
 			if err != nil {
 				return fmt.Errorf("--proto-descriptors %q: %w", *descriptors, err)
 			}
@@ -42,7 +53,7 @@ func addSchemaFlags(cmd *cobra.Command) (load func(*cobra.Command, []string) err
 	}
 }
 
-func readSchema(path string, parse func([]byte) (ops.Schema, error)) (ops.Schema, error) {
+func readSchema(path string) ([]byte, error) {
 	const limit = 64 << 20
 	file, err := os.Open(path) //nolint:gosec // the user names the file
 	if err != nil {
@@ -56,5 +67,5 @@ func readSchema(path string, parse func([]byte) (ops.Schema, error)) (ops.Schema
 	if len(content) > limit {
 		return nil, errors.New("it is larger than 64 MiB: pass a file with only the bodies' schema")
 	}
-	return parse(content)
+	return content, nil
 }

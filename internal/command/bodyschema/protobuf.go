@@ -38,7 +38,7 @@ func Protobuf(file []byte, name string) (ops.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := converter{protojson.MarshalOptions{Resolver: dynamicpb.NewTypes(files), UseProtoNames: true}}
+	c := converter{standard: protojson.MarshalOptions{Resolver: dynamicpb.NewTypes(files), UseProtoNames: true}}
 	return schema("protobuf", func(body []byte, framed bool) []byte {
 		descriptor := named
 		if framed {
@@ -102,10 +102,41 @@ func cutIndexes(file protoreflect.FileDescriptor, body []byte) (message protoref
 }
 
 // converter follows Protobuf's JSON mapping, except that 64-bit integers stay numbers, which filters can compare.
-type converter struct{ standard protojson.MarshalOptions }
+type converter struct {
+	standard protojson.MarshalOptions
+	// depth counts the Any messages around a value.
+	depth int
+}
+
+// unpack returns the fields of the application's message in an Any, or nil.
+func (c converter) unpack(m protoreflect.Message) map[string]any {
+	const maxDepth = 16 // each level copies its content
+	packed := c.object(m)
+	if c.depth++; c.depth > maxDepth {
+		return packed
+	}
+	url, _ := packed["type_url"].(string)
+	content, _ := packed["value"].([]byte)
+	found, err := c.standard.Resolver.FindMessageByURL(url)
+	if err != nil || found.Descriptor().ParentFile().Package() == wellKnown {
+		return nil
+	}
+	inner := found.New()
+	if proto.Unmarshal(content, inner.Interface()) != nil {
+		return nil
+	}
+	object := c.object(inner)
+	object["@type"] = url
+	return object
+}
 
 func (c converter) message(m protoreflect.Message) any {
 	d := m.Descriptor()
+	if d.FullName() == wellKnown+".Any" {
+		if object := c.unpack(m); object != nil {
+			return object
+		}
+	}
 	if d.ParentFile().Package() == wellKnown {
 		if wrapped := d.Fields().ByName("value"); wrapped != nil && d.Fields().Len() == 1 {
 			return c.field(wrapped, m.Get(wrapped))
@@ -114,7 +145,11 @@ func (c converter) message(m protoreflect.Message) any {
 			return json.RawMessage(text)
 		}
 	}
-	object := map[string]any{}
+	return c.object(m)
+}
+
+func (c converter) object(m protoreflect.Message) map[string]any {
+	d, object := m.Descriptor(), map[string]any{}
 	for i := range d.Fields().Len() {
 		if f := d.Fields().Get(i); m.Has(f) || !f.HasPresence() {
 			object[string(f.Name())] = c.field(f, m.Get(f))
