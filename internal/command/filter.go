@@ -10,6 +10,7 @@ const filterHelp = `A message must match every filter that you set:
 
     --group ID           selects a group that summary prints.
     --key KEY            selects a message by the key that inspect --output json prints.
+                         For a Kafka key, use --where 'routing_key == "KEY"'.
     --search TEXT        finds text in the body, headers, ids or error. It ignores case, and the
                          escapes and formatting of JSON.
     --correlation-id ID  compares the correlation id, or a header such as x-correlation-id.
@@ -19,6 +20,7 @@ const filterHelp = `A message must match every filter that you set:
                          or the error that a consumer recorded.
     --older-than AGE,    compare the time since it was dead-lettered or parked, or since it was
     --newer-than AGE     sent if SQS moved it. If that time is unknown, neither matches.
+                         AGE can also be a time with its zone, such as 2026-03-01T14:00+01:00.
     --where EXPRESSION   evaluates an expression (https://expr-lang.org).
 
 An expression can use these variables:

@@ -21,6 +21,7 @@ func TestSelectionsChangeOnlyTheirMessages(t *testing.T) {
 	b.waitDepth("orders-dlq", 5)
 	b.write("o.avsc", []byte(`{"type":"record","name":"O","fields":[{"name":"id","type":"long"}]}`))
 	b.run("dlq", "inspect", "orders.json", "--avro-schema", "o.avsc").exits(0).says(`"id": 7`, "decoded from avro")
+	b.run("dlq", "summary", "orders.json", "--avro-schema", "o.avsc", "--by", "body.id").exits(0).says("body.id = 7")
 	b.run("dlq", "replay", "orders.json", "--avro-schema", "o.avsc", "--where", "body.id == 7").exits(0).says("1 replayed")
 	for flag, value := range map[string]string{
 		"--where": "body.id == 1234567890123456700", "--search": "köln-1", "--correlation-id": "c2",

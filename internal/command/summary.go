@@ -44,9 +44,10 @@ Symfony Messenger, Lambda and EventBridge.
     key          the routing key
     type         the message's type property
     header:NAME  the exact value of a header
+    body.FIELD   the exact value of a field of the body, such as body.customer.id
 
 A group has the same id in every run. Pass it with --group to inspect, replay, move, export or
-purge. The id includes the choice of --by.
+purge. The id includes the choice of --by. With body.FIELD, repeat the schema flags too.
 
 ` + scanHelp + "\n\n" + filterHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s summary orders\n"+
@@ -104,7 +105,7 @@ func (a *app) printGroups(s ops.Summary, top int, regrouped, filtered bool) {
 		}
 		if !regrouped && g.Cause+g.Error == "" {
 			g.Cause = "not recorded"
-		} else if g.Cause+g.Error+g.Source+g.RoutingKey+g.Type == "" && len(g.Headers) == 0 {
+		} else if g.Cause+g.Error+g.Source+g.RoutingKey+g.Type == "" && len(g.Headers)+len(g.Body) == 0 {
 			line("value", "not recorded")
 		}
 		line("cause", g.Cause)
@@ -117,6 +118,9 @@ func (a *app) printGroups(s ops.Summary, top int, regrouped, filtered bool) {
 		line("type", g.Type)
 		for _, name := range slices.Sorted(maps.Keys(g.Headers)) {
 			line("header", name+" = "+g.Headers[name])
+		}
+		for _, name := range slices.Sorted(maps.Keys(g.Body)) {
+			line("field", name+" = "+g.Body[name])
 		}
 		if g.First != nil {
 			line("first", g.First.Format(time.RFC3339)+" ("+age(*g.First)+" ago)")

@@ -2,6 +2,7 @@ package ops
 
 import (
 	"maps"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -24,6 +25,21 @@ func bodyOf(msg *Message) (body, payload any) {
 	both := maps.Clone(fields)
 	maps.Copy(both, envelope)
 	return both, payload
+}
+
+// bodyValue returns the value at a path such as customer.id, or nil. A body that is no object has its own value.
+// Otherwise, a command without the schema flags would select every binary body as one that lacks the field.
+func bodyValue(msg *Message, path string) any {
+	value, payload := bodyOf(msg)
+	_, isObject := payload.(map[string]any)
+	for name := range strings.SplitSeq(path, ".") {
+		object, _ := value.(map[string]any)
+		value = object[name]
+	}
+	if value == nil && !isObject {
+		return "(the body is not a JSON object)"
+	}
+	return value
 }
 
 // snsMessage returns the message of a decoded body that is an Amazon SNS envelope.

@@ -23,7 +23,7 @@ type Filters struct {
 	Reason, Where string
 	// Search is a text anywhere in a message. CorrelationID must match exactly.
 	Search, CorrelationID string
-	// OlderThan and NewerThan are durations since a message failed.
+	// OlderThan and NewerThan are durations since a message failed, or times.
 	OlderThan, NewerThan string
 	// Groups are ids from a [Summary], and Keys are values of [Message.Key]. A message matches a list if it matches any entry.
 	Groups, Keys []string
@@ -53,7 +53,7 @@ func (f *Filters) Filter(ctx context.Context, end context.CancelCauseFunc) (Filt
 			return nil, Invalidf("--filter %q: write NAME=VALUE", text)
 		}
 		all = append(all, func(msg *Message) bool {
-			have, there := msg.Headers[name]
+			have, there := msg.fields()[name]
 			return there && HeaderText(have) == value
 		})
 	}
@@ -80,13 +80,13 @@ func (f *Filters) Filter(ctx context.Context, end context.CancelCauseFunc) (Filt
 		if limit.text == "" {
 			continue
 		}
-		d, err := topology.ParseDuration(limit.text)
+		edge, err := parseMoment(limit.text, now)
 		if err != nil {
 			return nil, Invalidf("%s: %w", limit.flag, err)
 		}
 		all = append(all, func(msg *Message) bool {
 			at := msg.FailedAt
-			return !at.IsZero() && (now.Sub(at) > d) == limit.older
+			return !at.IsZero() && at.Before(edge) == limit.older
 		})
 	}
 	if f.Where != "" {
@@ -109,6 +109,21 @@ func (f *Filters) Filter(ctx context.Context, end context.CancelCauseFunc) (Filt
 	}, nil
 }
 
+// parseMoment reads a time, or a duration before now. A time needs its zone, because logs and laptops often differ.
+func parseMoment(text string, now time.Time) (time.Time, error) {
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00"} {
+		if at, err := time.Parse(layout, strings.Replace(text, " ", "T", 1)); err == nil {
+			return at, nil
+		}
+	}
+	d, err := topology.ParseDuration(text)
+	if err != nil && (strings.Contains(text, ":") || strings.Count(text, "-") > 1) {
+		err = fmt.Errorf("%.60q is not valid: write an age such as 1h30m, or a time with its date and zone, such as %s",
+			text, now.Format(time.RFC3339))
+	}
+	return now.Add(-d), err
+}
+
 // selections are the filters for Groups and Keys.
 func (f *Filters) selections() (all []Filter, err error) {
 	add := func(want Filter) {
@@ -128,8 +143,8 @@ func (f *Filters) selections() (all []Filter, err error) {
 	keys := map[string]bool{}
 	for _, key := range f.Keys {
 		if !isHex(key, keyLength) {
-			return nil, Invalidf("--key %.60q is not valid: copy the %d hexadecimal digits that inspect --output json prints",
-				key, keyLength)
+			return nil, Invalidf("--key %.60q is not valid: copy the %d hexadecimal digits that inspect --output json prints"+
+				`; for a Kafka key or a routing key, use --where 'routing_key == "KEY"'`, key, keyLength)
 		}
 		keys[key] = true
 	}
@@ -160,7 +175,7 @@ type scope struct {
 
 func scopeOf(msg *Message, now time.Time) scope {
 	s := scope{
-		Headers: texts(msg.Headers), ID: msg.ID, Type: msg.Type, ContentType: msg.ContentType, Reason: msg.Reason,
+		Headers: texts(msg.fields()), ID: msg.ID, Type: msg.Type, ContentType: msg.ContentType, Reason: msg.Reason,
 		Error: msg.LastError, Queue: msg.OriginalQueue, Exchange: msg.OriginalExchange, RoutingKey: msg.OriginalRoutingKey,
 		Attempts: msg.Attempts, Possible: msg.PossibleQueues, Correlation: msg.correlationID(),
 	}

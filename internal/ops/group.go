@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -17,7 +18,7 @@ const (
 	groupText = 255
 )
 
-// The fields that [Summarize] can group by. ByHeader is followed by the header's name.
+// The fields that [Summarize] can group by. ByHeader is followed by the header's name, and ByBody by a path.
 const (
 	ByCause  = "cause"
 	ByError  = "error"
@@ -25,6 +26,7 @@ const (
 	ByKey    = "key"
 	ByType   = "type"
 	ByHeader = "header:"
+	ByBody   = "body."
 )
 
 // Group is the messages that failed in the same way. Only the fields that they are grouped by are set.
@@ -45,7 +47,9 @@ type Group struct {
 	// Type is the message type. Headers lacks a header that the messages lack.
 	Type    string            `json:"type,omitempty"`
 	Headers map[string]string `json:"headers,omitempty"`
-	Count   int               `json:"count"`
+	// Body has the values of fields such as body.tenant. It lacks a field that is missing or null.
+	Body  map[string]string `json:"body,omitempty"`
+	Count int               `json:"count"`
 	// First and Last are when messages failed or, if that is unknown, were sent. They are nil if no message has a time.
 	First *time.Time `json:"first,omitempty"`
 	Last  *time.Time `json:"last,omitempty"`
@@ -60,6 +64,9 @@ type grouping struct {
 
 var defaultGrouping = grouping{fields: []string{ByCause, ByError, ByKey, ByQueue}}
 
+// namedField matches a header, or a path through the objects of a body.
+var namedField = regexp.MustCompile(`(?s)^(header:.+|body(\.[^.\[]+)+)$`)
+
 // newGrouping checks the fields. Their order does not matter, and none means the default ones.
 func newGrouping(by []string) (grouping, error) {
 	var fields, escaped []string
@@ -67,9 +74,9 @@ func newGrouping(by []string) (grouping, error) {
 		if field == "reason" { // the name of the filter
 			field = ByCause
 		}
-		header, isHeader := strings.CutPrefix(field, ByHeader)
-		if (!isHeader || header == "") && field != ByType && !slices.Contains(defaultGrouping.fields, field) {
-			return grouping{}, Invalidf("cannot group by %.60q: use cause, error, queue, key, type or header:NAME", field)
+		if !namedField.MatchString(field) && field != ByType && !slices.Contains(defaultGrouping.fields, field) {
+			return grouping{}, Invalidf("cannot group by %.60q: use cause, error, queue, key, type, header:NAME or "+
+				"body.FIELD", field)
 		}
 		fields = append(fields, field)
 	}
@@ -124,13 +131,19 @@ func (by grouping) of(msg *Message) Group {
 		case ByType:
 			g.Type, more = clip(msg.Type, groupText), append(more, msg.Type)
 		default:
-			name := strings.TrimPrefix(field, ByHeader)
-			if value, has := msg.Headers[name]; has {
-				if g.Headers == nil {
-					g.Headers = map[string]string{}
+			name, isHeader := strings.CutPrefix(field, ByHeader)
+			value, has := msg.fields()[name]
+			values := &g.Headers
+			if !isHeader {
+				value = bodyValue(msg, strings.TrimPrefix(field, ByBody))
+				values, has = &g.Body, value != nil
+			}
+			if has {
+				if *values == nil {
+					*values = map[string]string{}
 				}
 				text := HeaderText(value)
-				g.Headers[name], more = clip(text, groupText), append(more, name, text)
+				(*values)[name], more = clip(text, groupText), append(more, name, text)
 			}
 		}
 	}

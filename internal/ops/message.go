@@ -27,10 +27,22 @@ type Message struct {
 	Group string
 	// PossibleQueues are the queues that it may have failed in, if it records only a route that reaches several.
 	PossibleQueues []string
+	// BodyField names the field that is shown as the body, if that choice is a guess.
+	BodyField string
 	// Record returns the message as it is exported.
 	Record func() jsonl.Record
 
 	schemas []Schema
+}
+
+// fields returns the headers and a guessed body, so that a selection does not depend on the guess.
+func (msg *Message) fields() map[string]any {
+	if msg.BodyField == "" {
+		return msg.Headers
+	}
+	fields := map[string]any{msg.BodyField: string(msg.Body)}
+	maps.Copy(fields, msg.Headers)
+	return fields
 }
 
 // keyLength is the number of hexadecimal digits in a message's key.

@@ -35,7 +35,7 @@ func search(text string) (Filter, error) {
 			msg.ID, msg.LastError, msg.Reason, msg.Cause, msg.Type, msg.CorrelationID, msg.AppID, msg.Group,
 			msg.OriginalQueue, msg.OriginalExchange, msg.OriginalRoutingKey, string(body),
 		}
-		for name, value := range msg.Headers {
+		for name, value := range msg.fields() {
 			text := HeaderText(legible(value))
 			texts = append(texts, text, name+":"+respelled(text))
 		}
@@ -85,8 +85,8 @@ var correlationHeader = regexp.MustCompile(`(?i)^(x-|kafka_|ce[-_]|jms|nserviceb
 
 // correlationID returns the property, or else the first such header by name.
 func (msg *Message) correlationID() string {
-	first := ""
-	for name := range msg.Headers {
+	first, fields := "", msg.fields()
+	for name := range fields {
 		if (first == "" || name < first) && correlationHeader.MatchString(name) {
 			first = name
 		}
@@ -94,5 +94,5 @@ func (msg *Message) correlationID() string {
 	if msg.CorrelationID != "" || first == "" {
 		return msg.CorrelationID
 	}
-	return HeaderText(msg.Headers[first])
+	return HeaderText(fields[first])
 }

@@ -28,6 +28,9 @@ func messageOf(m topology.Manifest, q topology.RedisQueue, e *transfer.Entry) op
 		dead.FailedAt = dead.Timestamp
 	}
 	out := ops.NewMessage(m, dead)
+	if m.Discovery != nil && q.BodyField != redistopology.DefaultBodyField {
+		out.BodyField = q.BodyField
+	}
 	out.Record = func() jsonl.Record { return recordOf(q, e) }
 	return out
 }

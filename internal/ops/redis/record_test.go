@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/redis/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
@@ -31,4 +32,21 @@ func FuzzRecord(f *testing.F) {
 			t.Errorf("got %q, %v", got, err)
 		}
 	})
+}
+
+func TestFiltersSeeTheLargestField(t *testing.T) {
+	t.Parallel()
+	m := topology.Manifest{Discovery: &topology.Discovery{}}
+	for _, email := range []string{"a@b.c", "longer@example.com"} {
+		entry := &transfer.Entry{ID: "1-0", Fields: []string{"tenant", "staging", "email", email}}
+		msg := messageOf(m, topology.RedisQueue{}, entry)
+		for f, want := range map[*ops.Filters]bool{
+			{Headers: []string{"tenant=staging"}}: true, {Search: "tenant:staging"}: true,
+			{Where: `headers.tenant != "staging"`}: false,
+		} {
+			if filter, err := f.Filter(t.Context(), nil); err != nil || filter(&msg) != want {
+				t.Errorf("%+v on %q: want %v, error %v", *f, entry.Fields, want, err)
+			}
+		}
+	}
 }
