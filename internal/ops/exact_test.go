@@ -67,11 +67,18 @@ func TestSelectionsAreExact(t *testing.T) {
 		o.Name += "x"
 		id, amount := fmt.Sprint(o.ID), strconv.FormatFloat(o.Amount, 'f', -1, 64)
 		for _, f := range []Filters{
-			{Where: "body.id == " + id}, {Where: "body.id <= " + id}, {Where: "body.id in [1, " + id + "]"},
-			{Where: "body.amount == " + amount}, {Where: fmt.Sprintf("body.name == %q", o.Name)},
-			{Where: fmt.Sprintf("string(body) contains %q", id)}, {Where: fmt.Sprintf("string(body) contains %q", amount)},
-			{Where: fmt.Sprintf("string(body.id) == %q", id)}, {Where: "fromJSON(toJSON(body)).id == " + id},
-			{Search: o.Name}, {Search: `"id": ` + id}, {Search: amount},
+			{Where: "body.id == " + id},
+			{Where: "body.id <= " + id},
+			{Where: "body.id in [1, " + id + "]"},
+			{Where: "body.amount == " + amount},
+			{Where: fmt.Sprintf("body.name == %q", o.Name)},
+			{Where: fmt.Sprintf("string(body) contains %q", id)},
+			{Where: fmt.Sprintf("string(body) contains %q", amount)},
+			{Where: fmt.Sprintf("string(body.id) == %q", id)},
+			{Where: "fromJSON(toJSON(body)).id == " + id},
+			{Search: o.Name},
+			{Search: `"id": ` + id},
+			{Search: amount},
 		} {
 			for language, write := range dialects {
 				for candidate, want := range map[order]bool{o: true, neighbour: false} {

@@ -40,7 +40,8 @@ func TestGroupByBodyField(t *testing.T) {
 	groups := map[string]int{
 		`{"shop":{"id":"ö"}}`: 1, `{"n":1,"shop":{"id":"\u00f6"}}`: 1,
 		`{"Type":"Notification","TopicArn":"a","Message":"{\"shop\":{\"id\":\"ö\"}}"}`: 1,
-		`{"shop":{"id":1234567890123456701}}`:                                          2, `{"shop":{"id":1234567890123456702}}`: 3,
+
+		`{"shop":{"id":1234567890123456701}}`: 2, `{"shop":{"id":1234567890123456702}}`: 3,
 		`{"shop":{"id":""}}`: 4, `{"shop":7}`: 5, `{}`: 5, "text": 6, "\xff": 6,
 	}
 	for first := range groups {
