@@ -36,13 +36,14 @@ var (
 	// notNames are words after such a noun that name a part or a state of it.
 	notNames = regexp.MustCompile(`(?i)^(` + named + `|not|no|is|has|does|was|address|e-?mail|phone|card|balance|status|` +
 		`state|type|number|total|amount|price|quantity|currency|country|date|profile|record|data|token|key|secret|` +
-		`password|session|role|limit|quota|size|format|service|api|database|error|timeout|(?-i:[a-z]{3,}(ed|tion|ment)))\b`)
+		`password|session|role|limit|quota|size|format|service|api|database|error|timeout|pending|` +
+		`(?-i:[a-z]{3,}(ed|tion|ment)|[A-Z][a-z]{4,}[^m]ed))\b`)
 
 	beforeCode = regexp.MustCompile(`(?i)(status|code|error|\berr|errno|sqlstate|\brc|signal)["']?[ :=(\["'#_-]{1,4}$|` +
 		`\b(?-i:ORA-|PLS-)$`)
 	beforeOtherCode = regexp.MustCompile(`(?i)(zip|post|postal|bar|coupon|promo|discount|voucher|tracking|area|` +
 		`verification|` + named + `)[ _-]?code\W*$`)
-	beforeStatus = regexp.MustCompile(`(?i)(^|[:,] |[(\[]|\b(https?(/[\d.]+)?|smtp|returned|returns|answered|responded|` +
+	beforeStatus = regexp.MustCompile(`(?i)(^|[:,>] |[(\[]|\b(https?(/[\d.]+)?|smtp|returned|returns|answered|responded|` +
 		`replied|response|said|got|received|with|failed|was|api|upstream|server)[ =_-]+(an? )?)$`)
 	beforeValue = regexp.MustCompile(`(?i)(\b` + named + `|_id|amount|total|size|count|line|found|exist)\W*$`)
 	// afterQuantity is a unit, a plural, or the rest of a longer number.
@@ -96,5 +97,5 @@ func isCode(before, word, after string) bool {
 	status, _ := strconv.Atoi(word)
 	phrase := http.StatusText(status)
 	return phrase != "" && strings.HasPrefix(strings.TrimLeft(after, " (:"), phrase) ||
-		beforeStatus.MatchString(before) && !beforeValue.MatchString(before)
+		(phrase != "" && after == "" || beforeStatus.MatchString(before)) && !beforeValue.MatchString(before)
 }

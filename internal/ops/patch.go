@@ -2,6 +2,7 @@ package ops
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/mergepatch"
 )
@@ -24,9 +25,13 @@ func (q openQueue[M]) patcher(o MoveOptions) func(M) (M, error) {
 	}
 }
 
-// patchBody patches the payload that a filter sees: it looks inside gzip and an Amazon SNS envelope.
+// patchBody patches the payload that a filter sees: inside gzip, an SNS envelope or the Schema Registry's framing.
 func patchBody(p *mergepatch.Patch, body []byte) ([]byte, []mergepatch.Change, error) {
 	return insideGzip(body, func(content []byte) ([]byte, []mergepatch.Change, error) {
+		if payload, framed := CutRegistryHeader(content); framed {
+			patched, changes, err := p.Apply(payload)
+			return slices.Concat(content[:len(content)-len(payload)], patched), changes, err
+		}
 		decoded, _ := decodeJSON(content) // Apply reports a body that is not JSON
 		message, wrapped := snsMessage(decoded)
 		if !wrapped {

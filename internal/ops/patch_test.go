@@ -16,6 +16,7 @@ func TestPatchReachesThePayload(t *testing.T) {
 	for name, wrap := range map[string]func([]byte) []byte{
 		"gzip": (&Decoded{Encoding: "gzip"}).encode, "base64": text, "SNS": sns,
 		"gzip in SNS": func(b []byte) []byte { return sns(text(b)) },
+		"registry":    func(b []byte) []byte { return append([]byte{0, 0, 0, 0, 7}, b...) },
 	} {
 		p := mergepatch.SetText("c", "EUR")
 		got, changes, err := patchBody(p, wrap([]byte(`{"n": 1.0, "c":"EURO"}`)))

@@ -59,3 +59,14 @@ func TestGroupByBodyField(t *testing.T) {
 		}
 	}
 }
+
+func TestBareStatusesAndStatesStayApart(t *testing.T) {
+	t.Parallel()
+	for a, b := range map[string]string{
+		"payments 503": "payments 402", "POST /charge -> 503": "POST /charge -> 402", "order Declined": "order Pending",
+	} {
+		if maskError(a) == maskError(b) {
+			t.Errorf("%q and %q are one group", a, b)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
@@ -19,7 +21,7 @@ type settled struct {
 	id    string
 }
 
-func moved(d *amqp091.Delivery) settled { return settled{d.DeliveryTag, true, d.MessageId} }
+func moved(d *amqp091.Delivery) settled { return settled{d.DeliveryTag, true, idOf(d)} }
 
 // result is what became of a copy.
 type result struct {
@@ -41,7 +43,7 @@ func (m *mover) keepUnsettled() {
 func (m *mover) selected(ctx context.Context, d *amqp091.Delivery) error {
 	edited, refused := m.o.Edited(d)
 	if refused != nil {
-		m.failed(d.MessageId, refused)
+		m.failed(idOf(d), refused)
 		m.readAnother()
 		return nil
 	}
@@ -52,7 +54,7 @@ func (m *mover) selected(ctx context.Context, d *amqp091.Delivery) error {
 	}
 	switch {
 	case refused != nil:
-		m.failed(d.MessageId, refused)
+		m.failed(idOf(d), refused)
 	case m.o.DryRun:
 		m.report.Moved++
 		m.capacity.messages--
@@ -101,7 +103,7 @@ func (m *mover) settle(r result) error {
 		m.ack(moved(r.of))
 		return nil
 	}
-	m.failed(r.of.MessageId, r.err)
+	m.failed(idOf(r.of), r.err)
 	m.inARow++
 	m.keep(r.of)
 	switch {
@@ -143,4 +145,9 @@ func (m *mover) ackDeferred() {
 	for _, d := range deferred {
 		m.ack(d)
 	}
+}
+
+// idOf returns the id that a handler would see.
+func idOf(d *amqp091.Delivery) string {
+	return cmp.Or(d.MessageId, topology.HeaderText(d.Headers[topology.HeaderMessageID]))
 }
