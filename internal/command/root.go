@@ -152,7 +152,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(
 		a.auditCommand(), a.verifyCommand(), a.statusCommand(), a.failedQueueCommand(deadLetters), a.failedQueueCommand(parked), a.graphCommand(), a.manifestCommand(),
 		a.permissionsCommand(), a.scheduleCommand(), a.importCommand(), a.uiCommand(), a.versionCommand(),
-		a.consumeCommand(),
+		a.consumeCommand(), a.devCommand(), a.publishCommand(),
 	)
 	a.addTopicFlag(root)
 	return root

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
@@ -37,8 +38,9 @@ or parked topics that lose or refuse records. It needs the ACLs of the role oper
 
 An object that the user cannot read is reported as unknown, with the reason, and never as missing.
 
-Verify warns about a dead-letter or parked queue that drops messages at its delivery limit. A
-warning does not change the exit code.
+Verify warns about a dead-letter or parked queue that drops messages at its delivery limit. If NATS
+or Kafka has only one node, a single replica is also a warning. Warnings do not change the exit
+code.
 
 The exit code is 0 if every object was checked and matches, and 1 if not. Use it in CI or to gate a
 deployment.`,
@@ -50,21 +52,29 @@ deployment.`,
 			if err != nil {
 				return err
 			}
-			reports := make([]verify.Report, len(manifests))
-			for i, m := range manifests {
-				topic, err := a.brokers.Open(cmd.Context(), m)
-				if err != nil {
-					return err
-				}
-				if reports[i], err = topic.Verify(cmd.Context()); err != nil {
-					return fmt.Errorf("verifying topic %q %s: %w", m.Topic, shown(brokers.All.Location(m)), err)
-				}
+			reports, err := a.verify(cmd.Context(), manifests)
+			if err != nil {
+				return err
 			}
 			return a.printReports(manifests, reports, all)
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "also list objects that match")
 	return a.connects(cmd)
+}
+
+func (a *app) verify(ctx context.Context, manifests []topology.Manifest) ([]verify.Report, error) {
+	reports := make([]verify.Report, len(manifests))
+	for i, m := range manifests {
+		topic, err := a.brokers.Open(ctx, m)
+		if err != nil {
+			return nil, err
+		}
+		if reports[i], err = topic.Verify(ctx); err != nil {
+			return nil, fmt.Errorf("verifying topic %q %s: %w", m.Topic, shown(brokers.All.Location(m)), err)
+		}
+	}
+	return reports, nil
 }
 
 func (a *app) printReports(manifests []topology.Manifest, reports []verify.Report, all bool) error {

@@ -44,6 +44,8 @@ type Login func(context.Context) error
 type Broker struct {
 	Open  Open
 	Login Login
+	// Publisher opens a publisher with the same connection settings.
+	Publisher func(context.Context) (redeliver.Publisher, error)
 }
 
 // Config has the flags of "redeliver consume", whose help describes them.

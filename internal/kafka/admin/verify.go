@@ -31,7 +31,11 @@ func Verify(ctx context.Context, client *kgo.Client, m topology.Manifest) (verif
 		case found && live.Configs == nil:
 			o.Status, v.Unseen = verify.Unknown, append(v.Unseen, ConfigsDenied(q.Topic).Error())
 		case found:
-			if o.Status, o.Differences = verify.Present, v.compare(q, live); topology.Breaking(o.Differences) {
+			o.Status, o.Differences = verify.Present, v.compare(q, live)
+			if live.ReplicationFactor == 1 && isSingle(client) {
+				v.AcceptOneReplica(&o, kafkatopology.KeyReplicationFactor, kafkatopology.MinInSync)
+			}
+			if topology.Breaking(o.Differences) {
 				o.Status = verify.Drifted
 			}
 			if o.Messages, err = unreadFailures(ctx, client, q, live); err != nil {

@@ -60,7 +60,7 @@ func (cfg Config) Opts() ([]kgo.Opt, error) {
 	if len(cfg.Brokers) == 0 {
 		return nil, errors.New("no Kafka broker is configured: name at least one, such as localhost:9092")
 	}
-	for i, address := range cfg.seeds() {
+	for i, address := range cfg.Seeds() {
 		if !validAddress(address) {
 			return nil, fmt.Errorf("the address of Kafka broker %d is invalid: use HOST:PORT, such as localhost:9092, "+
 				"without credentials; it may start with PLAINTEXT://, SSL://, SASL_PLAINTEXT:// or SASL_SSL://", i+1)
@@ -70,7 +70,7 @@ func (cfg Config) Opts() ([]kgo.Opt, error) {
 	if err != nil {
 		return nil, err
 	}
-	opts := []kgo.Opt{kgo.SeedBrokers(cfg.seeds()...), kgo.ClientID("redeliver")}
+	opts := []kgo.Opt{kgo.SeedBrokers(cfg.Seeds()...), kgo.ClientID("redeliver")}
 	if mechanism != nil {
 		opts = append(opts, kgo.SASL(mechanism))
 	}
@@ -84,8 +84,8 @@ func (cfg Config) Opts() ([]kgo.Opt, error) {
 
 var protocolPattern = regexp.MustCompile(`(?i)^(SASL_)?(PLAINTEXT|SSL)://`)
 
-// seeds are the brokers' addresses without their security protocols.
-func (cfg Config) seeds() (addresses []string) {
+// Seeds are the brokers' addresses without their security protocols.
+func (cfg Config) Seeds() (addresses []string) {
 	for _, address := range cfg.Brokers {
 		addresses = append(addresses, protocolPattern.ReplaceAllString(address, ""))
 	}

@@ -58,7 +58,7 @@ func (cfg Config) probe(ctx context.Context, client *kgo.Client) error {
 	)
 	for _, b := range cluster.Brokers {
 		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
-		if slices.Contains(cfg.seeds(), address) {
+		if slices.Contains(cfg.Seeds(), address) {
 			return nil
 		}
 		if len(brokers) < 3 {

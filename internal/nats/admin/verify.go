@@ -30,6 +30,9 @@ func Verify(ctx context.Context, conn *api.Conn, m topology.Manifest) (verify.Re
 		if err == nil {
 			o.Messages = &verify.Depth{Queue: q.Stream, Total: int64(stream.State.Msgs), Exists: true, Known: true} //nolint:gosec // no stream has 2^63 messages
 			o.Differences = r.stream(m, role, q, stream)
+			if IsSingle(conn) {
+				r.AcceptOneReplica(&o, natstopology.Replicas)
+			}
 		}
 		if err := r.add(o, err); err != nil {
 			return verify.Report{}, err
@@ -53,6 +56,11 @@ func Verify(ctx context.Context, conn *api.Conn, m topology.Manifest) (verify.Re
 		}
 	}
 	return r.Report, nil
+}
+
+// IsSingle reports whether JetStream runs on the connected server alone.
+func IsSingle(conn *api.Conn) bool {
+	return conn.ConnectedClusterName() == "" && (conn.Domain == "" || conn.Domain == conn.ConnectedDomain())
 }
 
 type report struct{ verify.Report }

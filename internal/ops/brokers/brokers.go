@@ -14,6 +14,7 @@ type Brokers map[string]Broker
 
 // Broker is one kind of broker. A scope is that of an [ops.Place].
 type Broker interface {
+	ops.Creator
 	Open(ctx context.Context, m topology.Manifest) (ops.Topic, error)
 	Discover(ctx context.Context, scope string) (ops.Discovered, error)
 	Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error)

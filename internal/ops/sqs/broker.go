@@ -120,6 +120,7 @@ func (b *Broker) Region(ctx context.Context, name string) (*Region, error) {
 // Attributes reads a queue. What to do about an error is said in the command's words.
 func (r *Region) Attributes(ctx context.Context, q topology.ManifestQueue) (sqsadmin.LiveQueue, error) {
 	live, err := r.Admin.Attributes(ctx, sqsadmin.Address{Name: q.Name, URL: q.URL, ARN: q.ARN})
+	r.Admin.Relocate(live.Attributes, q.ARN)
 	var refused *sqsadmin.Error
 	if errors.As(err, &refused) {
 		advised := *refused

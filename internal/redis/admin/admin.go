@@ -36,3 +36,12 @@ func Apply(ctx context.Context, c *api.Conn, q topology.RedisQueue, start string
 	}
 	return nil
 }
+
+// CreateMissing creates a queue's stream and group if they are missing, even if the stream is managed elsewhere.
+func CreateMissing(ctx context.Context, c *api.Conn, q topology.RedisQueue) (created bool, err error) {
+	err = c.XGroupCreateMkStream(ctx, q.Stream, q.Group, StartAtFirst).Err()
+	if err != nil && !redis.HasErrorPrefix(err, "BUSYGROUP") {
+		return false, fmt.Errorf("creating group %q of stream %q: %w", q.Group, q.Stream, err)
+	}
+	return err == nil, nil
+}

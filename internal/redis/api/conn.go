@@ -79,6 +79,15 @@ func (cfg Config) Options() (*redis.Options, error) {
 	return o, nil
 }
 
+// Addresses lists the server or the sentinels as HOST:PORT. A Unix socket has none.
+func (cfg Config) Addresses() ([]string, error) {
+	o, err := cfg.Options()
+	if _, found := splitSentinels(cfg.URL); err != nil || found.master != "" || o.Network == "unix" {
+		return found.addresses, err
+	}
+	return []string{o.Addr}, nil
+}
+
 // Dial connects, and refuses a server that is too old.
 func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 	o, err := cfg.Options()

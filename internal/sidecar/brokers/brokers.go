@@ -1,4 +1,4 @@
-// Package brokers opens the library's consumers with the connection settings of the command.
+// Package brokers opens the library's consumers and publishers with the connection settings of the command.
 package brokers
 
 import (
@@ -111,7 +111,7 @@ func onRabbitMQ(ctx context.Context, b opsbrokers.Broker, m redeliver.Manifest) 
 			cfg.Consumer, cfg.Handler = c, h
 			return rabbitmq.Open(ctx, cfg)
 		}
-		return sidecar.Broker{Open: open, Login: loginRabbitMQ(cfg)}
+		return sidecar.Broker{Open: open, Login: loginRabbitMQ(cfg), Publisher: with(rabbitmq.OpenPublisher, cfg)}
 	}, nil
 }
 
@@ -125,7 +125,7 @@ func onSQS(ctx context.Context, b opsbrokers.Broker, m redeliver.Manifest) (forT
 			cfg.Consumer, cfg.Handler = c, h
 			return sqs.Open(ctx, cfg)
 		}
-		return sidecar.Broker{Open: open, Login: loginSQS(cfg)}
+		return sidecar.Broker{Open: open, Login: loginSQS(cfg), Publisher: with(sqs.OpenPublisher, cfg)}
 	}, err
 }
 
@@ -137,12 +137,12 @@ func onNATS(_ context.Context, b opsbrokers.Broker, m redeliver.Manifest) (forTo
 			"manifest: remove --nats-domain and REDELIVER_NATS_DOMAIN", to.Domain, domain)
 	}
 	return func(m redeliver.Manifest) sidecar.Broker {
+		cfg := nats.Config{URL: to.URL, TLS: to.TLS, Options: to.Options, Manifest: m}
 		open := func(ctx context.Context, c redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
-			return nats.Open(ctx, nats.Config{
-				URL: to.URL, TLS: to.TLS, Options: to.Options, Manifest: m, Consumer: c, Handler: h,
-			})
+			cfg.Consumer, cfg.Handler = c, h
+			return nats.Open(ctx, cfg)
 		}
-		return sidecar.Broker{Open: open, Login: loginNATS(m.Contract(), to)}
+		return sidecar.Broker{Open: open, Login: loginNATS(m.Contract(), to), Publisher: with(nats.OpenPublisher, cfg)}
 	}, err
 }
 
@@ -163,7 +163,7 @@ func onRedis(_ context.Context, b opsbrokers.Broker, _ redeliver.Manifest) (forT
 			cfg.Consumer, cfg.Handler = c, h
 			return redis.Open(ctx, cfg)
 		}
-		return sidecar.Broker{Open: open, Login: loginRedis(m.Contract(), to)}
+		return sidecar.Broker{Open: open, Login: loginRedis(m.Contract(), to), Publisher: with(redis.OpenPublisher, cfg)}
 	}, nil
 }
 
@@ -173,11 +173,16 @@ func onKafka(_ context.Context, b opsbrokers.Broker, _ redeliver.Manifest) (forT
 		Mechanism: to.Mechanism, Username: to.Username, Password: to.Password, Token: to.Token, AWS: to.AWS,
 	}
 	return func(m redeliver.Manifest) sidecar.Broker {
+		cfg := kafka.Config{Brokers: to.Brokers, TLS: to.TLS, SASL: login, Options: to.Options, Manifest: m}
 		open := func(ctx context.Context, c redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
-			return kafka.Open(ctx, kafka.Config{
-				Brokers: to.Brokers, TLS: to.TLS, SASL: login, Options: to.Options, Manifest: m, Consumer: c, Handler: h,
-			})
+			cfg.Consumer, cfg.Handler = c, h
+			return kafka.Open(ctx, cfg)
 		}
-		return sidecar.Broker{Open: open, Login: loginKafka(m.Contract(), to)}
+		return sidecar.Broker{Open: open, Login: loginKafka(m.Contract(), to), Publisher: with(kafka.OpenPublisher, cfg)}
 	}, err
+}
+
+// with binds a configuration to the function that opens it.
+func with[C, T any](open func(context.Context, C) (T, error), cfg C) func(context.Context) (T, error) {
+	return func(ctx context.Context) (T, error) { return open(ctx, cfg) }
 }

@@ -1,0 +1,142 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+const devUpLong = `Up creates the missing queues of the manifests on a broker for development or CI, and then verifies
+them. It changes and deletes nothing that exists, so you can run it at every start.
+
+A production manifest works on one node or an emulator. Up also creates the objects that a manifest
+only refers to: the vhost, bound exchanges, and streams and Kafka topics that are managed elsewhere.
+Pass all manifests at once, because their settings are guessed from the topics that use them.
+
+The broker's address must be localhost or a loopback IP address. Any other host needs
+--allow-remote, also a service name in Compose. Amazon SQS always needs an endpoint.
+
+The exit code is 0 if the broker now matches the manifests, and 1 if an existing object differs.`
+
+func (a *app) devCommand() *cobra.Command {
+	remote, wait := false, time.Minute
+	up := &cobra.Command{
+		Use: "up MANIFEST...", Short: "Create the manifests' missing queues on a local broker",
+		Long: devUpLong, Args: manifestArgs(1, 0),
+		Example: `  redeliver dev up orders.json --nats-url nats://localhost:4222
+  redeliver dev up manifests/*.json --kafka-brokers kafka:9092 --allow-remote`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			manifests, err := a.manifests(cmd.Context(), args)
+			if err != nil {
+				return err
+			}
+			if err := a.checkLocal(cmd.Context(), manifests, remote); err != nil {
+				return err
+			}
+			return a.devUp(cmd.Context(), manifests, wait)
+		},
+	}
+	up.Flags().BoolVar(&remote, "allow-remote", false, "allow a broker that is not on loopback")
+	up.Flags().Var((*durationFlag)(&wait), "wait-for-broker", "how long to wait for a broker that is still starting")
+	dev := &cobra.Command{
+		Use: "dev", Short: "Develop against a local broker, without Terraform", Example: "  redeliver dev up orders.json",
+		Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	dev.AddCommand(a.connects(up))
+	return dev
+}
+
+// checkLocal judges the addresses of all brokers by their text, before any broker is contacted.
+func (a *app) checkLocal(ctx context.Context, manifests []topology.Manifest, allowRemote bool) error {
+	for _, m := range manifests {
+		addresses, err := a.brokers[m.Broker].Addresses(ctx, m)
+		if err != nil {
+			return err
+		}
+		for _, address := range addresses {
+			if !allowRemote && !isLocal(address) {
+				return usagef("the broker of topic %q is at %s, which is not loopback: pass --allow-remote if it is "+
+					"for development, such as a service in Compose or CI", m.Topic, shown(address))
+			}
+		}
+	}
+	return nil
+}
+
+// isLocal also accepts 0.0.0.0, which Docker prints for a published port, and which reaches this machine.
+func isLocal(address string) bool {
+	host := (&url.URL{Host: address}).Hostname()
+	ip := net.ParseIP(host)
+	return strings.EqualFold(host, "localhost") || ip.IsLoopback() || ip.IsUnspecified()
+}
+
+// devUpView is the result of "dev up" as JSON.
+type devUpView struct {
+	Created []ops.Created    `json:"created"`
+	Topics  []ops.VerifyView `json:"topics"`
+}
+
+func (a *app) devUp(ctx context.Context, manifests []topology.Manifest, wait time.Duration) error {
+	view := devUpView{Created: []ops.Created{}}
+	report := func(c ops.Created) {
+		if view.Created = append(view.Created, c); !a.json() {
+			a.printf("created %s %s\n", c.Kind, strings.TrimSpace(shown(c.Name)+"  "+a.styled(dim, shown(c.Note))))
+		}
+	}
+	byBroker := map[string][]topology.Manifest{}
+	for _, m := range manifests {
+		byBroker[m.Broker] = append(byBroker[m.Broker], m)
+	}
+	for _, name := range slices.Sorted(maps.Keys(byBroker)) {
+		create := func() error { return a.brokers[name].CreateMissing(ctx, byBroker[name], report) }
+		if err := a.awaitBroker(ctx, wait, create); err != nil {
+			return err
+		}
+	}
+	reports, err := a.verify(ctx, manifests)
+	if err != nil {
+		return err
+	}
+	if !a.json() {
+		if err = a.printReports(manifests, reports, false); err != nil {
+			a.say("Existing objects are never changed. Delete those that differ, or start with an empty broker.")
+		}
+		return err
+	}
+	for _, r := range reports {
+		if view.Topics = append(view.Topics, ops.NewVerifyView(r)); !r.InOrder() {
+			err = errFindings
+		}
+	}
+	return cmp.Or(a.printJSON(view), err)
+}
+
+// awaitBroker repeats an operation while its broker may be starting. It does not cut an attempt short.
+func (a *app) awaitBroker(ctx context.Context, wait time.Duration, try func() error) error {
+	deadline := time.Now().Add(wait)
+	for first := true; ; first = false {
+		switch err := try(); {
+		case !ops.MayBeStarting(err):
+			return err
+		case time.Now().After(deadline):
+			return fmt.Errorf("the broker was not ready within %s (--wait-for-broker): %w", topology.FormatDuration(wait), err)
+		case first:
+			a.say("Waiting up to %s for the broker: %v", topology.FormatDuration(wait), err)
+		}
+		if sleep.For(ctx, 250*time.Millisecond) != nil {
+			return context.Cause(ctx)
+		}
+	}
+}

@@ -1,0 +1,2 @@
+// Package dev tests "redeliver dev up" and "redeliver publish" on every broker.
+package dev

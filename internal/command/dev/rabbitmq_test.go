@@ -1,0 +1,112 @@
+package dev
+
+import (
+	"crypto/rand"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	rmq "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+)
+
+// onRabbitMQ returns a topic in a vhost that does not exist.
+func onRabbitMQ(t *testing.T) (*fixture, rmq.Spec) {
+	t.Helper()
+	b, vhost := brokertest.Shared(t), "dev-"+rand.Text()
+	t.Cleanup(func() { brokertest.Request(t, b, http.MethodDelete, "/api/vhosts/"+vhost, nil) })
+	f := newFixture(t, strings.TrimPrefix(b.ManagementURL(), "http://"), b.Password(),
+		"REDELIVER_RABBITMQ_ENDPOINTS="+b.ManagementURL(), "AMQP_URL=amqp://"+b.Username()+":"+b.Password()+"@"+b.Address())
+	return f, rmq.Spec{
+		Identity: rmq.Identity{Topic: "orders", VHost: vhost}, DeadLetterQueue: "orders-dlq", Retry: retryOnce(),
+		Bindings: []rmq.Binding{{Source: "events", RoutingKey: "order.*"}},
+	}
+}
+
+func TestRabbitMQStrategiesAndConventions(t *testing.T) {
+	t.Parallel()
+	for i, convention := range topology.ConventionsAndCustom() {
+		for j, strategy := range topology.Strategies() {
+			s := rmq.Spec{Identity: rmq.Identity{Topic: "orders", Convention: convention}, Retry: retryOnce()}
+			if s.DeadLetterQueue = "failed"; convention != topology.Custom {
+				s.DeadLetterQueue = s.DeadLetterQueueName()
+			}
+			switch s.Retry.Strategy = strategy; strategy {
+			case topology.InPlace:
+			case topology.BrokerDelayed:
+				s.QueueType, s.Retry.Delays, s.Retry.DelayMin, s.Retry.DelayMax = rmq.Quorum, nil, time.Second, time.Second
+			case topology.Hybrid:
+				s = s.WithExampleHolds(s.Retry.Delays)
+				s.Retry.HoldFrom = time.Second
+			default:
+				s = s.WithExampleHolds(s.Retry.Delays)
+				s.Retry.Delays = nil
+			}
+			if err := s.Validate(); err != nil || i > 0 && (i+j)%testtier.Size(4, 1) > 0 {
+				t.Logf("not run: %s, %s: %v", convention, strategy, err)
+				continue
+			}
+			t.Run(string(convention)+","+string(strategy), func(t *testing.T) {
+				t.Parallel()
+				f, base := onRabbitMQ(t)
+				s.VHost, s.Bindings = base.VHost, base.Bindings
+				f.save("a", s)
+				if strategy == topology.BrokerDelayed && !brokertest.HasVersion(brokertest.Shared(t), "4.3") {
+					f.Run("dev up a", 2, "use RabbitMQ 4.3 or later")
+					return
+				}
+				f.up("a", "created vhost", "events  guessed type: topic")
+				f.works("a", "--routing-key order.created")
+			})
+		}
+	}
+}
+
+func TestRabbitMQShards(t *testing.T) {
+	t.Parallel()
+	f, s := onRabbitMQ(t)
+	s.Sequenced, s.SequenceShards, s.Bindings = true, 2, []rmq.Binding{{Source: "all"}}
+	s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmq.ArgQuorumGroupSize: int64(3)}}
+	f.save("a", s)
+	f.up("a", "guessed type: fanout")
+	f.Run("publish a --body x", 2, "--ordering-key")
+	f.works("a", "--ordering-key customer-1")
+}
+
+func TestRabbitMQCustomTopicsShareQueues(t *testing.T) {
+	t.Parallel()
+	for _, strategy := range []topology.Strategy{topology.Republish, topology.DeadLetterLoop} {
+		f, s := onRabbitMQ(t)
+		s.Convention, s.Retry = topology.Custom, topology.RetryPolicy{Strategy: strategy, MaxRetries: 1}
+		s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmq.ArgDeadLetterExchange: "dlx"}}
+		for _, s.Topic = range []string{"a", "b"} {
+			s.Bindings = []rmq.Binding{{Source: "amq.topic", RoutingKey: s.Topic + ".created"}}
+			hold := rmq.HoldRef{Name: "wait", Delay: time.Second}
+			if strategy == topology.Republish {
+				hold.Route = &topology.ManifestRoute{Exchange: "retry", RoutingKey: s.Topic}
+			}
+			topic, err := s.WithHoldQueues([]rmq.HoldRef{hold})
+			f.Must(err)
+			f.save(s.Topic, topic)
+			f.up(s.Topic)
+		}
+		f.works("a", "")
+		f.works("b", "")
+	}
+}
+
+func TestRabbitMQKeepsExistingObjects(t *testing.T) {
+	t.Parallel()
+	f, s := onRabbitMQ(t)
+	s.Bindings = []rmq.Binding{{Source: "events", Arguments: topology.Arguments{"tenant": "acme"}}}
+	f.save("a", s)
+	f.up("a", "guessed type: headers")
+	f.Run("publish a --body x", 2, "orders")
+	s.DeliveryLimit, s.Bindings = 99, []rmq.Binding{{Source: "events", RoutingKey: "key"}}
+	f.save("changed", s)
+	f.Run("dev up changed", 1, "x-delivery-limit", "never changed")
+	f.Run("verify a", 0)
+}

@@ -1,0 +1,91 @@
+package command
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// The limits of the input of "publish", which checks all of it before it sends any.
+const (
+	maxPublishSize  = 128 << 20
+	maxPublishLines = 100_000
+)
+
+// inputBody is the body of a message to publish. Its line is 0 unless it comes from JSON Lines.
+type inputBody struct {
+	data []byte
+	line int
+}
+
+// bodies reads --body, --body-file or --jsonl.
+func (a *app) bodies(cmd *cobra.Command) ([]inputBody, error) {
+	given := slices.DeleteFunc([]string{"body", "body-file", "jsonl"}, func(f string) bool {
+		return !cmd.Flags().Changed(f)
+	})
+	if len(given) != 1 {
+		return nil, usagef("pass exactly one of --body TEXT, --body-file FILE and --jsonl FILE; - is standard input")
+	}
+	flag, value := given[0], a.flag(given[0])
+	switch {
+	case flag == "body":
+		return []inputBody{{data: []byte(value)}}, nil
+	case value == "-" && a.read:
+		return nil, usagef("standard input (-) has the manifest, and can be read only once: pass a file to --%s", flag)
+	}
+	raw, err := ops.Await(cmd.Context(), func() (_ []byte, err error) {
+		file := a.std.In
+		if value != "-" {
+			if file, err = os.Open(value); err != nil {
+				return nil, err
+			}
+			defer file.Close()
+		}
+		return topology.ReadAtMost(file, maxPublishSize)
+	})
+	bodies := []inputBody{{data: raw}}
+	if err == nil && flag == "jsonl" {
+		bodies, err = jsonLines(raw)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading %s: %w", fileName(value), err)
+	}
+	return bodies, nil
+}
+
+// jsonLines returns the lines as they were written, without the space around them.
+func jsonLines(raw []byte) (bodies []inputBody, _ error) {
+	text, err := topology.DecodeText(raw)
+	if err != nil {
+		return nil, err
+	}
+	end, number := "\n", 0
+	if !bytes.Contains(text, []byte(end)) {
+		end = "\r"
+	}
+	for line := range bytes.SplitSeq(text, []byte(end)) {
+		number++
+		if line = bytes.Trim(line, " \t\r\ufeff"); len(line) == 0 { // joined files have several byte order marks
+			continue
+		}
+		if err := json.Unmarshal(line, new(json.RawMessage)); err != nil {
+			return nil, fmt.Errorf("line %d is not JSON (%w): put each body on one line, as `jq -c` does, "+
+				"or send the file as one message with --body-file", number, err)
+		}
+		if bodies = append(bodies, inputBody{line, number}); len(bodies) > maxPublishLines {
+			return nil, fmt.Errorf("it has more than %d messages: split it", maxPublishLines)
+		}
+	}
+	if len(bodies) == 0 {
+		return nil, errors.New("it has no messages: put one JSON body on each line")
+	}
+	return bodies, nil
+}

@@ -1,0 +1,48 @@
+package ops
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
+)
+
+// Creator is a broker on which "redeliver dev up" creates topics.
+type Creator interface {
+	// Addresses lists the configured servers of a topic as HOST or HOST:PORT. It neither connects nor resolves a name.
+	Addresses(ctx context.Context, m topology.Manifest) ([]string, error)
+	// CreateMissing creates the objects that the manifests need, and reports each. It changes no existing object, so it
+	// can be repeated after any error.
+	CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(Created)) error
+}
+
+// Created is a new object on a broker.
+type Created struct {
+	Kind verify.Kind `json:"kind"`
+	Name string      `json:"name"`
+	// Note says what was guessed, or differs from the manifest.
+	Note string `json:"note,omitempty"`
+}
+
+// StartingError marks an error of a client's own that a broker causes while it starts.
+type StartingError struct{ Err error }
+
+func (e StartingError) Error() string { return e.Err.Error() }
+func (e StartingError) Unwrap() error { return e.Err }
+
+// MayBeStarting reports whether waiting for the broker can end an error. A container's port accepts and closes
+// connections until the broker listens.
+func MayBeStarting(err error) bool {
+	return errors.As(err, new(StartingError)) || errors.As(err, new(*net.OpError)) ||
+		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// StatedFirst moves the objects whose settings are guessed to the end, because another manifest may state them.
+func StatedFirst[T any](objects []T, guessed func(T) bool) []T {
+	return slices.Concat(slices.DeleteFunc(slices.Clone(objects), guessed),
+		slices.DeleteFunc(slices.Clone(objects), func(o T) bool { return !guessed(o) }))
+}

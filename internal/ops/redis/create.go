@@ -1,0 +1,40 @@
+package redis
+
+import (
+	"context"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/redis/admin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+)
+
+// Addresses implements [ops.Creator].
+func (b *Broker) Addresses(context.Context, topology.Manifest) ([]string, error) {
+	cfg, err := b.Config()
+	if err != nil {
+		return nil, err
+	}
+	return cfg.Addresses()
+}
+
+// CreateMissing implements [ops.Creator].
+func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.Created)) error {
+	conn, err := b.connect(ctx)
+	for _, m := range manifests {
+		for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked, topology.RoleWork} {
+			if q := redistopology.QueueOf(m, role); q != nil && err == nil {
+				var created bool
+				if created, err = admin.CreateMissing(ctx, conn, *q); created {
+					report(ops.Created{Kind: admin.Group, Name: redistopology.GroupObject(q.Stream, q.Group)})
+				}
+			}
+		}
+	}
+	if redis.IsLoadingError(err) || redis.IsClusterDownError(err) {
+		return ops.StartingError{Err: err}
+	}
+	return err
+}
