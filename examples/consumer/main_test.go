@@ -11,7 +11,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/examples/consumer/internal/provision"
+	"github.com/redeliver/terraform-provider-redeliver/internal/exampletest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -67,7 +67,7 @@ func TestHandle(t *testing.T) {
 // and what it rejects is in the dead-letter queue then.
 func TestRun(t *testing.T) {
 	t.Parallel()
-	vhost := provision.NewVHost(t)
+	vhost := exampletest.NewVHost(t)
 	manifest := vhost.Topic("orders")
 	vhost.Publish("orders",
 		amqp091.Publishing{MessageId: "shipped", Body: []byte(`{"id": "1", "version": 1, "address": "here"}`)},

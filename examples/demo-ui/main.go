@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 	"golang.org/x/sync/errgroup"
@@ -40,15 +41,20 @@ func run(ctx context.Context) (err error) {
 	if err := os.WriteFile(password, []byte(broker.Password()), 0o600); err != nil {
 		return err
 	}
-	args := append([]string{
-		"ui", "--allow-writes", "--interval", "2s", "--management-url", broker.ManagementURL(), "--amqp-url", "amqp://" + broker.Address(),
+	login := []string{
+		"--management-url", broker.ManagementURL(), "--amqp-url", "amqp://" + broker.Address(),
 		"--username", broker.Username(), "--password-file", password,
-	}, os.Args[1:]...)
+	}
+	args := slices.Concat([]string{"ui", "--allow-writes", "--interval", "2s"}, login, os.Args[1:])
 	group, running := errgroup.WithContext(ctx)
 	for _, t := range shop {
 		file := filepath.Join(dir, t.name+".json")
-		if err := t.provision(conn, file); err != nil {
+		if err := t.prepare(conn, file); err != nil {
 			return err
+		}
+		up := append([]string{"dev", "up", "--output", "json", file}, login...)
+		if command.Run(ctx, "demo", up, command.Streams{Err: os.Stderr}) == command.ExitFailed {
+			return fmt.Errorf("redeliver dev up failed for topic %q", t.name)
 		}
 		args = append(args, file)
 		group.Go(func() error { return t.publish(running, conn) })

@@ -62,8 +62,8 @@ func failOnce(e event, msg *redeliver.Message) redeliver.Outcome {
 	return redeliver.Ack()
 }
 
-// provision declares what Terraform would create, and writes the manifest to a file.
-func (t topic) provision(conn *amqp.Connection, file string) error {
+// prepare writes the manifest to a file. It declares only a drifted queue, which "redeliver dev up" then keeps.
+func (t topic) prepare(conn *amqp.Connection, file string) error {
 	m, err := rmqtopology.Spec{
 		Identity:        rmqtopology.Identity{Topic: t.name, VHost: "/"},
 		DeadLetterQueue: t.name + "-dlq", ParkedQueue: t.name + "-parked",
@@ -73,27 +73,18 @@ func (t topic) provision(conn *amqp.Connection, file string) error {
 	if err != nil {
 		return err
 	}
+	if err := os.WriteFile(file, m.Encode(), 0o600); err != nil || !t.drifted {
+		return err
+	}
 	ch, err := conn.Channel()
 	if err != nil {
 		return err
 	}
 	defer ch.Close()
-	errs := []error{os.WriteFile(file, m.Encode(), 0o600)}
-	objects := rmqtopology.ObjectsOf(m)
-	for _, e := range objects.Exchanges {
-		errs = append(errs, ch.ExchangeDeclare(e.Name, e.Type, true, false, false, false, nil))
-	}
-	for _, q := range objects.Queues {
-		if t.drifted && q.Name == m.HoldQueues[2].Name {
-			q.Arguments[rmqtopology.ArgMessageTTL] = 12_000
-		}
-		_, err := ch.QueueDeclare(q.Name, true, false, false, false, amqp.Table(q.Arguments))
-		errs = append(errs, err)
-	}
-	for _, b := range objects.Bindings {
-		errs = append(errs, ch.QueueBind(b.Destination, b.RoutingKey, b.Source, false, amqp.Table(b.Arguments)))
-	}
-	return errors.Join(errs...)
+	q := m.HoldQueues[2]
+	q.Arguments[rmqtopology.ArgMessageTTL] = 12_000
+	_, err = ch.QueueDeclare(q.Name, true, false, false, false, amqp.Table(q.Arguments))
+	return err
 }
 
 func (t topic) publish(ctx context.Context, conn *amqp.Connection) error {

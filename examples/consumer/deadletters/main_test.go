@@ -12,15 +12,15 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/examples/consumer/internal/provision"
 	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/exampletest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // TestArchive takes dead letters out of a real queue.
 func TestArchive(t *testing.T) {
 	t.Parallel()
-	vhost := provision.NewVHost(t)
+	vhost := exampletest.NewVHost(t)
 	manifest, out := vhost.Topic("orders"), filepath.Join(t.TempDir(), "dead.jsonl")
 	vhost.Publish("orders-dlq",
 		amqp091.Publishing{MessageId: "m1", Body: []byte("one"), Headers: amqp091.Table{"x-redeliver-error": "rejected: boom"}},

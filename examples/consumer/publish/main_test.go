@@ -3,13 +3,13 @@ package main
 import (
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/examples/consumer/internal/provision"
+	"github.com/redeliver/terraform-provider-redeliver/internal/exampletest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 func TestPublish(t *testing.T) {
 	t.Parallel()
-	vhost := provision.NewVHost(t)
+	vhost := exampletest.NewVHost(t)
 	order := redeliver.Outgoing{Body: []byte(`{"id": "1"}`)}
 	if err := run(t.Context(), vhost.PublisherURL(), vhost.Topic("orders"), order, order); err != nil {
 		t.Fatal(err)

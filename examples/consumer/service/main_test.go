@@ -22,7 +22,7 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 
-	"github.com/redeliver/terraform-provider-redeliver/examples/consumer/internal/provision"
+	"github.com/redeliver/terraform-provider-redeliver/internal/exampletest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverotel"
 )
@@ -40,7 +40,7 @@ func pack(text string) []byte {
 // TestService runs the whole service against a broker.
 func TestService(t *testing.T) {
 	t.Parallel()
-	vhost := provision.NewVHost(t)
+	vhost := exampletest.NewVHost(t)
 	reader, spans := sdkmetric.NewManualReader(), tracetest.NewSpanRecorder()
 	shipped, booked := make(chan order, 10), make(chan invoice, 10)
 	var attempts atomic.Int32

@@ -1,16 +1,13 @@
-// Package provision stands for Terraform in the tests of the examples: it
-// creates a topic's queues on a private broker and hands out what an application
-// gets from the platform team: a manifest, and a user that may do what the
-// manifest needs.
-//
-// It reaches into the provider's own packages, which applications cannot. The
-// examples themselves use the public API alone.
-package provision
+// Package exampletest gives the tests of examples/consumer a vhost, a manifest and a user with few permissions.
+package exampletest
 
 import (
+	"bytes"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"time"
 
@@ -44,26 +41,6 @@ func (v *VHost) Topic(name string) (manifestPath string) {
 		DeadLetterQueue: name + "-dlq",
 		Retry:           topology.RetryPolicy{MaxRetries: 2, Delays: []time.Duration{20 * time.Millisecond}},
 	}
-	objects, err := spec.Build()
-	if err != nil {
-		v.t.Fatal(err)
-	}
-	ch := brokertest.Channel(v.t, v.broker, v.name)
-	for _, e := range objects.Exchanges {
-		if err := ch.ExchangeDeclare(e.Name, e.Type, true, false, false, false, nil); err != nil {
-			v.t.Fatal(err)
-		}
-	}
-	for _, q := range objects.Queues {
-		if _, err := ch.QueueDeclare(q.Name, true, false, false, false, amqp091.Table(q.Arguments)); err != nil {
-			v.t.Fatal(err)
-		}
-	}
-	for _, b := range objects.Bindings {
-		if err := ch.QueueBind(b.Destination, b.RoutingKey, b.Source, false, amqp091.Table(b.Arguments)); err != nil {
-			v.t.Fatal(err)
-		}
-	}
 	manifest, err := spec.Manifest()
 	if err != nil {
 		v.t.Fatal(err)
@@ -71,6 +48,15 @@ func (v *VHost) Topic(name string) (manifestPath string) {
 	path := filepath.Join(v.t.TempDir(), name+".manifest.json")
 	if err := os.WriteFile(path, manifest.Encode(), 0o600); err != nil {
 		v.t.Fatal(err)
+	}
+	// The examples' module lacks the command's dependencies, so the command runs in this one.
+	_, self, _, _ := runtime.Caller(0)
+	up := exec.CommandContext(v.t.Context(), "go", "run", "../../cmd/redeliver", "dev", "up", "-")
+	up.Dir, up.Stdin = filepath.Dir(self), bytes.NewReader(manifest.Encode())
+	up.Env = append(up.Environ(), "REDELIVER_RABBITMQ_ENDPOINTS="+v.broker.ManagementURL(),
+		"REDELIVER_RABBITMQ_USERNAME="+v.broker.Username(), "REDELIVER_RABBITMQ_PASSWORD="+v.broker.Password())
+	if out, err := up.CombinedOutput(); err != nil {
+		v.t.Fatalf("redeliver dev up: %v\n%s", err, out)
 	}
 	return path
 }
