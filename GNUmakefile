@@ -95,6 +95,7 @@ test: need-npm withbroker ## unit and acceptance tests on private brokers, witho
 
 # The first series runs everything. The others repeat what depends on RabbitMQ's version.
 RABBITMQ_PACKAGES := ./bench/... ./internal/brokertest/... ./internal/command ./internal/compat ./internal/consumer/rabbitmq \
+	./internal/command/dev \
 	./internal/ops/... ./internal/provider ./internal/rabbitmq/... ./internal/topology/rabbitmq/... ./redeliver/rabbitmq
 .PHONY: test-full
 test-full: need-npm withbroker ## all tests, also the long ones, on each supported RabbitMQ series and on the oldest Kafka

@@ -77,8 +77,8 @@ func jsonLines(raw []byte) (bodies []inputBody, _ error) {
 			continue
 		}
 		if err := json.Unmarshal(line, new(json.RawMessage)); err != nil {
-			return nil, fmt.Errorf("line %d is not JSON (%w): put each body on one line, as `jq -c` does, "+
-				"or send the file as one message with --body-file", number, err)
+			return nil, fmt.Errorf("line %d is not JSON (%w): put each body on one line, as `jq -c '.[]'` does "+
+				"for an array, or send the file as one message with --body-file", number, err)
 		}
 		if bodies = append(bodies, inputBody{line, number}); len(bodies) > maxPublishLines {
 			return nil, fmt.Errorf("it has more than %d messages: split it", maxPublishLines)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
@@ -37,7 +38,8 @@ func (e StartingError) Unwrap() error { return e.Err }
 // MayBeStarting reports whether waiting for the broker can end an error. A container's port accepts and closes
 // connections until the broker listens.
 func MayBeStarting(err error) bool {
-	return errors.As(err, new(StartingError)) || errors.As(err, new(*net.OpError)) ||
+	closedEarly := err != nil && strings.Contains(err.Error(), "server closed idle connection") // unexported in net/http
+	return closedEarly || errors.As(err, new(StartingError)) || errors.As(err, new(*net.OpError)) ||
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, context.DeadlineExceeded)
 }
 

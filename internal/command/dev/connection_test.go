@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 )
@@ -104,4 +105,21 @@ func TestEveryAddressCounts(t *testing.T) {
 	if out := f.Run("dev up nats --nats-url nats://"+n.address, 2, "password"); strings.Contains(out, "Waiting") {
 		t.Errorf("a refused login was repeated: %s", out)
 	}
+}
+
+// Each service of a Compose file may run its own "dev up".
+func TestConcurrentRuns(t *testing.T) {
+	t.Parallel()
+	onEachBroker(t, func(f *fixture) {
+		var runs sync.WaitGroup
+		for range 3 {
+			cmd := f.Command("dev up a")
+			runs.Go(func() {
+				if out, err := cmd.CombinedOutput(); err != nil {
+					f.T.Errorf("%v: %s", err, out)
+				}
+			})
+		}
+		runs.Wait()
+	})
 }

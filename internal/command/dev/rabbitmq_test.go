@@ -16,7 +16,12 @@ import (
 // onRabbitMQ returns a topic in a vhost that does not exist.
 func onRabbitMQ(t *testing.T) (*fixture, rmq.Spec) {
 	t.Helper()
-	b, vhost := brokertest.Shared(t), "dev-"+rand.Text()
+	return onNode(t, brokertest.Shared(t))
+}
+
+func onNode(t *testing.T, b *brokertest.Broker) (*fixture, rmq.Spec) {
+	t.Helper()
+	vhost := "dev-" + rand.Text()
 	t.Cleanup(func() { brokertest.Request(t, b, http.MethodDelete, "/api/vhosts/"+vhost, nil) })
 	f := newFixture(t, strings.TrimPrefix(b.ManagementURL(), "http://"), b.Password(),
 		"REDELIVER_RABBITMQ_ENDPOINTS="+b.ManagementURL(), "AMQP_URL=amqp://"+b.Username()+":"+b.Password()+"@"+b.Address())
@@ -69,7 +74,7 @@ func TestRabbitMQShards(t *testing.T) {
 	t.Parallel()
 	f, s := onRabbitMQ(t)
 	s.Sequenced, s.SequenceShards, s.Bindings = true, 2, []rmq.Binding{{Source: "all"}}
-	s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmq.ArgQuorumGroupSize: int64(3)}}
+	s.Convention = topology.Shove
 	f.save("a", s)
 	f.up("a", "guessed type: fanout")
 	f.Run("publish a --body x", 2, "--ordering-key")
@@ -102,6 +107,7 @@ func TestRabbitMQKeepsExistingObjects(t *testing.T) {
 	t.Parallel()
 	f, s := onRabbitMQ(t)
 	s.Bindings = []rmq.Binding{{Source: "events", Arguments: topology.Arguments{"tenant": "acme"}}}
+	s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmq.ArgQuorumGroupSize: int64(3)}}
 	f.save("a", s)
 	f.up("a", "guessed type: headers")
 	f.Run("publish a --body x", 2, "orders")
@@ -109,4 +115,21 @@ func TestRabbitMQKeepsExistingObjects(t *testing.T) {
 	f.save("changed", s)
 	f.Run("dev up changed", 1, "x-delivery-limit", "never changed")
 	f.Run("verify a", 0)
+}
+
+func TestRabbitMQBoots(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	b := brokertest.Dedicated(t, brokertest.Options{})
+	f, s := onNode(t, b)
+	f.save("a", s)
+	f.Must(b.Halt())
+	up := f.Command("dev up a --wait-for-broker 5m")
+	up.Stdout, up.Stderr = t.Output(), t.Output()
+	f.Must(up.Start())
+	f.Must(b.Restart(t.Context()))
+	f.Must(up.Wait())
+	s.Convention, s.Sequenced, s.SequenceShards = topology.Shove, true, 2
+	f.save("shards", s)
+	f.Run("dev up shards", 2, "rabbitmq-plugins enable")
 }

@@ -46,6 +46,7 @@ func TestSQS(t *testing.T) {
 				f.save("changed", s)
 				f.Run("dev up changed", 1, "RedrivePolicy")
 				f.works("a", flags)
+				f.Run("dlq replay a", 0, "1 replayed")
 			})
 		}
 	}

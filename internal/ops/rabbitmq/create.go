@@ -53,7 +53,12 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 		byVHost[m.VHost] = append(byVHost[m.VHost], m)
 	}
 	for _, vhost := range slices.Sorted(maps.Keys(byVHost)) {
-		if err := (creation{client, vhost, report}).topics(ctx, byVHost[vhost]); err != nil {
+		c := creation{client, vhost, report}
+		unfinished := c.lacksUsers(ctx)
+		err := c.topics(ctx, byVHost[vhost])
+		if unfinished && (errors.Is(err, rabbitmqadmin.ErrUnauthorized) || errors.Is(err, rabbitmqadmin.ErrVHostUnreadable)) {
+			return ops.StartingError{Err: err}
+		} else if err != nil {
 			return err
 		}
 	}
@@ -85,6 +90,17 @@ type creation struct {
 	report func(ops.Created)
 }
 
+// lacksUsers reports whether no user has permissions in the vhost, as while another run creates it.
+func (c creation) lacksUsers(ctx context.Context) bool {
+	all, err := c.client.Permissions(ctx)
+	for at := range all {
+		if at.VHost == c.vhost {
+			return false
+		}
+	}
+	return err == nil
+}
+
 func (c creation) topics(ctx context.Context, manifests []topology.Manifest) error {
 	if c.client.VHostGone(ctx, c.vhost) {
 		if err := c.client.CreateVHost(ctx, rabbitmqadmin.LiveVHost{Name: c.vhost}); err != nil {
@@ -101,7 +117,11 @@ func (c creation) topics(ctx context.Context, manifests []topology.Manifest) err
 			return err
 		}
 	}
-	for _, q := range ops.StatedFirst(all.Queues, func(q rmqtopology.Queue) bool { return q.Role != topology.RoleWork }) {
+	statedElsewhere := func(q rmqtopology.Queue) bool {
+		return q.Role != topology.RoleWork &&
+			slices.ContainsFunc(manifests, func(m topology.Manifest) bool { return m.WorkQueue.Name == q.Name })
+	}
+	for _, q := range ops.StatedFirst(all.Queues, statedElsewhere) {
 		if err := c.queue(ctx, q); err != nil {
 			return err
 		}

@@ -121,13 +121,18 @@ func (b *Broker) Region(ctx context.Context, name string) (*Region, error) {
 func (r *Region) Attributes(ctx context.Context, q topology.ManifestQueue) (sqsadmin.LiveQueue, error) {
 	live, err := r.Admin.Attributes(ctx, sqsadmin.Address{Name: q.Name, URL: q.URL, ARN: q.ARN})
 	r.Admin.Relocate(live.Attributes, q.ARN)
+	return live, advise(ctx, q.ARN, err)
+}
+
+// advise replaces the provider's advice in an error.
+func advise(ctx context.Context, arn string, err error) error {
 	var refused *sqsadmin.Error
 	if errors.As(err, &refused) {
 		advised := *refused
-		advised.Advice = Advice(ctx, q.ARN, err)
-		return live, &advised
+		advised.Advice = Advice(ctx, arn, err)
+		return &advised
 	}
-	return live, err
+	return err
 }
 
 // Advice is what to do where a queue cannot be read.

@@ -65,7 +65,9 @@ func (r *Region) create(ctx context.Context, m topology.Manifest, report func(op
 		if arns[role] = arn; created {
 			report(ops.Created{Kind: verify.Queue, Name: q.Name})
 		}
-		if err != nil {
+		if ops.MayBeStarting(err) {
+			return advise(ctx, q.ARN, err)
+		} else if err != nil {
 			return err
 		}
 	}
