@@ -17,8 +17,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-const publishLong = `Publish sends messages to a topic as the library's publisher does, and prints the id of each message
-that the broker has confirmed. It needs only the permissions of the role publisher.
+const publishLong = `Publish sends messages to a topic as the library's publisher does, and prints the id of each
+message that the broker has confirmed. It needs only the permissions of the role publisher.
 
 --body and --body-file send one message, byte for byte. --jsonl sends each line of a file as the
 body of one message, and skips empty lines. If a line is not JSON, nothing is sent. The other flags

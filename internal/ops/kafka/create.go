@@ -26,7 +26,9 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 		derived []kafkatopology.Part
 		largest map[string]string // topics can share a dead-letter queue, which must accept the records of each
 	)
-	size := func(configs map[string]string) int64 { return kafkatopology.Limit(configs[kafkatopology.MaxMessageBytes]) }
+	size := func(configs map[string]string) int64 {
+		return kafkatopology.Limit(configs[kafkatopology.MaxMessageBytes])
+	}
 	for _, m := range ops.StatedFirst(manifests, func(m topology.Manifest) bool { return m.WorkQueue.Kafka.Existing }) {
 		parts := kafkatopology.Parts(m)
 		if err := c.create(ctx, parts[0].StandIn(nil), report); err != nil {
