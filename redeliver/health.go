@@ -31,6 +31,10 @@ type Health struct {
 	// Since is when the current subscription began, or the last one ended. It is zero before the first. For a
 	// publisher, it is when its attempts began to fail, and zero while they succeed.
 	Since time.Time `json:"since,omitzero"`
+	// Policy is the digest of the manifest in use: see [Manifest.Policy]. A group of several topics has none.
+	Policy string `json:"policy,omitempty"`
+	// Paused is true if that manifest pauses the consumer. The status is then degraded.
+	Paused bool `json:"paused,omitempty"`
 	// Parts are the consumers that a group or a sharded topic is made of; empty for a single one.
 	Parts []Health `json:"parts,omitempty"`
 }

@@ -15,8 +15,11 @@ import (
 //
 // A manifest contains no secrets. The zero value is invalid.
 type Manifest struct {
-	text []byte
-	doc  topology.Manifest
+	text   []byte
+	doc    topology.Manifest
+	digest string
+	// feed is nil unless the manifest is followed.
+	feed *feed
 }
 
 // ParseManifest reads a manifest of up to 8 MiB, in UTF-8 or UTF-16, with or without a byte order mark. It accepts the
@@ -30,7 +33,7 @@ func ParseManifest(text []byte) (Manifest, error) {
 		return Manifest{}, err
 	}
 	text, err = topology.ManifestJSON(text)
-	return Manifest{text: bytes.Clone(text), doc: doc}, err
+	return Manifest{text: bytes.Clone(text), doc: doc, digest: doc.PolicyDigest()}, err
 }
 
 // LoadManifest reads a manifest from a file. It accepts the same input as [ParseManifest].
@@ -73,6 +76,10 @@ func (m Manifest) VHost() string { return m.doc.VHost }
 
 // WorkQueue is the name of the queue that is consumed.
 func (m Manifest) WorkQueue() string { return m.doc.WorkQueue.Name }
+
+// Policy is a digest of the whole manifest, including its retry policy. [Health] and the metrics have the digest of the
+// manifest in use. The provider's function policy_digest and "redeliver manifest digest" compute it too.
+func (m Manifest) Policy() string { return m.digest }
 
 // Bytes is the manifest's JSON as it was read, in UTF-8, without a byte order mark or Terraform's quoting.
 func (m Manifest) Bytes() []byte { return append([]byte(nil), m.text...) }

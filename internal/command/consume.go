@@ -14,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -44,6 +45,7 @@ func (a *app) consumeCommand() *cobra.Command {
 		Consumer: redeliver.Config{DrainTimeout: redeliver.DefaultDrainTimeout, WaitForBroker: time.Minute},
 	}
 	var listen, secretFile string
+	var follow bool
 	var headers headerFlags
 	cmd := &cobra.Command{
 		Use: "consume MANIFEST... --url URL", Short: "Post a topic's messages to an application over HTTP, with retries",
@@ -67,7 +69,7 @@ func (a *app) consumeCommand() *cobra.Command {
 			if cfg.Headers, err = headers.read(); err != nil {
 				return err
 			}
-			return a.consume(cmd.Context(), args, cfg, listen)
+			return a.consume(cmd.Context(), args, cfg, listen, follow)
 		},
 	}
 	f, c := cmd.Flags(), &cfg.Consumer
@@ -105,13 +107,14 @@ func (a *app) consumeCommand() *cobra.Command {
 	f.Var((*durationFlag)(&cfg.ReleaseAfter), "release-after",
 		"leave messages to other replicas once the application has been down this long; 0s keeps them")
 	f.Var((*durationFlag)(&c.WaitForBroker), "wait-for-broker", "how long a start waits for an unreachable broker")
+	f.BoolVar(&follow, "follow", false, "read the manifest files every 3 seconds, and apply their changes")
 	f.StringVar(&listen, "listen", "", "`address` that serves /readyz, /livez and /metrics, such as :9090")
 	_ = cmd.MarkFlagRequired("url") // it is defined above
 	return a.connects(cmd)
 }
 
-func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, listen string) error {
-	manifests, err := a.manifests(ctx, files)
+func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, listen string, follow bool) error {
+	manifests, err := a.consumedManifests(ctx, files, follow)
 	if err != nil {
 		return err
 	}
@@ -121,7 +124,11 @@ func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, l
 	}
 	log := a.logger()
 	cfg.Consumer.Logger = log
-	s, err := sidecar.New(cfg, manifests...)
+	docs := make([]topology.Manifest, len(manifests))
+	for i, m := range manifests {
+		docs[i] = m.Contract()
+	}
+	s, err := sidecar.New(cfg, docs...)
 	if err != nil {
 		return usagef("%w", err)
 	}

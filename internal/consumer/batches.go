@@ -50,7 +50,7 @@ func OpenBatches(o Options) (*Batches, error) {
 
 // CheckTargets returns an error if the copies that the manifest needs cannot be published.
 func (b *Batches) CheckTargets(ctx context.Context) error {
-	if targets := b.c.policy.Targets(); len(targets) > 0 {
+	if targets := b.c.policy().Targets(); len(targets) > 0 {
 		return b.c.publisher.Check(ctx, targets)
 	}
 	return nil
@@ -140,7 +140,7 @@ func (b *Batches) Handle(ctx context.Context, from BatchSession) (finished []str
 // first. Otherwise a batch would return and crash together until the broker dead-letters all of it.
 func (r *batch) split(lanes [][]*task) (first, second [][]*task) {
 	for _, lane := range lanes {
-		if r.policy.losses(&lane[0].Delivery) > 0 && r.random() < 0.5 {
+		if r.policy().losses(&lane[0].Delivery) > 0 && r.random() < 0.5 {
 			second = append(second, lane)
 		} else {
 			first = append(first, lane)
@@ -182,11 +182,11 @@ func (b *Batches) lanesOf(s *session) (lanes [][]*task) {
 		}
 		c.counters.delivered.Add(1)
 		c.complete(&t.Message)
-		if i, ok := index[t.Message.RoutingKey]; ok && c.policy.Sequenced {
+		if i, ok := index[t.Message.RoutingKey]; ok && c.policy().Sequenced {
 			lanes[i] = append(lanes[i], t) // its retry count is 0: it spent its earlier deliveries behind the first one
 			continue
 		}
-		t.setRetries(c.policy.RetryCount(&t.Delivery))
+		t.setRetries(c.policy().RetryCount(&t.Delivery))
 		index[t.Message.RoutingKey] = len(lanes)
 		lanes = append(lanes, []*task{t})
 	}

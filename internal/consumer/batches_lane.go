@@ -85,7 +85,7 @@ func (l *batchLane) handBack(t *task, why error, after time.Duration) {
 
 // resolve returns the action that settles a task; its copy is confirmed. If ok is false, the broker has the task again.
 func (l *batchLane) resolve(t *task, hasSuccessors bool) (a Action, ok bool) {
-	counted := l.policy.RetryCount(&t.Delivery)
+	counted := l.policy().RetryCount(&t.Delivery)
 	// A requeue would cost the successors a delivery, or the task the retries that its predecessors have used.
 	waitsHere := hasSuccessors || counted > t.retries()
 	for {
@@ -95,7 +95,7 @@ func (l *batchLane) resolve(t *task, hasSuccessors bool) (a Action, ok bool) {
 		}
 		l.noteUndecodable(o)
 		f := l.facts(t)
-		a = l.policy.Decide(f, o)
+		a = l.policy().Decide(f, o)
 		holds := a.Verb == VerbAgain || a.Verb == VerbRenew
 		switch {
 		case holds && waitsHere && l.canWait(a.Hold):
@@ -103,12 +103,12 @@ func (l *batchLane) resolve(t *task, hasSuccessors bool) (a Action, ok bool) {
 			l.wait(a.Hold)
 			t.setRetries(a.RetryCount)
 			continue
-		case holds && counted >= l.policy.MaxRetries && !l.policy.PublishFinal && l.policy.NativeDeadLetter:
+		case holds && counted >= l.policy().MaxRetries && !l.policy().PublishFinal && l.policy().NativeDeadLetter:
 			// The broker would dead-letter it after a requeue, and its successors with it.
 			f.RetryCount = counted
-			a = l.policy.Decide(f, o)
+			a = l.policy().Decide(f, o)
 		case holds:
-			a = l.policy.requeueWithDelay(f, a, a.Hold+a.Rest)
+			a = l.policy().requeueWithDelay(f, a, a.Hold+a.Rest)
 		}
 		if a.Verb == VerbPublish {
 			return l.copy(t, a, hasSuccessors)
@@ -206,10 +206,10 @@ func (l *batchLane) copy(t *task, a Action, hasSuccessors bool) (_ Action, ok bo
 			return a, true
 		}
 		f := l.facts(t)
-		next := l.policy.DecideUnpublished(f, a, err)
-		later := l.policy.requeueWithDelay(f, Action{Fate: FateRetried}, next.Hold)
-		if l.policy.NativeDeadLetter && !l.policy.retained(f, later).Fate.waits() { // it would expire while it waits
-			next = l.policy.reject(a.Cause, a.Reason)
+		next := l.policy().DecideUnpublished(f, a, err)
+		later := l.policy().requeueWithDelay(f, Action{Fate: FateRetried}, next.Hold)
+		if l.policy().NativeDeadLetter && !l.policy().retained(f, later).Fate.waits() { // it would expire while it waits
+			next = l.policy().reject(a.Cause, a.Reason)
 		}
 		l.noteUnpublished(t, a, next, err)
 		switch a = next; {

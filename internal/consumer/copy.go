@@ -21,16 +21,16 @@ const maxReason = 1024
 // copyOf is the copy of a task's message that carries out an action.
 func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 	made := Copy{Message: &t.Message, Receipt: t.Receipt, Entry: t.Entry, Set: make(map[string]any), Target: a.Target}
-	if c.policy.copiesReject(a) {
+	if c.policy().copiesReject(a) {
 		route := topology.Route{Exchange: t.Message.Exchange, RoutingKey: t.Message.RoutingKey}
 		rmqtopology.RecordReject(made.Set, t.Message.Headers, c.queue.Name, t.Message.Expiration, route, now)
 		return made
 	}
-	h := c.policy.Headers
-	if c.policy.republishes() || c.policy.Strategy == topology.DeadLetterLoop {
+	h := c.policy().Headers
+	if c.policy().republishes() || c.policy().Strategy == topology.DeadLetterLoop {
 		c.setHistory(&made, t, a, now)
 	}
-	if c.policy.Routes {
+	if c.policy().Routes {
 		topology.Route{Exchange: t.Message.OriginalExchange, RoutingKey: t.Message.OriginalRoutingKey}.Record(made.Set)
 	}
 	if !a.Fate.waits() {
@@ -39,7 +39,7 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 	}
 	switch a.Fate {
 	case FateDeferred:
-		made.raisePriority(&c.policy.MaxPriority)
+		made.raisePriority(&c.policy().MaxPriority)
 	case FateHopped:
 	default:
 		made.restorePriority()
@@ -80,7 +80,7 @@ func (c *Copy) restorePriority() {
 // setHistory sets what a convention's consumers know about a message from its
 // headers.
 func (c *Consumer) setHistory(made *Copy, t *task, a Action, now time.Time) {
-	h := c.policy.Headers
+	h := c.policy().Headers
 	if h.RetryCount != "" {
 		count := t.retries()
 		if a.Fate == FateRetried {
@@ -90,7 +90,7 @@ func (c *Consumer) setHistory(made *Copy, t *task, a Action, now time.Time) {
 		made.Set[h.RetryCount] = int32(count + h.RetryCountFrom) //nolint:gosec // at most max_retries + 1
 		made.Unset = append(made.Unset, h.RetryCountAlso...)
 	}
-	if h.FirstSeen != "" && c.policy.republishes() {
+	if h.FirstSeen != "" && c.policy().republishes() {
 		seen := t.Message.FirstSeen
 		if seen.IsZero() {
 			seen = now

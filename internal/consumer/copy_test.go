@@ -90,7 +90,7 @@ func TestCopyDropsDetailsOfAnEarlierError(t *testing.T) {
 		topology.RabbitKit: {"x-rabbitkit-error-category"},
 	} {
 		c := &Consumer{}
-		c.manifest.Convention, c.policy.Headers = convention, convention.Headers()
+		c.manifest.Convention, c.policy().Headers = convention, convention.Headers()
 		for fate, want := range map[Fate]bool{FateRetried: true, FateDeadLettered: true, FateDeferred: false} {
 			a := Action{Fate: fate, Reason: errors.New("declined"), Target: &topology.ManifestTarget{}}
 			made := c.copyOf(&task{}, a, time.Now())

@@ -95,7 +95,11 @@ func DeadOptions(m topology.Manifest, cfg redeliver.Config, handle redeliver.Dea
 		return Options{}, errors.New("there is no handler")
 	}
 	cfg.Sequence, cfg.MaxMessageSize = nil, math.MaxInt
-	return Options{Manifest: m, Queue: m.DeadLetter.ManifestQueue, Dead: true, Handler: deadHandler(m, handle, cfg.OtherTopics), Config: cfg}, nil
+	handlerFor := func(m topology.Manifest) redeliver.Handler { return deadHandler(m, handle, cfg.OtherTopics) }
+	return Options{
+		Manifest: m, Queue: m.DeadLetter.ManifestQueue, Dead: true, Config: cfg,
+		Handler: handlerFor(m), deadHandler: handlerFor,
+	}, nil
 }
 
 // deadHandler passes dead letters to handle, with their failure details. Those of other topics stay in the queue unless

@@ -13,6 +13,7 @@
 //	decide.go      outcome -> action, under every strategy
 //	engine.go      the Consumer: bind, run, close
 //	shards.go      several engines for the queues of one topic
+//	follow*.go     new versions of a manifest: another policy, other engines, or a pause
 //	batches*.go    deliveries that another program receives, handled under its deadline
 //	serve.go       sessions: receive, lose, reconnect
 //	task.go        a delivery in the engine, and its session

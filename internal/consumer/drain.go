@@ -55,7 +55,7 @@ func (c *Consumer) drain() error {
 		// The messages of a sequenced topic stay with this consumer until its session is closed: cancelled earlier, another
 		// consumer would go on with their successors, unless the broker keeps those back while one is in flight.
 		s := c.current
-		if s != nil && (!c.policy.Sequenced || c.policy.StopKeepsOrder) && s.Stop(ctx) == nil {
+		if s != nil && (!c.policy().Sequenced || c.policy().StopKeepsOrder) && s.Stop(ctx) == nil {
 			await(ctx, s.received)
 		}
 		q.close()
@@ -84,7 +84,7 @@ func (c *Consumer) drain() error {
 			}
 		}
 	})
-	if s := c.current; s != nil && ctx.Err() != nil && !s.dead.Load() && !c.policy.Sequenced {
+	if s := c.current; s != nil && ctx.Err() != nil && !s.dead.Load() && !c.policy().Sequenced {
 		queued, waiting := q.remove(s, nil)
 		for _, x := range waiting {
 			queued = append(queued, x.task)

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/follow"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
@@ -38,23 +38,46 @@ type Options struct {
 	Random func() float64
 	// Moving, if set, is told when a goroutine of the engine wakes or rests. Clock moves only while all rest.
 	Moving func(change int)
+
+	// deadHandler makes Handler again for another manifest, if Dead is set.
+	deadHandler func(topology.Manifest) redeliver.Handler
+	// A [Follower] sets these.
+	poller *follow.Poller
+	paused bool
+}
+
+func (o Options) policy() Policy {
+	m := o.Manifest
+	p := NewPolicy(m, brokers.All.Capabilities(m, topology.RoleWork), o.Config)
+	if o.Dead {
+		p = DeadPolicy(m, brokers.All.Capabilities(m, topology.RoleDeadLetter))
+	}
+	p.digest = m.PolicyDigest()
+	return p
 }
 
 // Consumer consumes one topic. Make one with [New], then [Consumer.Bind], then
 // [Consumer.Run]; [Consumer.Close] ends it at any time.
 type Consumer struct {
-	manifest  topology.Manifest
-	queue     topology.ManifestQueue
-	policy    Policy
-	cfg       redeliver.Config
-	handler   redeliver.Handler
-	transport Transport
-	publisher Publisher       // nil where the manifest publishes nothing
-	probe     redeliver.Probe // nil without telemetry
-	clock     Clock
-	random    func() float64
-	activity  activity
-	log       *slog.Logger
+	manifest topology.Manifest
+	queue    topology.ManifestQueue
+	// inForce is replaced if a followed manifest changes delays or retry limits.
+	inForce atomic.Pointer[Policy]
+	// poller and paused are those of the options.
+	poller *follow.Poller
+	paused bool
+	// predecessor is nil unless the engine replaces another one.
+	predecessor *vacancies
+	vacancies   *vacancies
+	cfg         redeliver.Config
+	handler     redeliver.Handler
+	transport   Transport
+	publisher   Publisher       // nil where the manifest publishes nothing
+	probe       redeliver.Probe // nil without telemetry
+	clock       Clock
+	random      func() float64
+	activity    activity
+	log         *slog.Logger
 
 	counters  counters
 	health    *vitals
@@ -109,10 +132,7 @@ func New(o Options) (*Consumer, error) {
 	if err := o.Config.Validate(); err != nil {
 		return nil, err
 	}
-	policy := NewPolicy(manifest, brokers.All.Capabilities(manifest, topology.RoleWork), o.Config)
-	if o.Dead {
-		policy = DeadPolicy(manifest, brokers.All.Capabilities(manifest, topology.RoleDeadLetter))
-	}
+	policy := o.policy()
 	if err := checkSequence(manifest.Topic, policy, o.Config.Sequence); err != nil {
 		return nil, err
 	}
@@ -120,10 +140,14 @@ func New(o Options) (*Consumer, error) {
 		o.Queue = manifest.WorkQueue
 	}
 	c := &Consumer{
-		manifest: manifest, queue: o.Queue, policy: policy, cfg: effectiveConfig(o.Config, policy), handler: o.Handler, clock: o.Clock, random: o.Random, activity: o.Moving,
+		manifest: manifest, queue: o.Queue, cfg: effectiveConfig(o.Config, policy), handler: o.Handler,
+		poller: o.poller, paused: o.paused,
+		clock: o.Clock, random: o.Random, activity: o.Moving,
 		health:  newVitals(),
 		closing: make(chan struct{}), done: make(chan struct{}),
 	}
+	c.inForce.Store(&policy)
+	c.vacancies = &vacancies{make(chan struct{}, c.cfg.Workers), c.done}
 	c.log = c.cfg.Logger.With("topic", manifest.Topic, "queue", c.queue.Name)
 	if manifest.VHost != "" {
 		c.log = c.log.With("vhost", manifest.VHost)
@@ -146,22 +170,17 @@ func New(o Options) (*Consumer, error) {
 }
 
 func (c *Consumer) newScheduler(o Options) *scheduler {
-	p, workers := &c.policy, c.cfg.Workers
+	p, workers := c.policy(), c.cfg.Workers
 	isDefault := o.Config.Prefetch == 0 && o.Config.MaxHeld == 0
 	resizable := !p.FixedWindow && !o.Dead && (!p.Sequenced || isDefault && p.StopKeepsOrder && !p.Journals)
 	q := &scheduler{clock: c.clock, activity: c.activity, due: c.perform, settling: make([]redeliver.Stranded, workers), intake: intake{
-		policy: p, workers: workers, prefetch: c.cfg.Prefetch, running: make([]*task, workers),
+		workers: workers, prefetch: c.cfg.Prefetch, running: make([]*task, workers),
 		resizable: resizable, adapts: resizable && isDefault, noPrefetch: c.cfg.NoPrefetch, lanes: c.lanes,
 		outage:   outage{Outage: c.cfg.Outage, workers: workers, failed: map[uint64]struct{}{}},
-		suspects: suspects{policy: p, narrow: resizable},
-		limit:    pacer{rate: c.cfg.RateLimit}, lastDelivery: math.MaxInt,
+		suspects: suspects{narrow: resizable},
+		limit:    pacer{rate: c.cfg.RateLimit},
 	}}
-	if p.Counts == topology.CountsDeliveries && p.DeliveryLimit == 0 && !o.Dead { // the broker dead-letters the next one
-		q.lastDelivery = c.manifest.Retry.MaxRetries
-		if !p.PublishFinal { // else the queue has spare deliveries
-			q.suspects.lastFrom = int64(max(2, q.lastDelivery-1))
-		}
-	}
+	q.setPolicy(p, o.Manifest.Retry.MaxRetries)
 	if o.Clock == nil {
 		q.onReview = c.review
 	}
@@ -286,10 +305,10 @@ func (c *Consumer) subscribeWhenUp(ctx context.Context) (Session, error) {
 }
 
 func (c *Consumer) subscribe(ctx context.Context) (Session, error) {
-	if targets := c.policy.Targets(); len(targets) > 0 {
+	if targets := c.policy().Targets(); len(targets) > 0 && !c.paused {
 		err := c.publisher.Check(ctx, targets)
 		if errors.Is(err, redeliver.ErrExchangeNotFound) { // an edit may have removed the ladder; retries then wait here
-			others := c.policy
+			others := *c.policy()
 			others.Holds = nil
 			err = c.publisher.Check(ctx, others.Targets())
 		}
@@ -326,7 +345,10 @@ func (c *Consumer) Run(ctx context.Context) error {
 	c.workers.Add(c.cfg.Workers)
 	c.activity.add(c.cfg.Workers)
 	for i := range c.cfg.Workers {
-		go c.work(i)
+		go func() {
+			c.predecessor.await()
+			c.work(i)
+		}()
 	}
 	c.activity.add(-1)
 	err := c.serve(ctx)

@@ -156,7 +156,9 @@ func (v *vitals) setAsideFailures() map[string]uint64 {
 // Health says how the consumer is.
 func (c *Consumer) Health() redeliver.Health {
 	now := c.clock.Now()
-	h := redeliver.Health{Status: redeliver.HealthOK, Topic: c.manifest.Topic}
+	h := redeliver.Health{
+		Status: redeliver.HealthOK, Topic: c.manifest.Topic, Policy: c.policy().digest, Paused: c.paused,
+	}
 	down := func(format string, args ...any) {
 		h.Status = redeliver.HealthDown
 		h.Reasons = append(h.Reasons, fmt.Sprintf(format, args...))
@@ -188,6 +190,12 @@ func (c *Consumer) Health() redeliver.Health {
 		if now.Sub(t.last) < troubleLasts {
 			degraded("messages could not be published to queue %q (%d so far): %v", target, t.count, t.err)
 		}
+	}
+	c.poller.Degrade(&h)
+	if c.paused && c.poller.Manifest().PollInterval() == 0 {
+		degraded("the manifest pauses the topic, and is not followed; to resume, remove paused and deploy the manifest")
+	} else if c.paused {
+		degraded("the manifest pauses the topic; to resume, remove paused and apply")
 	}
 	if v.stale != "" {
 		degraded("the manifest is out of date: queue %q %s; deploy the consumer with the current manifest", c.queue.Name, v.stale)
@@ -251,7 +259,7 @@ func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args
 	waiting, deferred := in.held.len()+in.overtaken.len(), in.held.deferred
 	full := !in.adapts && in.held.len() >= cmp.Or(c.cfg.MaxHeld, in.workers)
 	switch {
-	case in.isFull() && c.policy.delaysRequeue() && deferred > 0:
+	case in.isFull() && c.policy().delaysRequeue() && deferred > 0:
 		degraded("%d deferred messages wait in the consumer, which is the limit: new messages are delivered only as these finish; "+
 			"use RetryAfter, which waits in the broker, or Reject messages that wait too long", deferred)
 	case in.isFull():
@@ -270,7 +278,7 @@ func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args
 
 // fullRemedy says what to do if too many messages wait. The topic's retry policy does not apply to dead letters.
 func (c *Consumer) fullRemedy() string {
-	if c.policy.NeverGivesUp {
+	if c.policy().NeverGivesUp {
 		return "check why they fail"
 	}
 	return brokers.FullRemedy(c.manifest)

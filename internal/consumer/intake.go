@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -59,6 +60,17 @@ type intake struct {
 	lastDelivery int
 	// stoppedAt is when the shutdown began, and cancelAt when it cancels the handlers.
 	stoppedAt, cancelAt time.Time
+}
+
+// setPolicy takes a policy, and the retries that the queue allows.
+func (in *intake) setPolicy(p *Policy, allowed int) {
+	in.policy, in.suspects.policy, in.lastDelivery = p, p, math.MaxInt
+	if p.Counts == topology.CountsDeliveries && p.DeliveryLimit == 0 && !p.NeverGivesUp {
+		in.lastDelivery = allowed // the broker dead-letters the next one
+		if !p.PublishFinal {      // else the queue has spare deliveries
+			in.suspects.lastFrom = int64(max(2, allowed-1))
+		}
+	}
 }
 
 // add takes a task that is due for its handler.

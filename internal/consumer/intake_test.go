@@ -136,7 +136,7 @@ func TestLateSuspectRunsAlone(t *testing.T) {
 		}})
 		pass(time.Hour)
 		b.mu.Lock()
-		count := int64(r.policy.MaxRetries + suspectLosses)
+		count := int64(r.policy().MaxRetries + suspectLosses)
 		b.ready = append(b.ready, &fakeMessage{Message: message("suspect"), count: count, deliveries: 1})
 		b.changed.Broadcast()
 		b.mu.Unlock()

@@ -11,13 +11,13 @@ import (
 
 // complete fills in the fields of a delivered message that the manifest and the headers decide.
 func (c *Consumer) complete(m *redeliver.Message) {
-	m.Topic, m.ID, m.FirstSeen = c.manifest.Topic, idOf(m), c.policy.FirstSeen(m)
-	m.Tombstone = m.Body == nil && c.policy.Journals
+	m.Topic, m.ID, m.FirstSeen = c.manifest.Topic, idOf(m), c.policy().FirstSeen(m)
+	m.Tombstone = m.Body == nil && c.policy().Journals
 	m.OriginalExchange, m.OriginalRoutingKey = m.Exchange, m.RoutingKey
-	if route, ok := c.policy.Headers.RecordedRoute(m.Headers); ok {
+	if route, ok := c.policy().Headers.RecordedRoute(m.Headers); ok {
 		m.OriginalExchange, m.OriginalRoutingKey = route.Exchange, route.RoutingKey
-	} else if c.policy.Strategy == topology.DeadLetterLoop {
-		if origin := rmqtopology.OriginOf(m.Headers, m.Body, c.policy.Headers); origin.KeyKnown {
+	} else if c.policy().Strategy == topology.DeadLetterLoop {
+		if origin := rmqtopology.OriginOf(m.Headers, m.Body, c.policy().Headers); origin.KeyKnown {
 			m.OriginalExchange, m.OriginalRoutingKey = origin.Exchange, origin.RoutingKey
 		}
 	}

@@ -10,7 +10,7 @@ var errMigrating = errors.New("the queue is being migrated")
 // It returns when the session ends.
 func (c *Consumer) releaseForMigrations(s *session) {
 	watcher, ok := s.Session.(MigrationWatcher)
-	if !ok || c.policy.Sequenced {
+	if !ok || c.policy().Sequenced {
 		return
 	}
 	q := c.scheduler

@@ -59,6 +59,8 @@ type Policy struct {
 	Parked *topology.ManifestTarget
 	// Headers are where the convention keeps a message's history. They are read and written where messages are republished.
 	Headers topology.Headers
+	// digest identifies the manifest.
+	digest string
 }
 
 // holdTier are the hold queues of one tier.

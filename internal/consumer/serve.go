@@ -36,8 +36,12 @@ func (c *Consumer) start(s Session) {
 	}
 	c.scheduler.follow(c.current)
 	c.health.connect(c.current.since)
-	c.log.Info("subscribed", "session", c.current.number, "prefetch", c.cfg.Prefetch, "workers", c.cfg.Workers)
-	c.emit(redeliver.Event{Kind: redeliver.EventConnected})
+	if c.paused {
+		c.log.Info("the manifest pauses the topic")
+	} else {
+		c.log.Info("subscribed", "session", c.current.number, "prefetch", c.cfg.Prefetch, "workers", c.cfg.Workers)
+		c.emit(redeliver.Event{Kind: redeliver.EventConnected})
+	}
 	go c.receive(c.current)
 	go c.releaseForMigrations(c.current)
 }
@@ -107,44 +111,44 @@ var errHung = errors.New("its handler ran into the broker's consumer timeout")
 func (c *Consumer) admit(t *task) {
 	c.counters.delivered.Add(1)
 	c.complete(&t.Message)
-	t.setRetries(c.policy.RetryCount(&t.Delivery))
-	mayHop := c.policy.republishes() && t.Message.Headers[topology.HeaderNotBefore] != nil
+	t.setRetries(c.policy().RetryCount(&t.Delivery))
+	mayHop := c.policy().republishes() && t.Message.Headers[topology.HeaderNotBefore] != nil
 	if !t.Message.Redelivered && t.retries() == 0 && c.lanes == nil && !mayHop { // most messages
 		c.scheduler.pushNew(t)
 		return
 	}
 	var known record
 	c.scheduler.change(func(time.Time) { known = c.scheduler.recognize(t) })
-	t.setRetries(max(t.retries(), min(known.retries, c.policy.MaxRetries)))
-	if a, ok := c.policy.CrashLoop(t.Count + 1); ok {
+	t.setRetries(max(t.retries(), min(known.retries, c.policy().MaxRetries)))
+	if a, ok := c.policy().CrashLoop(t.Count + 1); ok {
 		c.perform(t, a)
 		return
 	}
-	if known.limit > 0 && known.retries > c.policy.MaxRetries && c.lanes == nil {
+	if known.limit > 0 && known.retries > c.policy().MaxRetries && c.lanes == nil {
 		c.decide(t, redeliver.Retry(errHung))
 		return
 	}
 	rest := known.due.Sub(c.clock.Now())
-	if t.Message.Redelivered && c.policy.trustsBroker() {
+	if t.Message.Redelivered && c.policy().trustsBroker() {
 		rest = max(rest, c.checkRedelivery(t))
 	}
 	if c.scheduler.suspects.isolates(t) {
 		c.log.Warn("the message may have crashed a consumer, so it is isolated", messageAttrs(t, "deliveries", t.Count+1)...)
 	}
-	if rest > c.policy.MaxUnacked && c.policy.limitsRequeues(t.session.Session) {
-		rest = c.policy.MaxUnacked / 4 * 3 // another requeue would spend a delivery without an attempt
+	if rest > c.policy().MaxUnacked && c.policy().limitsRequeues(t.session.Session) {
+		rest = c.policy().MaxUnacked / 4 * 3 // another requeue would spend a delivery without an attempt
 	}
 	if rest > 0 {
 		t.Due = c.clock.Now().Add(rest)
-	} else if remaining := c.policy.Remaining(&t.Message, c.clock.Now()); remaining > 0 {
-		c.begin(t, c.policy.Hop(c.facts(t), remaining), noLimit)
+	} else if remaining := c.policy().Remaining(&t.Message, c.clock.Now()); remaining > 0 {
+		c.begin(t, c.policy().Hop(c.facts(t), remaining), noLimit)
 		return
 	}
 	if c.lanes != nil {
 		key, err := c.lanes.keyOf(&t.Message)
 		if err != nil {
 			c.log.Error("cannot determine the key of a sequenced message: it is dead-lettered", messageAttrs(t, "error", err)...)
-			c.begin(t, c.policy.final(CauseRejected, fmt.Errorf("%w: %w", errNoKey, err)), noLimit)
+			c.begin(t, c.policy().final(CauseRejected, fmt.Errorf("%w: %w", errNoKey, err)), noLimit)
 			return
 		}
 		if !c.lanes.enter(t, key) {
@@ -205,7 +209,7 @@ const watchParts = 16
 // consumer timeout is near: the broker would take back everything, and end the
 // session. It goes by the machine's clock, whatever the consumer's is.
 func (c *Consumer) watch(ctx context.Context, s *session) bool {
-	ticker := time.NewTicker(max(time.Millisecond, c.policy.MaxUnacked/watchParts))
+	ticker := time.NewTicker(max(time.Millisecond, c.policy().MaxUnacked/watchParts))
 	defer ticker.Stop()
 	renewing := s.renewing
 	for {
@@ -228,7 +232,7 @@ var errNotStarted = errors.New("the message waited for a worker until the broker
 
 // requeueLate requeues the deliveries that no worker has started within the time that they may stay unacked.
 func (c *Consumer) requeueLate(s *session) {
-	before := c.clock.Now().Add(-c.policy.MaxUnacked)
+	before := c.clock.Now().Add(-c.policy().MaxUnacked)
 	isLate := func(t *task) bool { return t.Received.Before(before) }
 	if c.lanes != nil {
 		isDue := false
@@ -241,7 +245,7 @@ func (c *Consumer) requeueLate(s *session) {
 	var late []*task
 	c.scheduler.change(func(now time.Time) {
 		late = c.scheduler.take(isLate)
-		c.scheduler.hurry(now.Add(-c.policy.MaxUnacked * 3 / 4))
+		c.scheduler.hurry(now.Add(-c.policy().MaxUnacked * 3 / 4))
 	})
 	if len(late) == 0 {
 		return
@@ -320,7 +324,7 @@ func (c *Consumer) retire(s *session) {
 	s.retireOnce.Do(func() {
 		c.retired.Go(func() {
 			timeout := closeTimeout
-			if c.policy.Polls() {
+			if c.policy().Polls() {
 				timeout += c.cfg.DrainTimeout / 2 // its open polls end first
 			}
 			ctx, cancel := context.WithTimeout(context.Background(), timeout)

@@ -98,7 +98,7 @@ func (c *Consumer) perform(t *task, a Action) {
 		c.renew(t.session)
 		c.drop(t, errSessionEnded)
 	case VerbRequeue, VerbHandBack:
-		if a.Early && a.Target == nil && !c.policy.NeverGivesUp {
+		if a.Early && a.Target == nil && !c.policy().NeverGivesUp {
 			c.remember(t, a.RetryCount, a.Rest)
 		}
 		c.expect(t, a)
@@ -118,7 +118,7 @@ func (c *Consumer) enqueue(t *task) {
 		rest := t.Due.Sub(c.clock.Now())
 		if t.Due = (time.Time{}); rest > 0 {
 			again := Action{Fate: FateHopped, Verb: VerbAgain, RetryCount: t.retries()}
-			c.hold(t, c.policy.hold(c.facts(t), again, rest), noLimit)
+			c.hold(t, c.policy().hold(c.facts(t), again, rest), noLimit)
 			return
 		}
 	}
@@ -175,13 +175,13 @@ func (c *Consumer) nextInLane(t *task, a Action) {
 // requeue returns a task to the broker before its time, uncounted if the broker can do that. A broker that can delay it
 // keeps it for the rest of its wait, so that the next restart does not meet it again.
 func (c *Consumer) requeue(t *task, why error, rest time.Duration) {
-	if c.policy.Sequenced && !t.session.dead.Load() && !t.lost() {
+	if c.policy().Sequenced && !t.session.dead.Load() && !t.lost() {
 		return // it would come back behind its successors; closing the session requeues them all, in order
 	}
-	if !c.policy.delaysRequeue() {
+	if !c.policy().delaysRequeue() {
 		rest = 0
 	} else if rest > 0 {
-		rest = topology.RoundUp(rest, c.policy.DelayStep)
+		rest = topology.RoundUp(rest, c.policy().DelayStep)
 	}
 	if err := t.session.settle(t, VerbHandBack, rest); err != nil {
 		c.drop(t, err)
@@ -204,7 +204,7 @@ func (c *Consumer) publish(t *task, a Action) {
 	if a.Asked > 0 && a.Until.IsZero() {
 		a.Until = now.Add(a.Asked)
 	}
-	if a.Fate.waits() && c.policy.republishes() && c.health.isMissing(a.Target.Name, now) {
+	if a.Fate.waits() && c.policy().republishes() && c.health.isMissing(a.Target.Name, now) {
 		c.unpublished(t, a, ErrNoQueue)
 		return
 	}

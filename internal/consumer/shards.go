@@ -68,7 +68,9 @@ func (s *Shards) Health() redeliver.Health {
 	for i, engine := range s.engines {
 		parts[i] = engine.Health()
 	}
-	return redeliver.JoinHealth(s.topic, parts...)
+	h := redeliver.JoinHealth(s.topic, parts...)
+	h.Policy, h.Paused = parts[0].Policy, parts[0].Paused
+	return h
 }
 
 // Pause hands no more messages to the handler until Resume.

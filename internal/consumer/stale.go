@@ -46,7 +46,7 @@ func (s *staleCheck) key(d *Delivery, count int64) requeueKey {
 
 // expect remembers a message that is about to be requeued.
 func (c *Consumer) expect(t *task, a Action) {
-	if !c.policy.trustsBroker() || a.Early {
+	if !c.policy().trustsBroker() || a.Early {
 		return
 	}
 	s, next, count := &t.session.stale, requeue{at: c.clock.Now()}, t.Count
@@ -88,7 +88,7 @@ func (c *Consumer) checkRedelivery(t *task) (remaining time.Duration) {
 	}
 	delete(s.requeues, key)
 	if uncounted {
-		t.setRetries(min(t.retries()+1, c.policy.MaxRetries))
+		t.setRetries(min(t.retries()+1, c.policy().MaxRetries))
 	}
 	if waited := c.clock.Now().Sub(last.at); waited < last.delay/2 {
 		remaining = last.delay - waited
@@ -102,7 +102,7 @@ func (c *Consumer) checkRedelivery(t *task) (remaining time.Duration) {
 
 // distrust makes a session do what its queue does not. The session's stale.mu is held.
 func (c *Consumer) distrust(s *session) {
-	p, finding := c.policy, "does not delay requeued messages, so retries wait in the consumer"
+	p, finding := *c.policy(), "does not delay requeued messages, so retries wait in the consumer"
 	if s.stale.uncounted {
 		p.Counts, finding = topology.CountsNothing, "does not count deliveries, so retries are counted in the consumer"
 	}
@@ -122,5 +122,5 @@ func (c *Consumer) policyOf(t *task) *Policy {
 	if p := t.session.policy.Load(); p != nil {
 		return p
 	}
-	return &c.policy
+	return c.policy()
 }

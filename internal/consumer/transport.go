@@ -120,6 +120,11 @@ type Retainer interface {
 	Retention(d *Delivery) time.Duration
 }
 
+// RetryLimiter is a transport that acts on the retry limit. It gets each new manifest that needs no new subscription.
+type RetryLimiter interface {
+	SetRetryLimit(m topology.Manifest)
+}
+
 // Monitor is a transport that knows more about its service than what becomes of
 // messages.
 type Monitor interface {

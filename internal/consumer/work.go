@@ -16,6 +16,7 @@ func (c *Consumer) work(worker int) {
 	var handling *task
 	defer func() {
 		if handling == nil {
+			c.vacancies.free <- struct{}{}
 			c.workers.Done()
 			return
 		}

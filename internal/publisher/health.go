@@ -38,7 +38,7 @@ func (p *Publisher) observe(err error) {
 
 // Health implements redeliver.HealthReporter, as redeliver.PublisherHealth describes.
 func (p *Publisher) Health() redeliver.Health {
-	h := redeliver.Health{Status: redeliver.HealthOK, Topic: p.manifest.Topic}
+	h := redeliver.Health{Status: redeliver.HealthOK, Topic: p.manifest.Topic, Policy: p.digest}
 	p.mu.Lock()
 	closed := p.closed
 	p.mu.Unlock()

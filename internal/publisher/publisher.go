@@ -41,6 +41,7 @@ func (e TemporaryError) Unwrap() error { return e.Err }
 // Publisher implements redeliver.Publisher.
 type Publisher struct {
 	manifest  topology.Manifest
+	digest    string
 	cfg       redeliver.PublisherConfig
 	transport Transport
 	route     func(*topology.Manifest, topology.Publishing) (topology.Destination, error)
@@ -66,7 +67,7 @@ func New(m topology.Manifest, cfg redeliver.PublisherConfig, transport Transport
 	cfg.RetryTimeout = cmp.Or(cfg.RetryTimeout, defaultRetryTimeout)
 	h := m.Headers.OfDeadLetter()
 	return &Publisher{
-		manifest: m, cfg: cfg, transport: transport, route: broker.Route, now: now,
+		manifest: m, digest: m.PolicyDigest(), cfg: cfg, transport: transport, route: broker.Route, now: now,
 		history: append(h.Counts(),
 			h.FirstSeen, h.Error, h.ErrorType, h.FirstFailedAt, h.LastFailedAt, h.OriginalExchange, h.OriginalRoutingKey, h.OriginalQueue,
 			topology.HeaderOriginalExchange, topology.HeaderOriginalRoutingKey, topology.HeaderOriginalPriority, topology.HeaderFailedIn,
@@ -77,8 +78,13 @@ func New(m topology.Manifest, cfg redeliver.PublisherConfig, transport Transport
 
 // Publish implements redeliver.Publisher.
 func (p *Publisher) Publish(ctx context.Context, msgs ...redeliver.Outgoing) error {
+	return p.publish(ctx, p.enter(), msgs)
+}
+
+// publish takes the result of enter.
+func (p *Publisher) publish(ctx context.Context, entered bool, msgs []redeliver.Outgoing) error {
 	c := newCall(p, msgs)
-	if !p.enter() {
+	if !entered {
 		return c.report(redeliver.ErrPublisherClosed)
 	}
 	defer p.calls.Done()

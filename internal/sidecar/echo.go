@@ -14,7 +14,7 @@ const requestID = "Redeliver-Request-Id"
 // the message needs none.
 func (s *Sidecar) checkID(r response, o redeliver.Outcome) error {
 	final := o.Kind() == redeliver.OutcomeReject || o.Kind() == redeliver.OutcomePark
-	needsID := o.Kind() == redeliver.OutcomeAck || final && (r.outcome != "" || s.policy.DeadLetter == nil)
+	needsID := o.Kind() == redeliver.OutcomeAck || final && (r.outcome != "" || s.policy.Load().DeadLetter == nil)
 	switch {
 	case r.wrongID:
 		return fmt.Errorf("%w (wrong %s: copy it unchanged, read the whole body, and answer once)", s.failure(r), requestID)

@@ -46,7 +46,7 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 	if first == decided || first == unsent {
 		return outcome
 	}
-	if m.RetryCount >= s.policy.MaxRetries {
+	if m.RetryCount >= s.policy.Load().MaxRetries {
 		s.lastAttempts.Add(1)
 		defer s.lastAttempts.Add(-1)
 	}
@@ -74,8 +74,8 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 // bring messages, and a release would cost each of them an attempt.
 func (s *Sidecar) awaitTurn(ctx context.Context, m *redeliver.Message, closing <-chan struct{}) bool {
 	switch {
-	case !s.policy.Polls():
-	case m.RetryCount >= s.policy.MaxRetries:
+	case !s.policy.Load().Polls():
+	case m.RetryCount >= s.policy.Load().MaxRetries:
 		closing = nil
 	case isClosed(closing):
 		limited, cancel := context.WithTimeout(ctx, s.app.limiter.patience)

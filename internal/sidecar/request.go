@@ -60,7 +60,7 @@ func (s *Sidecar) header(m *redeliver.Message, deadline time.Time) http.Header {
 	}
 	h.line("Redeliver-Topic", percentEncode(m.Topic))
 	h.line("Redeliver-Attempt", strconv.Itoa(m.Attempt()))
-	h.line("Redeliver-Max-Attempts", strconv.Itoa(s.policy.MaxRetries+1))
+	h.line("Redeliver-Max-Attempts", strconv.Itoa(s.policy.Load().MaxRetries+1))
 	h.line("Redeliver-Deadline", deadline.UTC().Format(timeFormat))
 	if !m.FirstSeen.IsZero() {
 		h.line("Redeliver-First-Seen", m.FirstSeen.UTC().Format(timeFormat))

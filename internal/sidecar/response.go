@@ -76,7 +76,7 @@ func (s *Sidecar) outcome(r response) redeliver.Outcome {
 	}
 	err, delay := s.failure(r), min(retryAfter(r.retryAfter, time.Now()), s.longestDelay())
 	// If a deferral spends a retry, a 429 is a failure, so that the consumer slows down before the backlog runs out.
-	defers := !s.policy.DeferCounts() && !s.policy.Sequenced
+	defers := !s.policy.Load().DeferCounts() && !s.policy.Load().Sequenced
 	switch {
 	case r.outcome == "reject", byStatus && slices.Contains(s.cfg.RejectOn, r.status):
 		return redeliver.Reject(err)
@@ -93,7 +93,7 @@ func (s *Sidecar) outcome(r response) redeliver.Outcome {
 // longestDelay is the limit of Retry-After. The consumer dead-letters a message whose delay outlasts the retention,
 // so a maintenance page could otherwise empty the queue.
 func (s *Sidecar) longestDelay() time.Duration {
-	p, longest := &s.policy, maxRetryAfter
+	p, longest := s.policy.Load(), maxRetryAfter
 	if p.Retention > 0 {
 		share := p.Retention / time.Duration(p.MaxRetries+1)
 		longest = min(longest, slices.Max(append([]time.Duration{share}, p.Delays...)))

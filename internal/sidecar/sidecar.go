@@ -30,6 +30,7 @@ const (
 type Consumer interface {
 	redeliver.Runner
 	Stats() redeliver.Stats
+	Manifest() redeliver.Manifest
 	Pause()
 	Resume()
 }
@@ -71,7 +72,7 @@ type Config struct {
 type Sidecar struct {
 	cfg         Config
 	manifest    topology.Manifest
-	policy      consumer.Policy
+	policy      atomic.Pointer[policy]
 	app         *application
 	url         *url.URL
 	secret      []byte
@@ -104,11 +105,11 @@ type Sidecar struct {
 func newSidecar(m topology.Manifest, cfg Config, app *application) (*Sidecar, error) {
 	s := &Sidecar{
 		cfg: cfg, manifest: m, log: cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic),
-		policy:   consumer.NewPolicy(m, brokers.All.Capabilities(m, topology.RoleWork), cfg.Consumer),
 		app:      app,
 		inLine:   make(chan struct{}, 1),
 		wentDown: make(chan struct{}, 1), down: errors.New("it was not probed yet"), up: make(chan struct{}),
 	}
+	s.setPolicy(m)
 	err := s.validate()
 	if err == nil {
 		name := strings.ReplaceAll(url.QueryEscape(m.Topic), "+", "%20")
@@ -121,13 +122,24 @@ func newSidecar(m topology.Manifest, cfg Config, app *application) (*Sidecar, er
 		s.secret, err = parseSecret(*cfg.Secret)
 	}
 	switch {
-	case s.policy.Sequenced && s.policy.NativeOrderKey:
+	case s.policy.Load().Sequenced && s.policy.Load().NativeOrderKey:
 		s.orderingKey = redeliver.KeyFromRoutingKey
-	case s.policy.Sequenced:
+	case s.policy.Load().Sequenced:
 		s.orderingKey = redeliver.KeyFromHeader(cfg.OrderingHeader)
 		s.cfg.Consumer.Sequence = &redeliver.Sequence{Key: s.orderingKey}
 	}
 	return s, err
+}
+
+// policy is that of the manifest in use.
+type policy struct {
+	consumer.Policy
+	digest string
+}
+
+func (s *Sidecar) setPolicy(m topology.Manifest) {
+	p := consumer.NewPolicy(m, brokers.All.Capabilities(m, topology.RoleWork), s.cfg.Consumer)
+	s.policy.Store(&policy{p, m.PolicyDigest()})
 }
 
 func (s *Sidecar) validate() error {
@@ -135,9 +147,9 @@ func (s *Sidecar) validate() error {
 	switch {
 	case c.Workers < 1 || c.Workers > maxWorkers:
 		return fmt.Errorf("--workers is %d: use 1 to %d", c.Workers, maxWorkers)
-	case cfg.Timeout <= 0 || cfg.Timeout > s.policy.MaxUnacked:
+	case cfg.Timeout <= 0 || cfg.Timeout > s.policy.Load().MaxUnacked:
 		return fmt.Errorf("--timeout is %s: use more than 0 and at most %s, the time that topic %q may keep a message",
-			cfg.Timeout, topology.FormatDuration(s.policy.MaxUnacked), s.manifest.Topic)
+			cfg.Timeout, topology.FormatDuration(s.policy.Load().MaxUnacked), s.manifest.Topic)
 	case cfg.ReleaseAfter < 0 || c.WaitForBroker < 0:
 		return errors.New("--release-after or --wait-for-broker is negative: use 0 or more")
 	case !(c.RateLimit >= 0):
@@ -201,10 +213,14 @@ var errReleased = errors.New("the application is down")
 func (s *Sidecar) consume(ctx context.Context, open Open) (released bool, err error) {
 	running, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+	var c Consumer
 	handler := func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
+		if inUse := c.Manifest(); inUse.Policy() != s.policy.Load().digest {
+			s.setPolicy(inUse.Contract())
+		}
 		return s.handle(ctx, m, running.Done())
 	}
-	c, err := open(ctx, s.cfg.Consumer, redeliver.HandlerFunc(handler))
+	c, err = open(ctx, s.cfg.Consumer, redeliver.HandlerFunc(handler))
 	if err != nil {
 		if ctx.Err() != nil {
 			err = nil // it was stopped before it had a message
@@ -347,8 +363,7 @@ func (s *Sidecar) setConsumer(c Consumer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.consumer != nil {
-		s.ended = s.ended.Add(s.consumer.Stats())
-		s.ended.Held, s.ended.Waiting, s.ended.Running, s.ended.InFlight, s.ended.LastDeliveries = 0, 0, 0, 0, 0
+		s.ended = s.ended.Add(consumer.CountersOf(s.consumer.Stats()))
 	}
 	if s.consumer = c; c != nil && s.down != nil {
 		c.Pause()

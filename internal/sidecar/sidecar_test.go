@@ -133,7 +133,7 @@ func TestRetryAfterFitsTheRetention(t *testing.T) {
 		t.Fatal(err)
 	}
 	for f := (consumer.Facts{AgeKnown: true}); f.RetryCount < m.Retry.MaxRetries; f.RetryCount++ {
-		a := s.policy.Decide(f, s.outcome(response{status: 503, retryAfter: "3600"}))
+		a := s.policy.Load().Decide(f, s.outcome(response{status: 503, retryAfter: "3600"}))
 		if a.Fate != consumer.FateRetried {
 			t.Fatalf("after %d retries, the message is %s: %s", f.RetryCount, a.Fate, a.Cause)
 		}

@@ -156,5 +156,11 @@ var Gauges = []Metric[int]{
 	},
 }
 
+// These describe the metrics that come from the manifest in use.
+const (
+	PolicyDescription = "Always 1. Its attribute is the digest of the manifest in use."
+	PausedDescription = "1 while the manifest pauses the topic, and otherwise 0."
+)
+
 // DurationBounds are the buckets, in seconds, that the semantic conventions recommend.
 var DurationBounds = [...]float64{0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10}

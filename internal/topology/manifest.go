@@ -47,6 +47,8 @@ type Manifest struct {
 	Parked *ManifestTarget `json:"parked"`
 	// Retry is the retry policy.
 	Retry ManifestRetry `json:"retry"`
+	// Paused says that consumers take no messages; absent unless it is true.
+	Paused bool `json:"paused,omitempty"`
 	// Final says how a permanently failed message leaves the work queue: "broker" (the queue's dead-letter exchange or
 	// redrive policy moves it; without one it is dropped) or "publish" (the consumer publishes it to the dead-letter
 	// queue, then acknowledges it).
@@ -242,6 +244,12 @@ func (m Manifest) withoutNil() Manifest {
 		m.Sequence = &ManifestSequence{Exchange: m.Sequence.Exchange, Shards: append([]ManifestQueue{}, m.Sequence.Shards...)}
 	}
 	return m
+}
+
+// PolicyDigest identifies the whole manifest, including the retry policy and a pause.
+func (m Manifest) PolicyDigest() string {
+	sum := sha256.Sum256(m.Encode())
+	return hex.EncodeToString(sum[:6])
 }
 
 // Digest is the fingerprint: it covers every name, type and argument: the topology and not the

@@ -72,6 +72,20 @@ func (b Brokers) Redeploy(before, after Manifest) Redeploy {
 	return Redeploy{order, strings.Join(lines, "\n")}
 }
 
+// SameBinding reports whether a consumer can go from one manifest to the other on its present subscription. They may
+// differ in delays and retry limits, and in settings that consumers do not act on.
+func (b Brokers) SameBinding(before, after Manifest) bool {
+	binding := func(m Manifest) string {
+		v := b.consumerView(m)
+		v.Retry, v.DeliveryLimit, v.Redeliveries = ManifestRetry{Strategy: m.Retry.Strategy}, 0, 0
+		if m.Retry.Strategy == DeadLetterLoop { // the queue's arguments route its retries
+			return fmt.Sprint(m.Fingerprint, v.settings())
+		}
+		return fmt.Sprint(m.Topic, m.Convention, v.sources(), v.settings())
+	}
+	return binding(before) == binding(after)
+}
+
 func (m Manifest) repeatsDelay() bool {
 	return !m.Convention.naming().numbered && len(slices.Compact(slices.Clone(m.Retry.Delays))) < len(m.Retry.Delays)
 }

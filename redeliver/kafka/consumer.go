@@ -95,7 +95,7 @@ func (cfg Config) connection() (transport.Config, error) {
 
 // Consumer consumes one topic as a member of its group. Its methods may be called from several goroutines.
 type Consumer struct {
-	shards *consumer.Shards
+	shards *consumer.Follower
 }
 
 var _ redeliver.Runner = (*Consumer)(nil)
@@ -109,8 +109,7 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 	to, err := cfg.connection()
 	var c *Consumer
 	if err == nil {
-		m := to.Manifest
-		c, err = open(ctx, to, consumer.Options{Manifest: m, Queue: m.WorkQueue, Handler: cfg.Handler, Config: cfg.Consumer})
+		c, err = cfg.open(ctx, to, consumer.Options{Handler: cfg.Handler, Config: cfg.Consumer})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer: %w", err)
@@ -133,7 +132,7 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 	o, invalid := consumer.DeadOptions(to.Manifest, cfg.Consumer, handler)
 	var c *Consumer
 	if err = cmp.Or(err, invalid); err == nil {
-		c, err = open(ctx, to, o)
+		c, err = cfg.open(ctx, to, o)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer of dead letters: %w", err)
@@ -141,12 +140,13 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 	return c, nil
 }
 
-func open(ctx context.Context, to transport.Config, o consumer.Options) (*Consumer, error) {
-	o.Connect = func(_ topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget,
+func (cfg Config) open(ctx context.Context, to transport.Config, o consumer.Options) (*Consumer, error) {
+	o.Connect = func(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget,
 	) (consumer.Transport, consumer.Publisher, error) {
+		to.Manifest = m
 		return transport.NewBroker(to, queue, o.Config), transport.NewPublisher(to, targets, o.Config), nil
 	}
-	shards, err := consumer.Open(ctx, o, o.Queue)
+	shards, err := consumer.Follow(ctx, cfg.Manifest, o)
 	if err != nil {
 		return nil, err
 	}
@@ -169,6 +169,9 @@ func (c *Consumer) Stats() redeliver.Stats { return c.shards.Stats() }
 
 // Health returns the consumer's health, for readiness probes and operators: see redeliver.Health.
 func (c *Consumer) Health() redeliver.Health { return c.shards.Health() }
+
+// Manifest returns the manifest in use. It changes only if it is followed: see redeliver.FollowManifest.
+func (c *Consumer) Manifest() redeliver.Manifest { return c.shards.Manifest() }
 
 // Pause stops passing messages to the handler until [Consumer.Resume]. Running handlers continue. The consumer keeps
 // its partitions, so no other consumer handles them meanwhile.

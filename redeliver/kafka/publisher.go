@@ -3,10 +3,10 @@ package kafka
 import (
 	"context"
 	"fmt"
-	"time"
 
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/kafka"
 	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -20,12 +20,12 @@ import (
 // It does not use cfg.Handler or cfg.Consumer. The user needs the ACLs of the role publisher.
 func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error) {
 	to, err := cfg.connection()
-	var sender *transport.Sender
-	if err == nil {
-		sender, err = transport.OpenSender(ctx, to)
-	}
 	if err != nil {
 		return nil, fmt.Errorf("opening a publisher: %w", err)
 	}
-	return publisher.New(to.Manifest, cfg.Publisher, sender, time.Now), nil
+	connect := func(ctx context.Context, m topology.Manifest) (publisher.Transport, error) {
+		to.Manifest = m
+		return transport.OpenSender(ctx, to)
+	}
+	return publisher.Open(ctx, cfg.Manifest, cfg.Publisher, connect)
 }

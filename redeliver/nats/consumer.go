@@ -76,7 +76,7 @@ func (cfg Config) connection(role topology.AccessRole) (transport.Config, error)
 
 // Consumer consumes one topic's work queue. Its methods may be called from several goroutines.
 type Consumer struct {
-	shards *consumer.Shards
+	shards *consumer.Follower
 }
 
 var _ redeliver.Runner = (*Consumer)(nil)
@@ -94,7 +94,7 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 	case cfg.Consumer.Sequence != nil:
 		err = fmt.Errorf("topic %q: NATS delivers later messages while a retry waits, so it cannot keep order; remove Config.Sequence", to.Manifest.Topic)
 	default:
-		c, err = open(ctx, to, consumer.Options{Manifest: to.Manifest, Queue: to.Manifest.WorkQueue, Handler: cfg.Handler, Config: cfg.Consumer})
+		c, err = cfg.open(ctx, to, consumer.Options{Handler: cfg.Handler, Config: cfg.Consumer})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer: %w", err)
@@ -113,7 +113,7 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 	o, invalid := consumer.DeadOptions(to.Manifest, cfg.Consumer, handler)
 	var c *Consumer
 	if err = cmp.Or(err, invalid); err == nil {
-		c, err = open(ctx, to, o)
+		c, err = cfg.open(ctx, to, o)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer of dead letters: %w", err)
@@ -121,15 +121,22 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 	return c, nil
 }
 
-func open(ctx context.Context, to transport.Config, o consumer.Options) (*Consumer, error) {
-	o.Connect = func(_ topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget) (consumer.Transport, consumer.Publisher, error) {
+func (cfg Config) open(ctx context.Context, to transport.Config, o consumer.Options) (*Consumer, error) {
+	role := topology.AccessConsumer
+	if o.Dead {
+		role = topology.AccessOperator
+	}
+	o.Connect = func(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget,
+	) (consumer.Transport, consumer.Publisher, error) {
+		to.Manifest = m
+		to.Connection.Inbox = natstopology.InboxPrefix(m.Topic, role)
 		broker := transport.NewBroker(to, queue, o.Config)
 		if len(targets) == 0 {
 			return broker, nil, nil
 		}
 		return broker, transport.NewPublisher(broker), nil
 	}
-	shards, err := consumer.Open(ctx, o, o.Queue)
+	shards, err := consumer.Follow(ctx, cfg.Manifest, o)
 	if err != nil {
 		return nil, err
 	}
@@ -152,6 +159,9 @@ func (c *Consumer) Stats() redeliver.Stats { return c.shards.Stats() }
 
 // Health returns the consumer's health, for readiness probes and operators: see redeliver.Health.
 func (c *Consumer) Health() redeliver.Health { return c.shards.Health() }
+
+// Manifest returns the manifest in use. It changes only if it is followed: see redeliver.FollowManifest.
+func (c *Consumer) Manifest() redeliver.Manifest { return c.shards.Manifest() }
 
 // Pause stops passing messages to the handler until [Consumer.Resume]. Running handlers continue, and up to Prefetch
 // messages wait in this process.

@@ -3,11 +3,11 @@ package nats
 import (
 	"context"
 	"fmt"
-	"time"
 
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/nats"
 	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -24,9 +24,10 @@ func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error)
 	if err != nil {
 		return nil, fmt.Errorf("opening a publisher: %w", err)
 	}
-	sender, err := transport.OpenSender(ctx, to)
-	if err != nil {
-		return nil, fmt.Errorf("opening a publisher: %w", err)
+	connect := func(ctx context.Context, m topology.Manifest) (publisher.Transport, error) {
+		to.Manifest = m
+		to.Connection.Inbox = natstopology.InboxPrefix(m.Topic, topology.AccessPublisher)
+		return transport.OpenSender(ctx, to)
 	}
-	return publisher.New(to.Manifest, cfg.Publisher, sender, time.Now), nil
+	return publisher.Open(ctx, cfg.Manifest, cfg.Publisher, connect)
 }

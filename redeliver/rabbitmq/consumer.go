@@ -86,7 +86,7 @@ type Credentials struct {
 // Consumer consumes one topic's work queue, or the shards of one. Its methods
 // may be called from several goroutines.
 type Consumer struct {
-	shards *consumer.Shards
+	shards *consumer.Follower
 }
 
 var _ redeliver.Runner = (*Consumer)(nil)
@@ -104,7 +104,7 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 	if doc.Topic == "" {
 		return nil, fmt.Errorf("opening a consumer: %w", redeliver.ErrNoManifest)
 	}
-	c, err := cfg.open(ctx, consumer.Options{Manifest: doc, Handler: cfg.Handler, Config: cfg.Consumer}, doc.WorkQueues()...)
+	c, err := cfg.open(ctx, consumer.Options{Handler: cfg.Handler, Config: cfg.Consumer})
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer: %w", err)
 	}
@@ -131,7 +131,7 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 	o, err := consumer.DeadOptions(cfg.Manifest.Contract(), cfg.Consumer, handler)
 	var c *Consumer
 	if err == nil {
-		c, err = cfg.open(ctx, o, o.Queue)
+		c, err = cfg.open(ctx, o)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer of dead letters: %w", err)
@@ -139,9 +139,9 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 	return c, nil
 }
 
-func (cfg Config) open(ctx context.Context, o consumer.Options, queues ...topology.ManifestQueue) (*Consumer, error) {
+func (cfg Config) open(ctx context.Context, o consumer.Options) (*Consumer, error) {
 	o.Connect = cfg.connect
-	shards, err := consumer.Open(ctx, o, queues...)
+	shards, err := consumer.Follow(ctx, cfg.Manifest, o)
 	if err != nil {
 		return nil, err
 	}
@@ -233,6 +233,9 @@ func (c *Consumer) Stats() redeliver.Stats { return c.shards.Stats() }
 
 // Health returns the consumer's health, for readiness probes and operators: see redeliver.Health.
 func (c *Consumer) Health() redeliver.Health { return c.shards.Health() }
+
+// Manifest returns the manifest in use. It changes only if it is followed: see redeliver.FollowManifest.
+func (c *Consumer) Manifest() redeliver.Manifest { return c.shards.Manifest() }
 
 // Pause stops passing messages to the handler until [Consumer.Resume]. Running handlers continue, and up to Prefetch
 // messages wait in this process. For a pause of more than a few minutes, close the consumer instead.

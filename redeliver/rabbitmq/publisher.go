@@ -3,10 +3,10 @@ package rabbitmq
 import (
 	"context"
 	"fmt"
-	"time"
 
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -23,13 +23,12 @@ func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error)
 	if doc.Topic == "" {
 		return nil, fmt.Errorf("opening a publisher: %w", redeliver.ErrNoManifest)
 	}
-	broker, err := cfg.broker(doc, doc.WorkQueue)
-	if err != nil {
-		return nil, fmt.Errorf("opening a publisher: %w", err)
+	connect := func(ctx context.Context, m topology.Manifest) (publisher.Transport, error) {
+		broker, err := cfg.broker(m, m.WorkQueue)
+		if err != nil {
+			return nil, err
+		}
+		return transport.OpenSender(ctx, broker)
 	}
-	sender, err := transport.OpenSender(ctx, broker)
-	if err != nil {
-		return nil, fmt.Errorf("opening a publisher: %w", err)
-	}
-	return publisher.New(doc, cfg.Publisher, sender, time.Now), nil
+	return publisher.Open(ctx, cfg.Manifest, cfg.Publisher, connect)
 }

@@ -57,6 +57,8 @@
 //	redeliver.last_deliveries          updowncounter  {message}    messages with no receive left (Amazon SQS)
 //	redeliver.in_flight                updowncounter  {message}    in flight because of this consumer (Amazon SQS, NATS, Redis)
 //	redeliver.health                   gauge          1            0 ok, 1 degraded, 2 down
+//	redeliver.policy.info              gauge          {policy}     1, with the manifest's digest in redeliver.policy
+//	redeliver.paused                   gauge          {topic}      1 while the manifest pauses the topic
 //
 // All metrics have the attributes messaging.system, messaging.destination.name (the queue), redeliver.topic and, on
 // RabbitMQ, redeliver.vhost. The histogram adds messaging.operation.name and messaging.operation.type ("process"),

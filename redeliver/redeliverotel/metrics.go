@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
 	semconv "go.opentelemetry.io/otel/semconv/v1.43.0"
 
@@ -15,11 +16,11 @@ import (
 // metrics are the instruments, and the series that are reported with them: one
 // for each queue that was consumed since the process started.
 type metrics struct {
-	duration       metric.Float64Histogram
-	counters       []metric.Int64ObservableCounter // as the table
-	setAsideFailed metric.Int64ObservableCounter
-	gauges         []metric.Int64ObservableUpDownCounter
-	health         metric.Int64ObservableGauge
+	duration               metric.Float64Histogram
+	counters               []metric.Int64ObservableCounter // as the table
+	setAsideFailed         metric.Int64ObservableCounter
+	gauges                 []metric.Int64ObservableUpDownCounter
+	health, policy, paused metric.Int64ObservableGauge
 
 	mu     sync.Mutex
 	series map[seriesKey]*series
@@ -60,7 +61,15 @@ func newMetrics(meter metric.Meter) (*metrics, error) {
 		metric.WithDescription("Consumer health: 0 ok, 1 degraded, 2 down.")); err != nil {
 		return nil, err
 	}
-	observed = append(observed, m.setAsideFailed, m.health)
+	if m.policy, err = meter.Int64ObservableGauge("redeliver.policy.info", metric.WithUnit("{policy}"),
+		metric.WithDescription(statmetrics.PolicyDescription)); err != nil {
+		return nil, err
+	}
+	if m.paused, err = meter.Int64ObservableGauge("redeliver.paused", metric.WithUnit("{topic}"),
+		metric.WithDescription(statmetrics.PausedDescription)); err != nil {
+		return nil, err
+	}
+	observed = append(observed, m.setAsideFailed, m.health, m.policy, m.paused)
 	_, err = meter.RegisterCallback(m.observe, observed...)
 	return m, err
 }
@@ -106,10 +115,15 @@ func (m *metrics) observe(_ context.Context, o metric.Observer) error {
 	}
 	m.mu.Unlock() // consumers are asked without it: they have locks of their own
 	for _, s := range all {
-		level := 0
+		level, paused := 0, int64(0)
 		for _, p := range s.live {
 			s.stats = s.stats.Add(p.watched.Stats())
-			level = max(level, p.watched.Health().Status.Level())
+			h := p.watched.Health()
+			level = max(level, h.Status.Level())
+			if h.Paused {
+				paused = 1
+			}
+			o.ObserveInt64(m.policy, 1, s.attributes, metric.WithAttributes(attribute.String("redeliver.policy", h.Policy)))
 		}
 		for i, c := range statmetrics.Counters {
 			with := s.attributes
@@ -126,6 +140,7 @@ func (m *metrics) observe(_ context.Context, o metric.Observer) error {
 				o.ObserveInt64(m.gauges[i], int64(g.Value(&s.stats)), s.attributes)
 			}
 			o.ObserveInt64(m.health, int64(level), s.attributes)
+			o.ObserveInt64(m.paused, paused, s.attributes)
 		}
 	}
 	return nil

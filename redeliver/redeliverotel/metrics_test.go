@@ -56,7 +56,7 @@ func TestMetricsAreStats(t *testing.T) {
 			t.Errorf("%s: %d values", m.Name, len(list))
 			continue
 		}
-		if m.Name == "redeliver.health" {
+		if m.Name == "redeliver.health" || m.Name == "redeliver.paused" || m.Name == "redeliver.policy.info" {
 			continue
 		}
 		value := uint64(list[0].Value)

@@ -3,10 +3,10 @@ package redis
 import (
 	"context"
 	"fmt"
-	"time"
 
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/redis"
 	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -26,9 +26,9 @@ func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error)
 	if err != nil {
 		return nil, fmt.Errorf("opening a publisher: %w", err)
 	}
-	sender, err := transport.OpenSender(ctx, to, cfg.WaitForReplicas)
-	if err != nil {
-		return nil, fmt.Errorf("opening a publisher: %w", err)
+	connect := func(ctx context.Context, m topology.Manifest) (publisher.Transport, error) {
+		to.Manifest = m
+		return transport.OpenSender(ctx, to, cfg.WaitForReplicas)
 	}
-	return publisher.New(to.Manifest, cfg.Publisher, sender, time.Now), nil
+	return publisher.Open(ctx, cfg.Manifest, cfg.Publisher, connect)
 }

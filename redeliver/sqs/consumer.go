@@ -64,7 +64,7 @@ type Config struct {
 // Consumer consumes one topic's work queue. Its methods may be called from
 // several goroutines.
 type Consumer struct {
-	shards *consumer.Shards
+	shards *consumer.Follower
 }
 
 var _ redeliver.Runner = (*Consumer)(nil)
@@ -139,7 +139,7 @@ func (cfg Config) open(ctx context.Context, o consumer.Options) (*Consumer, erro
 		}
 		return broker, transport.NewPublisher(broker), nil
 	}
-	shards, err := consumer.Open(ctx, o, o.Queue)
+	shards, err := consumer.Follow(ctx, cfg.Manifest, o)
 	if err != nil {
 		return nil, err
 	}
@@ -170,6 +170,9 @@ func (c *Consumer) Stats() redeliver.Stats { return c.shards.Stats() }
 
 // Health returns the consumer's health, for readiness probes and operators: see redeliver.Health.
 func (c *Consumer) Health() redeliver.Health { return c.shards.Health() }
+
+// Manifest returns the manifest in use. It changes only if it is followed: see redeliver.FollowManifest.
+func (c *Consumer) Manifest() redeliver.Manifest { return c.shards.Manifest() }
 
 // Pause stops passing messages to the handler until [Consumer.Resume]. Running handlers continue, and up to Prefetch
 // messages wait in this process. For a pause of more than a few minutes, close the consumer instead.

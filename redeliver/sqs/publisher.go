@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"time"
 
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -27,11 +27,10 @@ func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error)
 	if err != nil {
 		return nil, fmt.Errorf("opening a publisher: %w", err)
 	}
-	sender, err := transport.OpenSender(ctx, transport.NewBroker(transport.Config{
-		Client: client, Topic: doc.Topic, Queue: doc.WorkQueue, Log: slog.New(slog.DiscardHandler),
-	}))
-	if err != nil {
-		return nil, fmt.Errorf("opening a publisher: %w", err)
+	connect := func(ctx context.Context, m topology.Manifest) (publisher.Transport, error) {
+		return transport.OpenSender(ctx, transport.NewBroker(transport.Config{
+			Client: client, Topic: m.Topic, Queue: m.WorkQueue, Log: slog.New(slog.DiscardHandler),
+		}))
 	}
-	return publisher.New(doc, cfg.Publisher, sender, time.Now), nil
+	return publisher.Open(ctx, cfg.Manifest, cfg.Publisher, connect)
 }

@@ -43,6 +43,8 @@ type Broker struct {
 	visibility time.Duration
 	redrives   *pendingRedrives
 	waits      waits
+	// maxReceives begins as that of the configuration.
+	maxReceives atomic.Int64
 
 	inHand                     atomic.Int64
 	lost, throttled, failed    atomic.Uint64
@@ -68,7 +70,20 @@ func NewBroker(cfg Config) *Broker {
 	if visibility == 0 {
 		visibility = sqstopology.DefaultVisibilityTimeout
 	}
-	return &Broker{cfg: cfg, fifo: cfg.Queue.Type == sqstopology.FIFO, visibility: max(visibility, minVisibility), redrives: newPendingRedrives()}
+	b := &Broker{
+		cfg: cfg, fifo: cfg.Queue.Type == sqstopology.FIFO, visibility: max(visibility, minVisibility),
+		redrives: newPendingRedrives(),
+	}
+	b.maxReceives.Store(int64(cfg.MaxReceives))
+	return b
+}
+
+// SetRetryLimit implements consumer.RetryLimiter.
+func (b *Broker) SetRetryLimit(m topology.Manifest) {
+	b.maxReceives.Store(int64(sqstopology.MaxReceiveCount(m)))
+	b.trouble.Lock()
+	defer b.trouble.Unlock()
+	b.unmovedUntil = time.Time{}
 }
 
 // problem is something that is wrong with requests, and goes by.

@@ -74,7 +74,7 @@ const sendAdvice = "deploy the current manifest or, if the consumer has it, allo
 // dead_letter_via takes the permission away from consumers that still have the previous manifest.
 func (p *Publisher) redrivesInstead(err error) bool {
 	denied, key := sqsapi.Denied(err)
-	return denied && !key && p.b.cfg.MaxReceives > 0
+	return denied && !key && p.b.maxReceives.Load() > 0
 }
 
 // Publish implements consumer.Publisher.

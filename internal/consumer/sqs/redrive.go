@@ -112,7 +112,8 @@ func (s *session) dig(group string, only *lease) {
 // unmoved returns how long a failed message stays hidden. The queue may allow more receives than the manifest says, and
 // a consumer may not read its policy. Only a count above every possible limit proves that the queue has no policy.
 func (b *Broker) unmoved(l *lease, now time.Time) (pause time.Duration) {
-	if b.cfg.MaxReceives == 0 || l.receives <= int64(b.cfg.MaxReceives) {
+	limit := b.maxReceives.Load()
+	if limit == 0 || l.receives <= limit {
 		return 0
 	}
 	finding := "allows more receives than the manifest's %d, so failed messages reach the dead-letter queue late; " +
@@ -128,10 +129,10 @@ func (b *Broker) unmoved(l *lease, now time.Time) (pause time.Duration) {
 	if until.Before(b.unmovedUntil) { // the graver finding stands
 		return pause
 	}
-	finding = fmt.Sprintf("queue %q "+finding, b.cfg.Queue.Name, b.cfg.MaxReceives)
+	finding = fmt.Sprintf("queue %q "+finding, b.cfg.Queue.Name, limit)
 	if finding != b.unmovedWhy || now.After(b.unmovedUntil) {
 		b.cfg.Log.Error("a failed message is not in the dead-letter queue yet: "+finding,
-			"message_id", l.id(), "receives", l.receives, "max_receive_count", b.cfg.MaxReceives)
+			"message_id", l.id(), "receives", l.receives, "max_receive_count", limit)
 	}
 	b.unmovedWhy, b.unmovedUntil = finding, until
 	return pause

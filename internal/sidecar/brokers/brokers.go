@@ -16,7 +16,6 @@ import (
 	opsredis "github.com/redeliver/terraform-provider-redeliver/internal/ops/redis"
 	opssqs "github.com/redeliver/terraform-provider-redeliver/internal/ops/sqs"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
 	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
@@ -42,14 +41,12 @@ var openers = map[string]opener{
 }
 
 // Openers checks the connection settings of each manifest's broker. It connects to nothing.
-func Openers(ctx context.Context, all opsbrokers.Brokers, docs []topology.Manifest) (out []sidecar.Broker, _ error) {
+func Openers(ctx context.Context, all opsbrokers.Brokers, manifests []redeliver.Manifest,
+) (out []sidecar.Broker, err error) {
 	type location struct{ broker, vhost, url, domain string }
 	places := map[location]forTopic{}
-	for _, doc := range docs {
-		m, err := redeliver.ParseManifest(doc.Encode())
-		if err != nil {
-			return nil, err
-		}
+	for _, m := range manifests {
+		doc := m.Contract()
 		open, known := openers[doc.Broker]
 		if !known {
 			return nil, fmt.Errorf("this version of redeliver cannot consume from broker %q: upgrade redeliver", doc.Broker)

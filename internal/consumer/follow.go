@@ -1,0 +1,226 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/follow"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// Follower consumes a topic as the newest version of its manifest says. It changes the policy of running engines if it
+// can. Otherwise it starts new engines and then drains the old ones, as a rolling deploy does.
+type Follower struct {
+	options Options
+	// running has the runs of all shards. done is closed after them.
+	running sync.WaitGroup
+	done    chan struct{}
+
+	mu      sync.Mutex
+	current *Shards
+	// draining were replaced, and ended has the counters of those that have drained.
+	draining []*Shards
+	ended    redeliver.Stats
+	// stop ends Run, and stopCurrent only the current shards. Both are nil before Run.
+	stop, stopCurrent context.CancelFunc
+	// paused is set by Pause, and not by the manifest.
+	paused, closed bool
+	result         error
+}
+
+var _ redeliver.Runner = (*Follower)(nil)
+
+// Follow opens a consumer. It sets the manifest and the queues of the options.
+func Follow(ctx context.Context, m redeliver.Manifest, o Options) (_ *Follower, err error) {
+	o.poller = follow.Start(ctx, m)
+	f := &Follower{options: o, done: make(chan struct{})}
+	if f.current, err = openAll(ctx, f.optionsFor(f.Manifest())); err != nil {
+		return nil, err
+	}
+	f.options.Config.WaitForBroker = 0 // the next poll tries again
+	return f, nil
+}
+
+func (f *Follower) optionsFor(m redeliver.Manifest) Options {
+	o := f.options
+	o.Manifest = m.Contract()
+	if o.Dead {
+		o.Handler = o.deadHandler(o.Manifest)
+	} else if o.Manifest.Paused {
+		o.paused, o.Connect = true, connectIdle
+	}
+	return o
+}
+
+func openAll(ctx context.Context, o Options) (*Shards, error) {
+	switch {
+	case !o.Dead:
+		return Open(ctx, o, o.Manifest.WorkQueues()...)
+	case o.Manifest.DeadLetter == nil:
+		return nil, fmt.Errorf("topic %q has no dead-letter queue any more; close this consumer", o.Manifest.Topic)
+	default:
+		return Open(ctx, o, o.Manifest.DeadLetter.ManifestQueue)
+	}
+}
+
+// Run implements redeliver.Runner.
+func (f *Follower) Run(ctx context.Context) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	if err := f.begin(ctx, stop); err != nil {
+		return err
+	}
+	defer close(f.done)
+	f.options.poller.Run(ctx, f.options.Config.WithDefaults().Logger, f.apply)
+	f.running.Wait()
+	return f.result
+}
+
+func (f *Follower) begin(ctx context.Context, stop context.CancelFunc) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch {
+	case f.closed:
+		return errClosed
+	case f.stop != nil:
+		return errRunTwice
+	}
+	f.stop = stop
+	f.start(ctx)
+	return nil
+}
+
+// start runs the current shards. Their end is that of Run, unless they were replaced. f.mu is held.
+func (f *Follower) start(ctx context.Context) {
+	s := f.current
+	own, stop := context.WithCancel(ctx)
+	f.stopCurrent = stop
+	for _, e := range s.engines {
+		e.health.enter("") // or health would be down until the goroutine runs
+	}
+	f.running.Go(func() {
+		defer stop()
+		err := s.Run(own)
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if s == f.current {
+			f.closed = true
+			f.stop()
+		} else {
+			f.draining = slices.DeleteFunc(f.draining, func(other *Shards) bool { return other == s })
+			f.ended = f.ended.Add(CountersOf(s.Stats()))
+		}
+		switch {
+		case err == nil, ctx.Err() == nil: // an engine logs what its drain has left
+		case f.result == nil:
+			f.result = err
+		default:
+			f.result = errors.Join(f.result, err)
+		}
+	})
+}
+
+// CountersOf returns the stats of a consumer that has ended, without its gauges.
+func CountersOf(s redeliver.Stats) redeliver.Stats {
+	s.Held, s.Waiting, s.Running, s.InFlight, s.LastDeliveries = 0, 0, 0, 0, 0
+	return s
+}
+
+// apply changes nothing if it fails.
+func (f *Follower) apply(ctx context.Context, m redeliver.Manifest) error {
+	o, old := f.optionsFor(m), f.shards()
+	if e := old.engines[0]; e.paused == o.paused && brokers.All.SameBinding(e.manifest, o.Manifest) &&
+		e.cfg.Prefetch == effectiveConfig(o.Config, o.policy()).Prefetch {
+		for _, e := range old.engines {
+			e.setPolicy(o)
+		}
+		return nil
+	}
+	next, err := openAll(ctx, o)
+	if err != nil {
+		return err
+	}
+	for i := range min(len(old.engines), len(next.engines)) {
+		next.engines[i].predecessor = old.engines[i].vacancies
+	}
+	if !f.replace(ctx, next) {
+		return next.Close()
+	}
+	return nil
+}
+
+// replace starts the next shards and drains the current ones, unless a shutdown has begun.
+func (f *Follower) replace(ctx context.Context, next *Shards) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if ctx.Err() != nil {
+		return false
+	}
+	if f.paused {
+		next.Pause()
+	}
+	f.stopCurrent()
+	f.draining, f.current = append(f.draining, f.current), next
+	f.start(ctx)
+	return true
+}
+
+// Close implements redeliver.Runner.
+func (f *Follower) Close() error {
+	f.mu.Lock()
+	stop := f.stop
+	f.closed = true
+	f.mu.Unlock()
+	if stop == nil {
+		return f.shards().Close()
+	}
+	stop()
+	<-f.done
+	return f.result
+}
+
+func (f *Follower) shards() *Shards {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.current
+}
+
+// Manifest returns the manifest in use.
+func (f *Follower) Manifest() redeliver.Manifest { return f.options.poller.Manifest() }
+
+// Health is that of the current shards.
+func (f *Follower) Health() redeliver.Health { return f.shards().Health() }
+
+// Stats are the counters of all shards so far.
+func (f *Follower) Stats() redeliver.Stats {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	sum := f.ended.Add(f.current.Stats())
+	for _, s := range f.draining {
+		sum = sum.Add(s.Stats())
+	}
+	return sum
+}
+
+// Pause stops the handler calls until Resume, whatever the manifest says.
+func (f *Follower) Pause() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.paused = true
+	f.current.Pause()
+}
+
+// Resume ends a pause that Pause began.
+func (f *Follower) Resume() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.paused = false
+	f.current.Resume()
+}
+
+// ResetSequence is that of the current shards.
+func (f *Follower) ResetSequence(key string) bool { return f.shards().ResetSequence(key) }

@@ -1,0 +1,83 @@
+package publisher
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/follow"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// Connect opens the transport for a manifest.
+type Connect func(context.Context, topology.Manifest) (Transport, error)
+
+// follower has a publisher for the newest version of a manifest.
+type follower struct {
+	cfg     redeliver.PublisherConfig
+	connect Connect
+	poller  *follow.Poller
+	stop    context.CancelFunc
+	// background has the poller, and the earlier publishers that finish their calls.
+	background sync.WaitGroup
+
+	mu      sync.Mutex
+	current *Publisher
+}
+
+// Open opens a publisher that follows its manifest.
+func Open(ctx context.Context, m redeliver.Manifest, cfg redeliver.PublisherConfig, connect Connect,
+) (redeliver.Publisher, error) {
+	f := &follower{cfg: cfg, connect: connect, poller: follow.Start(ctx, m)}
+	if err := f.apply(ctx, f.poller.Manifest()); err != nil {
+		return nil, fmt.Errorf("opening a publisher: %w", err)
+	}
+	if m.PollInterval() == 0 {
+		return f.current, nil
+	}
+	ctx, f.stop = context.WithCancel(context.WithoutCancel(ctx))
+	f.background.Go(func() { f.poller.Run(ctx, slog.New(slog.DiscardHandler), f.apply) })
+	return f, nil
+}
+
+func (f *follower) apply(ctx context.Context, m redeliver.Manifest) error {
+	transport, err := f.connect(ctx, m.Contract())
+	if err != nil {
+		return err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if old := f.current; old != nil {
+		f.background.Go(func() { _ = old.Close() }) // its calls have returned their own errors
+	}
+	f.current = New(m.Contract(), f.cfg, transport, time.Now)
+	return nil
+}
+
+// Publish implements redeliver.Publisher.
+func (f *follower) Publish(ctx context.Context, msgs ...redeliver.Outgoing) error {
+	f.mu.Lock()
+	p := f.current
+	entered := p.enter() // before it can be replaced and closed
+	f.mu.Unlock()
+	return p.publish(ctx, entered, msgs)
+}
+
+// Close implements redeliver.Publisher.
+func (f *follower) Close() error {
+	f.stop()
+	f.background.Wait()
+	return f.current.Close()
+}
+
+// Health implements redeliver.HealthReporter.
+func (f *follower) Health() redeliver.Health {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	h := f.current.Health()
+	f.poller.Degrade(&h)
+	return h
+}
