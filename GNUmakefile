@@ -243,6 +243,11 @@ bench-service: ## late retries, a rolling deploy and shared jobs on all brokers,
 	@go build -o bin/bench-service ./bench/service
 	bin/bench-service -rabbitmq $(RABBITMQ) $(or $(BENCHFLAGS),-o bench/service.json)
 
+.PHONY: bench-batch
+bench-batch: ## a batch handler beside bare batching loops on RabbitMQ and Kafka, in a minute; writes bench/batch.json
+	@go build -o bin/bench-service ./bench/service
+	bin/bench-service -batches -rabbitmq $(RABBITMQ) $(or $(BENCHFLAGS),-o bench/batch.json)
+
 .PHONY: fuzz
 fuzz: ## every fuzz target for FUZZTIME each
 	scripts/fuzz.sh $(FUZZTIME)

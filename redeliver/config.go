@@ -61,8 +61,13 @@ const maxPrefetch = 65535
 type Config struct {
 	// Workers is how many messages are handled concurrently.
 	//
-	// Defaults to 8.
+	// Defaults to 8, or to what Batch needs.
 	Workers int
+
+	// Batch limits the batches of a handler from [TypedBatch] or [JSONBatch]. Set it only for such a handler.
+	//
+	// Defaults to no batches.
+	Batch BatchConfig
 
 	// MaxHeld limits how many retried or deferred messages wait in this process. Each uses a prefetch slot and some
 	// memory, but no worker. Beyond the limit, a waiting message blocks its worker.
@@ -200,6 +205,9 @@ type Config struct {
 
 // WithDefaults returns the configuration with every unset field filled in.
 func (c Config) WithDefaults() Config {
+	if c.Batch.Size > 0 {
+		c = c.withBatchDefaults()
+	}
 	if c.Workers == 0 {
 		c.Workers = DefaultWorkers
 	}
@@ -240,6 +248,9 @@ func (c Config) WithDefaults() Config {
 // called before or after [Config.WithDefaults].
 func (c Config) Validate() error {
 	c = c.WithDefaults()
+	if err := c.validateBatch(); err != nil {
+		return err
+	}
 	refuse := func(bad bool, format string, args ...any) error {
 		if bad {
 			return fmt.Errorf("consumer config: "+format, args...)

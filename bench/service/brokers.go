@@ -33,8 +33,10 @@ type broker struct {
 	stop func()
 	// create creates a topic and its dead-letter queue, as the provider would.
 	create        func(ctx context.Context, topic string) (topology.Manifest, error)
-	open          func(context.Context, redeliver.Manifest, redeliver.Handler) (redeliver.Runner, error)
+	open          func(context.Context, redeliver.Manifest, redeliver.Config, redeliver.Handler) (redeliver.Runner, error)
 	openPublisher func(context.Context, redeliver.Manifest) (redeliver.Publisher, error)
+	// bareBatches is nil unless batches are measured on this broker.
+	bareBatches batchLoop
 }
 
 var starters = map[string]func(context.Context, options) (broker, error){
@@ -56,7 +58,8 @@ func startRabbitMQ(ctx context.Context, o options) (broker, error) {
 	}
 	url := s.AMQPURL(rmqtopology.DefaultVHost)
 	return broker{
-		stop: func() { _ = s.Stop() },
+		stop:        func() { _ = s.Stop() },
+		bareBatches: bareAMQP(url),
 		create: func(_ context.Context, topic string) (topology.Manifest, error) {
 			spec := rmqtopology.Spec{Retry: retry, DeadLetterQueue: topic + "-dlq"}
 			spec.Topic = topic
@@ -65,8 +68,9 @@ func startRabbitMQ(ctx context.Context, o options) (broker, error) {
 			}
 			return spec.Manifest()
 		},
-		open: func(ctx context.Context, m redeliver.Manifest, h redeliver.Handler) (redeliver.Runner, error) {
-			return rabbitmq.Open(ctx, rabbitmq.Config{URL: url, Manifest: m, Handler: h, Consumer: quiet})
+		open: func(ctx context.Context, m redeliver.Manifest, c redeliver.Config, h redeliver.Handler,
+		) (redeliver.Runner, error) {
+			return rabbitmq.Open(ctx, rabbitmq.Config{URL: url, Manifest: m, Handler: h, Consumer: c})
 		},
 		openPublisher: func(ctx context.Context, m redeliver.Manifest) (redeliver.Publisher, error) {
 			return rabbitmq.OpenPublisher(ctx, rabbitmq.Config{URL: url, Manifest: m})
@@ -125,8 +129,9 @@ func startSQS(ctx context.Context, _ options) (broker, error) {
 			}
 			return spec.Manifest()
 		},
-		open: func(ctx context.Context, m redeliver.Manifest, h redeliver.Handler) (redeliver.Runner, error) {
-			return sqs.Open(ctx, sqs.Config{AWS: &emulator, Manifest: m, Handler: h, Consumer: quiet})
+		open: func(ctx context.Context, m redeliver.Manifest, c redeliver.Config, h redeliver.Handler,
+		) (redeliver.Runner, error) {
+			return sqs.Open(ctx, sqs.Config{AWS: &emulator, Manifest: m, Handler: h, Consumer: c})
 		},
 		openPublisher: func(ctx context.Context, m redeliver.Manifest) (redeliver.Publisher, error) {
 			return sqs.OpenPublisher(ctx, sqs.Config{AWS: &emulator, Manifest: m})
@@ -159,8 +164,9 @@ func startNATS(ctx context.Context, _ options) (broker, error) {
 			spec.Topic = topic
 			return s.Apply(ctx, spec)
 		},
-		open: func(ctx context.Context, m redeliver.Manifest, h redeliver.Handler) (redeliver.Runner, error) {
-			return nats.Open(ctx, nats.Config{URL: s.URL(), Manifest: m, Handler: h, Consumer: quiet})
+		open: func(ctx context.Context, m redeliver.Manifest, c redeliver.Config, h redeliver.Handler,
+		) (redeliver.Runner, error) {
+			return nats.Open(ctx, nats.Config{URL: s.URL(), Manifest: m, Handler: h, Consumer: c})
 		},
 		openPublisher: func(ctx context.Context, m redeliver.Manifest) (redeliver.Publisher, error) {
 			return nats.OpenPublisher(ctx, nats.Config{URL: s.URL(), Manifest: m})
@@ -180,8 +186,9 @@ func startRedis(ctx context.Context, _ options) (broker, error) {
 			spec.Topic = topic
 			return s.Apply(ctx, spec)
 		},
-		open: func(ctx context.Context, m redeliver.Manifest, h redeliver.Handler) (redeliver.Runner, error) {
-			return redis.Open(ctx, redis.Config{URL: s.URL(), Manifest: m, Handler: h, Consumer: quiet})
+		open: func(ctx context.Context, m redeliver.Manifest, c redeliver.Config, h redeliver.Handler,
+		) (redeliver.Runner, error) {
+			return redis.Open(ctx, redis.Config{URL: s.URL(), Manifest: m, Handler: h, Consumer: c})
 		},
 		openPublisher: func(ctx context.Context, m redeliver.Manifest) (redeliver.Publisher, error) {
 			return redis.OpenPublisher(ctx, redis.Config{URL: s.URL(), Manifest: m})
@@ -195,14 +202,16 @@ func startKafka(ctx context.Context, _ options) (broker, error) {
 		return broker{}, err
 	}
 	return broker{
-		stop: s.Close,
+		stop:        s.Close,
+		bareBatches: bareKafka(s.Config().Brokers),
 		create: func(ctx context.Context, topic string) (topology.Manifest, error) {
 			spec := kafkatopology.Spec{Retry: retry, DeadLetterQueue: topic + "-dlq"}
 			spec.Topic = topic
 			return s.Apply(ctx, spec)
 		},
-		open: func(ctx context.Context, m redeliver.Manifest, h redeliver.Handler) (redeliver.Runner, error) {
-			return kafka.Open(ctx, kafka.Config{Brokers: s.Config().Brokers, Manifest: m, Handler: h, Consumer: quiet})
+		open: func(ctx context.Context, m redeliver.Manifest, c redeliver.Config, h redeliver.Handler,
+		) (redeliver.Runner, error) {
+			return kafka.Open(ctx, kafka.Config{Brokers: s.Config().Brokers, Manifest: m, Handler: h, Consumer: c})
 		},
 		openPublisher: func(ctx context.Context, m redeliver.Manifest) (redeliver.Publisher, error) {
 			return kafka.OpenPublisher(ctx, kafka.Config{Brokers: s.Config().Brokers, Manifest: m})

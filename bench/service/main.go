@@ -33,9 +33,14 @@ func main() {
 	flag.StringVar(&o.brokers, "broker", allBrokers(), "the brokers to measure, separated by commas")
 	flag.StringVar(&o.rabbitMQ, "rabbitmq", "", "the RabbitMQ series, such as 4.3 (default: the installed server)")
 	flag.StringVar(&o.output, "o", "", "write the figures to this JSON file")
+	batches := flag.Bool("batches", false, "measure a batch handler on RabbitMQ and Kafka instead")
 	flag.Parse()
+	measure := run
+	if *batches {
+		measure = runBatches
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, o, os.Stdout)
+	err := measure(ctx, o, os.Stdout)
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench-service:", err)

@@ -102,7 +102,7 @@ func (s *service) play(ctx context.Context) (measurement, error) {
 // start starts a replica. stop begins its shutdown, as SIGTERM would.
 func (s *service) start(ctx context.Context) (stop func()) {
 	ctx, stop = context.WithCancel(ctx)
-	c, err := s.broker.open(ctx, s.manifest, s.handler(s.replicas.Add(1)-1))
+	c, err := s.broker.open(ctx, s.manifest, quiet, s.handler(s.replicas.Add(1)-1))
 	if err != nil {
 		s.fail(err)
 		return stop

@@ -177,7 +177,7 @@ func (l *batchLane) attempt(t *task) (o redeliver.Outcome, panicked bool) {
 	l.handlers.Go(func() {
 		o := redeliver.Retry(&redeliver.PanicError{}) // it stands if the handler calls runtime.Goexit
 		defer func() { result <- o }()
-		o = l.handle(l.handling, own)
+		o = l.handle(l.batches.With(l.handling), own)
 	})
 	select {
 	case o = <-result:

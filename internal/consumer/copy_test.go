@@ -90,7 +90,8 @@ func TestCopyDropsDetailsOfAnEarlierError(t *testing.T) {
 		topology.RabbitKit: {"x-rabbitkit-error-category"},
 	} {
 		c := &Consumer{}
-		c.manifest.Convention, c.policy().Headers = convention, convention.Headers()
+		c.manifest.Convention = convention
+		c.inForce.Store(&Policy{Headers: convention.Headers()})
 		for fate, want := range map[Fate]bool{FateRetried: true, FateDeadLettered: true, FateDeferred: false} {
 			a := Action{Fate: fate, Reason: errors.New("declined"), Target: &topology.ManifestTarget{}}
 			made := c.copyOf(&task{}, a, time.Now())

@@ -94,7 +94,7 @@ func DeadOptions(m topology.Manifest, cfg redeliver.Config, handle redeliver.Dea
 	case handle == nil:
 		return Options{}, errors.New("there is no handler")
 	}
-	cfg.Sequence, cfg.MaxMessageSize = nil, math.MaxInt
+	cfg.Sequence, cfg.MaxMessageSize, cfg.Batch = nil, math.MaxInt, redeliver.BatchConfig{}
 	handlerFor := func(m topology.Manifest) redeliver.Handler { return deadHandler(m, handle, cfg.OtherTopics) }
 	return Options{
 		Manifest: m, Queue: m.DeadLetter.ManifestQueue, Dead: true, Config: cfg,

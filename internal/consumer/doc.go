@@ -14,6 +14,7 @@
 //	engine.go      the Consumer: bind, run, close
 //	shards.go      several engines for the queues of one topic
 //	follow*.go     new versions of a manifest: another policy, other engines, or a pause
+//	batch_host.go  the clock, the timeout and the limits for a batch handler
 //	batches*.go    deliveries that another program receives, handled under its deadline
 //	serve.go       sessions: receive, lose, reconnect
 //	task.go        a delivery in the engine, and its session

@@ -50,6 +50,8 @@ func (c *Consumer) drain() error {
 		q.stop(now.Add(timeout / finishPart))
 	})
 
+	c.batches.Flush()
+
 	finished := make(chan struct{})
 	go func() {
 		// The messages of a sequenced topic stay with this consumer until its session is closed: cancelled earlier, another

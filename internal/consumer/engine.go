@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/batching"
 	"github.com/redeliver/terraform-provider-redeliver/internal/follow"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -84,6 +84,10 @@ type Consumer struct {
 	scheduler *scheduler
 	lanes     *lanes // nil where the topic is not sequenced
 
+	batches *batching.Host
+	// isUnbatched is true once a batch handler has run without Config.Batch.
+	isUnbatched atomic.Bool
+
 	// workers are the goroutines that call the handler.
 	workers sync.WaitGroup
 	free    freeTasks
@@ -136,6 +140,10 @@ func New(o Options) (*Consumer, error) {
 	if err := checkSequence(manifest.Topic, policy, o.Config.Sequence); err != nil {
 		return nil, err
 	}
+	if wait := o.Config.Batch.Wait; wait > policy.MaxUnacked/2 && policy.MaxUnacked > 0 {
+		return nil, fmt.Errorf("topic %q: Config.Batch.Wait is %s, which is near the broker's consumer timeout; "+
+			"use at most %s", manifest.Topic, wait, policy.MaxUnacked/2)
+	}
 	if o.Queue.Name == "" {
 		o.Queue = manifest.WorkQueue
 	}
@@ -162,6 +170,7 @@ func New(o Options) (*Consumer, error) {
 		c.lanes = newLanes(sequenceOf(policy, o.Config.Sequence))
 	}
 	c.scheduler = c.newScheduler(o)
+	c.batches = c.newBatchHost()
 	var err error
 	if c.transport, c.publisher, err = o.Connect(manifest, c.queue, policy.Targets()); err != nil {
 		return nil, err
@@ -197,9 +206,9 @@ const sequencedPrefetch = 512
 // nothing needs to be prefetched for a message that waits, and a lost
 // connection delays every prefetched message.
 func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
+	cfg.Workers = cfg.WithDefaults().Workers
 	if p.delaysRequeue() && p.ReceiveBatch > 0 && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
 		// Nothing is held for long, and what waits for a worker costs requests: two full receives are enough.
-		cfg.Workers = cmp.Or(cfg.Workers, redeliver.DefaultWorkers)
 		cfg.Prefetch = cfg.Workers + 2*p.ReceiveBatch
 		if p.MaxRetries == 0 {
 			cfg.Prefetch = cfg.Workers // no message can be received again
@@ -334,7 +343,7 @@ func (c *Consumer) Run(ctx context.Context) error {
 		return err
 	}
 	c.health.enter("")
-	c.handlerCtx, c.cancelHandlers = context.WithCancelCause(context.WithoutCancel(ctx))
+	c.handlerCtx, c.cancelHandlers = context.WithCancelCause(c.batches.With(context.WithoutCancel(ctx)))
 	c.current.handleUnder(c.handlerCtx)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

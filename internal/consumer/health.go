@@ -192,6 +192,9 @@ func (c *Consumer) Health() redeliver.Health {
 		}
 	}
 	c.poller.Degrade(&h)
+	if c.isUnbatched.Load() {
+		degraded(unbatched)
+	}
 	if c.paused && c.poller.Manifest().PollInterval() == 0 {
 		degraded("the manifest pauses the topic, and is not followed; to resume, remove paused and deploy the manifest")
 	} else if c.paused {

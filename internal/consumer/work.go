@@ -119,6 +119,9 @@ func (c *Consumer) handle(parent context.Context, t *task) redeliver.Outcome {
 		ctx = leased
 	}
 	timeout := c.cfg.HandlerTimeout
+	if c.cfg.Batch.Size > 0 { // it applies to each call of a batch, without the wait
+		timeout = 0
+	}
 	if t.limit > 0 { // the consumer timeout runs from the delivery
 		left := max(t.limit-t.started.Sub(t.Received), t.limit/16)
 		timeout = min(cmp.Or(timeout, left), left)

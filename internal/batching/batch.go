@@ -1,0 +1,157 @@
+// Package batching joins concurrent calls of a handler into batches. The engine still sees one call for each message, so
+// retries, order and shutdown need no second path. It passes its [Host] to the handler in the context, which reaches
+// through any middleware.
+package batching
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Host has the limits and the batches of one engine.
+type Host struct {
+	// The limits are those of redeliver.BatchConfig. Size is 0 if the consumer has none.
+	Size, Bytes, Concurrency int
+	Wait                     time.Duration
+	// AfterFunc is the engine's clock. Moving is told when goroutines wake or rest, for a clock that a test moves.
+	AfterFunc func(time.Duration, func()) (stop func() bool)
+	Moving    func(change int)
+	// Call runs one call of a sink. It applies the timeout, and turns a panic into an error.
+	Call func(context.Context, func(context.Context) error) error
+	// IsStarved reports whether no further message can come while a batch has this many. It may be nil.
+	IsStarved func(n int) bool
+	// OnUnconfigured is called for each message if Size is 0.
+	OnUnconfigured func()
+
+	mu sync.Mutex
+	// open has the batch that each sink fills. ready are due, oldest first, and may still be open.
+	open  map[*Sink]*batch
+	ready []*batch
+	// running counts the batches whose calls have begun.
+	running  int
+	flushing bool
+}
+
+// Sink handles batches.
+type Sink struct {
+	// Handle returns an error if the whole call has failed.
+	Handle func(context.Context, []*Member) error
+	// loneFailures counts the members that have failed alone since the last success.
+	loneFailures atomic.Int64
+}
+
+// Member is one message in a batch.
+type Member struct {
+	// Item is for the sink. One host serves sinks of different types.
+	Item  any
+	Bytes int
+
+	ctx  context.Context
+	done chan error
+}
+
+type batch struct {
+	sink      *Sink
+	members   []*Member
+	bytes     int
+	isDue     bool
+	stopTimer func() bool
+}
+
+type hostKey struct{}
+
+// With returns a context whose handlers join the host's batches.
+func (h *Host) With(ctx context.Context) context.Context { return context.WithValue(ctx, hostKey{}, h) }
+
+// Join adds a member to a batch and waits for its call. It returns an error if the member has failed alone, or if ctx
+// ended first. Without a host, the member is a batch of its own.
+func (s *Sink) Join(ctx context.Context, m *Member) error {
+	h, _ := ctx.Value(hostKey{}).(*Host)
+	if h == nil || h.Size == 0 {
+		if h != nil {
+			h.OnUnconfigured()
+		}
+		return s.Handle(ctx, []*Member{m})
+	}
+	m.ctx, m.done = ctx, make(chan error, 1)
+	h.add(s, m)
+	h.Moving(-1)
+	return <-m.done
+}
+
+func (h *Host) add(s *Sink, m *Member) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	b := h.open[s]
+	if b != nil && (len(b.members) == h.Size || h.Bytes > 0 && b.bytes+m.Bytes > h.Bytes) {
+		h.markDue(b)
+		b = nil
+	}
+	if b == nil {
+		b = h.begin(s)
+	}
+	b.members, b.bytes = append(b.members, m), b.bytes+m.Bytes
+	isFull := len(b.members) == h.Size || h.Bytes > 0 && b.bytes >= h.Bytes
+	if isFull || h.flushing || h.IsStarved != nil && h.IsStarved(len(b.members)) {
+		h.markDue(b)
+	}
+}
+
+// begin opens a batch. h.mu is held.
+func (h *Host) begin(s *Sink) *batch {
+	b := &batch{sink: s}
+	b.stopTimer = h.AfterFunc(h.Wait, func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.markDue(b)
+	})
+	if h.open == nil {
+		h.open = map[*Sink]*batch{}
+	}
+	h.open[s] = b
+	return b
+}
+
+// Flush ends the wait of all present and future batches.
+func (h *Host) Flush() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.flushing = true
+	for _, b := range h.open {
+		h.markDue(b)
+	}
+}
+
+// markDue runs a batch as soon as the concurrency allows. It goes on filling until then. h.mu is held.
+func (h *Host) markDue(b *batch) {
+	if !b.isDue {
+		b.isDue = true
+		b.stopTimer()
+		h.ready = append(h.ready, b)
+		h.startNext()
+	}
+}
+
+// startNext is called with h.mu held.
+func (h *Host) startNext() {
+	if len(h.ready) == 0 || h.running == h.Concurrency {
+		return
+	}
+	b := h.ready[0]
+	h.ready[0], h.ready = nil, h.ready[1:]
+	if h.open[b.sink] == b {
+		delete(h.open, b.sink)
+	}
+	h.running++
+	h.Moving(1)
+	go func() {
+		defer h.Moving(-1)
+		h.run(b)
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.running--
+		h.startNext()
+	}()
+}

@@ -1,0 +1,71 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/batching"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+const unbatched = "a batch handler gets one message at a time; set Config.Batch.Size"
+
+// newBatchHost returns what a batch handler needs from the engine.
+func (c *Consumer) newBatchHost() *batching.Host {
+	b := c.cfg.Batch
+	h := &batching.Host{
+		Size: b.Size, Bytes: b.Bytes, Concurrency: b.Concurrency, Wait: b.Wait,
+		AfterFunc: c.clock.AfterFunc, Moving: c.activity.add, Call: c.callBatch,
+		OnUnconfigured: func() {
+			if !c.isUnbatched.Swap(true) {
+				c.log.Warn(unbatched)
+			}
+		},
+	}
+	if q := c.scheduler; c.lanes != nil { // if every key has a message in the batch, only successors are left
+		h.IsStarved = func(n int) (is bool) {
+			q.read(func() { is = q.busy == n && q.idle == q.workers-n && q.ready.len() == 0 && c.lanes.waiting() >= n })
+			return is
+		}
+	}
+	return h
+}
+
+// callBatch is [Consumer.handleWithin] for a batch.
+func (c *Consumer) callBatch(ctx context.Context, call func(context.Context) error) (err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			panicked := &redeliver.PanicError{Value: value, Stack: debug.Stack()}
+			c.counters.panicked.Add(1)
+			c.log.Error("the batch handler panicked", "error", panicked, "stack", string(panicked.Stack))
+			err = panicked
+		}
+	}()
+	if c.cfg.HandlerTimeout == 0 {
+		return call(ctx)
+	}
+	cause := &redeliver.TimeoutError{Timeout: c.cfg.HandlerTimeout}
+	ctx, cancel := context.WithTimeoutCause(ctx, cause.Timeout, cause)
+	defer cancel()
+	err = call(ctx)
+	if timedOut, _ := errors.AsType[*redeliver.TimeoutError](context.Cause(ctx)); timedOut != cause {
+		return err
+	}
+	c.counters.timedOut.Add(1)
+	if redeliver.FromError(err).Kind() != redeliver.OutcomeRetry {
+		return err
+	}
+	return batchTimeoutError{fmt.Errorf("%w: %w", cause, err), c.cfg.TimeoutOutcome}
+}
+
+// batchTimeoutError gives Config.TimeoutOutcome to a message that times out alone.
+type batchTimeoutError struct {
+	error
+	outcome redeliver.Outcome
+}
+
+func (e batchTimeoutError) Unwrap() error { return e.error }
+
+func (e batchTimeoutError) Outcome() redeliver.Outcome { return e.outcome }

@@ -1,0 +1,136 @@
+package redeliver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/batching"
+)
+
+// DefaultBatchWait is the default of [BatchConfig].Wait.
+const DefaultBatchWait = 100 * time.Millisecond
+
+// BatchConfig limits the batches of a handler from [TypedBatch] or [JSONBatch].
+type BatchConfig struct {
+	// Size is the most messages in a batch. It sets the default of Config.Workers, which counts messages: enough for the
+	// running batches and the next one.
+	//
+	// Required for a batch handler.
+	Size int
+
+	// Bytes is the most bytes of bodies in a batch. A larger message is a batch of its own.
+	//
+	// Defaults to no limit.
+	Bytes int
+
+	// Wait is how long a batch waits for more messages after its first. A shutdown ends the wait.
+	//
+	// Defaults to 100 milliseconds.
+	Wait time.Duration
+
+	// Concurrency is how many batches are handled at once.
+	//
+	// Defaults to 1.
+	Concurrency int
+}
+
+// withBatchDefaults is the part of WithDefaults that Batch.Size turns on.
+func (c Config) withBatchDefaults() Config {
+	b := &c.Batch
+	b.Wait, b.Concurrency = cmp.Or(b.Wait, DefaultBatchWait), cmp.Or(b.Concurrency, 1)
+	if c.Workers == 0 {
+		c.Workers = b.Size * b.Concurrency
+		if next := c.Workers + b.Size; !c.NoPrefetch && next <= cmp.Or(c.Prefetch, maxPrefetch-DefaultMaxHeld)-c.MaxHeld {
+			c.Workers = next
+		}
+	}
+	return c
+}
+
+// validateBatch needs the defaults.
+func (c Config) validateBatch() error {
+	b := c.Batch
+	const most = maxPrefetch - DefaultMaxHeld
+	switch needs := b.Size * b.Concurrency; {
+	case b == BatchConfig{}:
+	case b.Size < 1 || b.Bytes < 0 || b.Wait < 0 || b.Concurrency < 0:
+		return fmt.Errorf("consumer config: Batch is %+v; set Size to 1 or more, and no field below 0", b)
+	case b.Size > most/b.Concurrency:
+		return fmt.Errorf("consumer config: Batch.Size times Batch.Concurrency is above %d; lower one", most)
+	case min(c.Workers, c.Prefetch) < needs:
+		return fmt.Errorf("consumer config: Workers or Prefetch is %d, but full batches need %d messages; "+
+			"leave both unset, and set Batch.Concurrency for concurrent batches", min(c.Workers, c.Prefetch), needs)
+	}
+	return nil
+}
+
+// Item is one message of a batch, with its decoded body.
+type Item[T any] struct {
+	Value T
+	// Message has the message's own RetryCount.
+	Message *Message
+}
+
+// BatchFunc handles a batch. It returns one outcome for each item, in their order, or an error.
+//
+// After an error, a panic or a result of another length, no item is settled. The batch is split, and the function is
+// called again for each part, so it must tolerate repeats. Only a message that fails alone gets the error's outcome:
+// see [FromError].
+//
+// Config.HandlerTimeout applies to each call. The context has the values of the first item's context.
+type BatchFunc[T any] func(ctx context.Context, items []Item[T]) ([]Outcome, error)
+
+// AckAll returns n outcomes that acknowledge.
+func AckAll(n int) []Outcome { return slices.Repeat([]Outcome{Ack()}, n) }
+
+// TypedBatch returns a [Handler] that decodes each body like [Typed], and collects the messages into batches. Set
+// Config.Batch with it. Middleware sees each message alone. A batch of a sequenced topic has one message of each key.
+func TypedBatch[T any](codec Codec[T], handle BatchFunc[T]) Handler {
+	if handle == nil {
+		panic("redeliver: TypedBatch needs a function that handles the batches")
+	}
+	type entry struct {
+		item    Item[T]
+		outcome Outcome
+	}
+	sink := &batching.Sink{Handle: func(ctx context.Context, members []*batching.Member) error {
+		items := make([]Item[T], len(members))
+		for i, m := range members {
+			items[i] = m.Item.(*entry).item
+		}
+		outcomes, err := handle(ctx, items)
+		if err != nil {
+			return err
+		}
+		if len(outcomes) != len(items) {
+			return fmt.Errorf("the batch handler returned %d outcomes for a batch of %d; return one for each item, "+
+				"as redeliver.AckAll does", len(outcomes), len(items))
+		}
+		// The handler may have sorted the items, so their messages say whose outcomes these are.
+		for i, m := range members {
+			e := m.Item.(*entry)
+			if items[i].Message != e.item.Message {
+				i = slices.IndexFunc(items, func(item Item[T]) bool { return item.Message == e.item.Message })
+			}
+			if i < 0 {
+				return errors.New("the batch handler removed an item; filter a copy of the items instead")
+			}
+			e.outcome = outcomes[i]
+		}
+		return nil
+	}}
+	return Typed(codec, func(ctx context.Context, value T, msg *Message) Outcome {
+		e := &entry{item: Item[T]{value, msg}}
+		if err := sink.Join(ctx, &batching.Member{Item: e, Bytes: len(msg.Body)}); err != nil {
+			return FromError(err)
+		}
+		return e.outcome
+	})
+}
+
+// JSONBatch is [TypedBatch] with a [JSONCodec].
+func JSONBatch[T any](handle BatchFunc[T]) Handler { return TypedBatch(JSONCodec[T]{}, handle) }
