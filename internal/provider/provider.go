@@ -126,6 +126,6 @@ func ofAll[T any](of func(tfutil.Service) []T) (all []T) {
 func (p *redeliverProvider) Functions(context.Context) []func() function.Function {
 	return []func() function.Function{
 		newBuildNamesFunction, newBuildScheduleFunction, newBuildPermissionsFunction, newRenderGraphFunction,
-		newBuildIAMPolicyFunction, newBuildACLsFunction,
+		newBuildIAMPolicyFunction, newBuildACLsFunction, newPolicyDigestFunction,
 	}
 }

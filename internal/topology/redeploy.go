@@ -57,7 +57,7 @@ func (b Brokers) Redeploy(before, after Manifest) Redeploy {
 	case len(late) > 0:
 		order = RedeployBeforeApply
 		lines = append(lines, "Redeploy the consumers with the new manifest first, then apply.")
-	case len(early) > 0 || old.settings() != changed.settings():
+	case len(early) > 0 || old.settings() != changed.settings() || before.Paused != after.Paused:
 		order = RedeployAfterApply
 		lines = append(lines, "Running consumers keep their old settings.", "Apply first, then redeploy the consumers with the new manifest.")
 	default:
@@ -69,7 +69,42 @@ func (b Brokers) Redeploy(before, after Manifest) Redeploy {
 	if after.repeatsDelay() && !before.repeatsDelay() {
 		lines = append(lines, "Upgrade the redeliver library first: older releases refuse a repeated delay.")
 	}
+	if b.Location(before) == b.Location(after) {
+		lines = append(lines, "Consumers that follow their manifest need no redeploy: give them the new manifest instead.")
+	}
+	if after.Paused && !before.Paused {
+		lines = append(lines, b.PauseAdvice(after))
+	}
 	return Redeploy{order, strings.Join(lines, "\n")}
+}
+
+// PauseAdvice gives the effects of a paused manifest, one sentence per line.
+func (b Brokers) PauseAdvice(m Manifest) string {
+	lines := []string{
+		"Consumers pause if they follow the manifest or start with it, and publishers continue.",
+		"Older releases of the library and the command refuse a paused manifest, so upgrade them first.",
+	}
+	v := b.consumerView(m)
+	if v.Retention > 0 {
+		lines = append(lines, "The broker still deletes messages at the age of "+FormatDuration(v.Retention)+".")
+	}
+	if len(v.Bounds) > 0 {
+		lines = append(lines, "A long pause can lose or block messages because of "+strings.Join(v.Bounds, ", ")+".")
+	}
+	if m.Retry.GiveUpAfter > 0 {
+		lines = append(lines, fmt.Sprintf("The pause counts towards give_up_after, which is %s.", m.Retry.GiveUpAfter))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// BoundsAmong lists the given settings that are set and not -1, for [Limits.Bounds].
+func BoundsAmong(settings map[string]string, keys ...string) (bounds []string) {
+	for _, key := range keys {
+		if value := settings[key]; value != "" && value != "-1" {
+			bounds = append(bounds, key+" = "+value)
+		}
+	}
+	return bounds
 }
 
 // SameBinding reports whether a consumer can go from one manifest to the other on its present subscription. They may
@@ -99,6 +134,8 @@ type Limits struct {
 	Lease time.Duration
 	// Trims says that consumers delete acked messages from the stream.
 	Trims bool
+	// Bounds names the settings that limit a backlog without consumers, besides [Capabilities.Retention].
+	Bounds []string
 	// Other has any further settings that consumers act on, in a comparable form.
 	Other string
 }

@@ -68,6 +68,7 @@ resource "redeliver_rabbitmq_topic" "this" {
   hold_queues       = one(redeliver_rabbitmq_hold_ladder.this[*].queues)
   dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.this.name
   dead_letter_via   = var.dead_letter_via
+  paused            = var.paused
   parked_queue      = one(redeliver_rabbitmq_parked_queue.this[*].name)
   park              = var.parked_queue ? "publish" : null
   delivery_limit    = var.delivery_limit

@@ -37,6 +37,12 @@ variable "retry" {
   }
 }
 
+variable "paused" {
+  description = "Pauses the consumers that follow the manifest. Nothing changes on the broker."
+  type        = bool
+  default     = null
+}
+
 variable "dead_letter_via" {
   description = "reject, or publish to record the error in each dead letter. publish needs write permission."
   type        = string

@@ -26,6 +26,7 @@ resource "redeliver_sqs_topic" "this" {
   retention          = var.retention
   kms_key            = var.kms_key
   policy             = var.policy
+  paused             = var.paused
   tags               = var.tags
 
   # With redrive, a FIFO topic may handle a failed message again after its successors.

@@ -23,6 +23,12 @@ variable "retry" {
   nullable = false
 }
 
+variable "paused" {
+  description = "Pauses the consumers that follow the manifest. Nothing changes on the broker."
+  type        = bool
+  default     = null
+}
+
 variable "dead_letter_via" {
   description = "redrive, or send to record the error in each dead letter. FIFO topics default to send, which keeps their order."
   type        = string

@@ -77,13 +77,16 @@ func noFailureQueue(vhost, queue string) error {
 func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exists bool, diags *diag.Diagnostics) {
 	view, err := r.rt.view()
 	plan := p.plan
-	changed := p.state == nil || !p.state.Manifest.Equal(plan.Manifest)
-	if err != nil || !exists || r.rt.Applying.Load() || !changed && !r.rt.claims.leavesAny.Load() {
+	if err != nil || !exists || r.rt.Applying.Load() {
 		return
 	}
 	m, err := brokers.All.Decode([]byte(plan.Manifest.ValueString()))
 	if err != nil {
 		return // fill has computed it
+	}
+	changed := p.state == nil || !p.state.Manifest.Equal(tfutil.ManifestValue(m, p.state.Paused))
+	if !changed && !r.rt.claims.leavesAny.Load() {
+		return
 	}
 	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
 		if target == nil {

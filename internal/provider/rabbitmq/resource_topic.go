@@ -85,7 +85,7 @@ func (r *topicResource) fill(ctx context.Context, m *topicModel, spec rmqtopolog
 		return objects, false
 	}
 	m.HomeBindings = homeBindings(home, home)
-	m.Manifest = types.StringValue(string(manifest.Encode()))
+	m.Manifest = tfutil.ManifestValue(manifest, m.Paused)
 	m.Retry = m.retryWith(ctx, manifest.Retry, diags)
 	return objects, !diags.HasError()
 }
@@ -251,6 +251,9 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 
 func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	if tfutil.ApplyPause(req, resp) {
+		return
+	}
 	var plan, state, config topicModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)

@@ -33,6 +33,7 @@ type topicModel struct {
 	DeliveryLimit       types.Int64  `tfsdk:"delivery_limit"`
 	MaxPriority         types.Int64  `tfsdk:"max_priority"`
 	AllowMessageLoss    types.Bool   `tfsdk:"allow_message_loss"`
+	Paused              types.Bool   `tfsdk:"paused"`
 	Bindings            types.Set    `tfsdk:"bindings"`
 	AcknowledgeWarnings types.Set    `tfsdk:"acknowledge_warnings"`
 	Arguments           types.Map    `tfsdk:"arguments"`

@@ -178,6 +178,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				MarkdownDescription: "The bindings that the convention needs, such as the return route for expired messages under `acemq`, " +
 					"or the shard bindings under `shove`. A missing binding shows as drift.",
 			},
+			"paused": tfutil.PausedAttribute(),
 			"manifest": schema.StringAttribute{
 				Computed: true,
 				MarkdownDescription: "The manifest for consumers, as JSON. It is computed from the configuration at plan time and contains no secrets. " +

@@ -110,7 +110,7 @@ func setManifest(m *topicModel, spec sqstopology.Spec, diags *diag.Diagnostics) 
 		tfutil.AddError(diags, "Invalid topic", err)
 		return nil
 	}
-	m.Manifest = types.StringValue(string(manifest.Encode()))
+	m.Manifest = tfutil.ManifestValue(manifest, m.Paused)
 	return attributes
 }
 
@@ -237,6 +237,9 @@ func (r *topicResource) importDeadLetterKey(ctx context.Context, place location,
 
 func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	if tfutil.ApplyPause(req, resp) {
+		return
+	}
 	var plan, state topicModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)

@@ -29,6 +29,7 @@ type topicModel struct {
 	Park                types.String `tfsdk:"park"`
 	HandlerTimeout      types.String `tfsdk:"handler_timeout"`
 	AllowMessageLoss    types.Bool   `tfsdk:"allow_message_loss"`
+	Paused              types.Bool   `tfsdk:"paused"`
 	AcknowledgeWarnings types.Set    `tfsdk:"acknowledge_warnings"`
 	Manifest            types.String `tfsdk:"manifest"`
 }
@@ -92,6 +93,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 					"exhausted messages. Defaults to `false`.",
 			},
 			"acknowledge_warnings": tfutil.WarningsAttribute(warnings...),
+			"paused":               tfutil.PausedAttribute(),
 			"manifest": schema.StringAttribute{
 				Computed: true,
 				MarkdownDescription: "The JSON manifest for consumers, which contains no secrets. " +

@@ -37,7 +37,7 @@ type Edit[M Modeler] struct {
 	// State is empty unless Exists is set. Plan is the state if Destroys is set.
 	State, Plan      M
 	Exists, Destroys bool
-	// Unchanged says that the plan is empty, and Applying that the edit is about to be written.
+	// Unchanged says that the plan is empty but for a pause, and Applying that the edit is about to be written.
 	Unchanged, Applying bool
 	// AcceptLoss is delete_non_empty.
 	AcceptLoss bool

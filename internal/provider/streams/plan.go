@@ -38,7 +38,7 @@ func (r *lifecycle[M, C]) ModifyPlan(
 		r.checkPlan(ctx, e, diags, diags)
 		return
 	}
-	e.Unchanged = resp.Plan.Raw.Equal(req.State.Raw)
+	e.Unchanged = tfutil.SameExceptPause(req.State.Raw, resp.Plan.Raw)
 	check := func(found *diag.Diagnostics) { r.checkPlan(ctx, e, diags, found) }
 	r.rt.Driver.PlanUpdate(ctx, Update[M]{Edit: e, Request: req, Check: check}, resp)
 	diags.Append(resp.Plan.Set(ctx, e.Plan)...)
@@ -69,7 +69,7 @@ func (u Update[M]) OnlyRepairs(ctx context.Context, mirror string, live attr.Val
 	same := u.Request.Plan
 	diags := same.Set(ctx, u.Plan)
 	diags.Append(same.SetAttribute(ctx, path.Root(mirror), live)...)
-	return !diags.HasError() && same.Raw.Equal(u.Request.State.Raw)
+	return !diags.HasError() && tfutil.SameExceptPause(u.Request.State.Raw, same.Raw)
 }
 
 // priorKey is the private state that has the queue from before the plan. Terraform plans a replacement twice, and the

@@ -100,6 +100,9 @@ func (r *lifecycle[M, C]) Create(ctx context.Context, req resource.CreateRequest
 func (r *lifecycle[M, C]) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	diags := &resp.Diagnostics
 	defer r.Identity.Identify(ctx, &resp.State, resp.Identity, diags)
+	if tfutil.ApplyPause(req, resp) {
+		return
+	}
 	e := r.editTo(r.load(ctx, req.Plan, diags), resp.Private)
 	e.State, e.Exists = r.load(ctx, req.State, diags), true
 	if r.apply(ctx, "update", e, diags) {

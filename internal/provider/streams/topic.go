@@ -25,6 +25,7 @@ type Policy struct {
 	ParkedQueue      types.String `tfsdk:"parked_queue"`
 	Retry            types.Object `tfsdk:"retry"`
 	AllowMessageLoss types.Bool   `tfsdk:"allow_message_loss"`
+	Paused           types.Bool   `tfsdk:"paused"`
 	Manifest         types.String `tfsdk:"manifest"`
 	Permissions      types.Map    `tfsdk:"permissions"`
 }
@@ -59,6 +60,7 @@ func PolicyAttributes(broker, store, permissions string) map[string]schema.Attri
 		Optional: true, Computed: true, Default: booldefault.StaticBool(false),
 		MarkdownDescription: "Allows a topic without a dead-letter queue, which discards rejected and exhausted messages. Defaults to `false`.",
 	}
+	attributes["paused"] = tfutil.PausedAttribute()
 	attributes["manifest"] = schema.StringAttribute{
 		Computed: true,
 		MarkdownDescription: "The JSON manifest for consumers, which contains no secrets. It is computed from the configuration, " +
@@ -109,7 +111,7 @@ func (t *Policy) SetOutputs(broker topology.Broker, compute func() (topology.Man
 		tfutil.AddError(diags, "Invalid topic", err)
 		return
 	}
-	t.Manifest, t.Permissions = types.StringValue(string(manifest.Encode())), tfutil.StringMap(permissions)
+	t.Manifest, t.Permissions = tfutil.ManifestValue(manifest, t.Paused), tfutil.StringMap(permissions)
 }
 
 // ImportFailureQueues sets the dead-letter and parked queues that exist under these names.

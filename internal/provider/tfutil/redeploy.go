@@ -22,6 +22,10 @@ func WarnOfRedeploy(ctx context.Context, private PrivateState, broker topology.B
 	if beforeErr != nil || afterErr != nil {
 		return
 	}
+	if after.Paused && !before.Paused {
+		diags.AddWarning(fmt.Sprintf("Topic %q will be paused", after.Topic), brokers.PauseAdvice(after))
+	}
+	before.Paused = after.Paused
 	if r := brokers.Redeploy(before, after); r.Order != topology.RedeployNotNeeded {
 		// The summary names the topic because Terraform shows only the first of several warnings with one summary.
 		diags.AddWarning(fmt.Sprintf("Consumers of topic %q must be redeployed", before.Topic), r.Advice)

@@ -47,6 +47,7 @@ func TestRedeploy(t *testing.T) {
 	}
 	inPlace, queue := rmq(func(*rmqSpec) {}), sqs(func(*sqsSpec) {})
 	republish := ladder("", topology.Republish, time.Second)
+	paused := func(m topology.Manifest) topology.Manifest { m.Paused = true; return m }
 	const (
 		none   = topology.RedeployNotNeeded
 		after  = topology.RedeployAfterApply
@@ -60,6 +61,8 @@ func TestRedeploy(t *testing.T) {
 		says           string
 	}{
 		"nothing":        {inPlace, inPlace, none, none, ""},
+		"pause":          {inPlace, paused(inPlace), after, after, "need no redeploy"},
+		"bounded pause":  {inPlace, paused(argument(rmqtopology.ArgMaxLength, 9)), after, after, "x-max-length = 9"},
 		"binding":        {inPlace, rmq(func(s *rmqSpec) { s.Bindings = []rmqtopology.Binding{{Source: "shop"}} }), none, none, ""},
 		"length limit":   {inPlace, argument(rmqtopology.ArgMaxLength, 9), none, none, ""},
 		"delivery limit": {inPlace, rmq(func(s *rmqSpec) { s.DeliveryLimit = 70 }), none, none, ""},

@@ -14,7 +14,12 @@ var Broker = topology.Broker{
 	QueueOf: queueOf, MarksDone: true,
 	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
 	Limits: func(m topology.Manifest) topology.Limits {
-		return topology.Limits{Other: fmt.Sprint(m.WorkQueue.Kafka.ReplayTopic, m.WorkQueue.Kafka.Draining)}
+		q := m.WorkQueue.Kafka
+		bounds := topology.BoundsAmong(q.Configs, RetentionMs, RetentionBytes)
+		if q.Configs[RetentionMs] == "" {
+			bounds = append(bounds, "the Kafka topic's "+RetentionMs)
+		}
+		return topology.Limits{Bounds: bounds, Other: fmt.Sprint(q.ReplayTopic, q.Draining)}
 	},
 }
 

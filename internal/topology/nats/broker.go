@@ -14,7 +14,11 @@ var Broker = topology.Broker{
 	QueueObject: "jetstream", Names: queueNames,
 	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
 	Limits: func(m topology.Manifest) topology.Limits {
-		return topology.Limits{Lease: DurationOf(m.WorkQueue.JetStream.ConsumerSettings, AckWait)}
+		q := m.WorkQueue.JetStream
+		return topology.Limits{
+			Lease:  DurationOf(q.ConsumerSettings, AckWait),
+			Bounds: topology.BoundsAmong(q.StreamSettings, MaxMessages, MaxBytes, MaxPerSubject),
+		}
 	},
 }
 

@@ -14,6 +14,8 @@ var Broker = topology.Broker{
 	Limits: func(m topology.Manifest) topology.Limits {
 		limit, limited := DeliveriesOf(m.WorkQueue).Limit("4")
 		limits := topology.Limits{Redeliveries: limit, Limited: limited}
+		limits.Bounds = topology.BoundsAmong(m.WorkQueue.Arguments.Canonical(),
+			ArgMessageTTL, ArgExpires, ArgMaxLength, ArgMaxLengthBytes)
 		if to := RejectTarget(m); to != nil {
 			limits.Other = strconv.Quote(to.Exchange) + to.RoutingKey
 		}

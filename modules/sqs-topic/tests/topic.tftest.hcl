@@ -2,6 +2,19 @@ variables {
   name = "orders"
 }
 
+run "a_pause_reaches_the_manifest" {
+  command = plan
+
+  variables {
+    paused = true
+  }
+
+  assert {
+    condition     = jsondecode(output.manifest).paused
+    error_message = "The manifest must have the pause."
+  }
+}
+
 run "fifo_and_the_key_apply_to_every_queue" {
   command = plan
 

@@ -1,0 +1,54 @@
+package tfutil
+
+import (
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// PausedAttribute describes a topic's paused. It has no default, so that an older state gives an empty plan.
+func PausedAttribute() schema.Attribute {
+	return schema.BoolAttribute{
+		Optional: true,
+		MarkdownDescription: "Pauses the consumers that [follow the manifest](../guides/following.md#pause-a-topic), " +
+			"and those that start with it. Publishers continue, and nothing changes on the broker. " +
+			"Older releases of the library and the command refuse the manifest while this is true.",
+	}
+}
+
+// ManifestValue is a topic's manifest attribute.
+func ManifestValue(m topology.Manifest, paused types.Bool) types.String {
+	if paused.IsUnknown() {
+		return types.StringUnknown()
+	}
+	m.Paused = paused.ValueBool()
+	return types.StringValue(string(m.Encode()))
+}
+
+// SameExceptPause reports whether a plan is empty, or only pauses or resumes a topic.
+func SameExceptPause(state, plan tftypes.Value) bool {
+	var before, after map[string]tftypes.Value
+	if state.As(&before) != nil || plan.As(&after) != nil || len(before) != len(after) {
+		return false
+	}
+	toggles := !before["paused"].Equal(after["paused"])
+	for name, value := range after {
+		if exempt := toggles && (name == "paused" || name == "manifest"); !exempt && !value.Equal(before[name]) {
+			return false
+		}
+	}
+	return true
+}
+
+// ApplyPause completes an update that only pauses or resumes a topic, and reports whether it did. It asks no broker.
+func ApplyPause(req resource.UpdateRequest, resp *resource.UpdateResponse) bool {
+	state, plan := req.State.Raw, req.Plan.Raw
+	if !plan.IsFullyKnown() || plan.Equal(state) || !SameExceptPause(state, plan) {
+		return false
+	}
+	resp.State.Raw = plan
+	return true
+}
