@@ -64,3 +64,19 @@ groups:
         annotations:
           summary: "The dead-letter queue of topic {{ $labels.redeliver_topic }} is growing"
           description: "Run redeliver dlq summary with the topic's name to see the causes."
+
+      - alert: RedeliverPolicyMismatch
+        # A digest is missing from some replicas of a job. One process can have several, for several groups of a topic.
+        expr: >-
+          min without (redeliver_policy) (count without (instance) (
+            group by (job, namespace, redeliver_vhost, redeliver_topic, messaging_destination_name, instance, redeliver_policy)
+            (redeliver_policy_info)
+          )) < count without (instance) (
+            group by (job, namespace, redeliver_vhost, redeliver_topic, messaging_destination_name, instance)
+            (redeliver_policy_info)
+          )
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replicas of topic {{ $labels.redeliver_topic }} use different manifests"
+          description: "Compare redeliver_policy_info with redeliver manifest digest, and read the stale replica's health."

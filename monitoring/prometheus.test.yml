@@ -145,3 +145,36 @@ tests:
             exp_annotations:
               summary: No consumer of queue orders is subscribed
               description: "Check the broker and the consumers' logs."
+
+  - name: a stale replica is a mismatch, and a rollout or a second group is not
+    interval: 1m
+    input_series:
+      - series: 'redeliver_policy_info{redeliver_topic="orders",job="shop",instance="a",redeliver_policy="new"}'
+        values: 1x30
+      - series: 'redeliver_policy_info{redeliver_topic="orders",job="shop",instance="b",redeliver_policy="old"}'
+        values: 1x20 stale
+      - series: 'redeliver_policy_info{redeliver_topic="orders",job="shop",instance="b",redeliver_policy="new"}'
+        values: _x21 1x9
+      - series: 'redeliver_policy_info{redeliver_topic="orders",job="audit",instance="c",redeliver_policy="one"}'
+        values: 1x30
+      - series: 'redeliver_policy_info{redeliver_topic="orders",job="audit",instance="c",redeliver_policy="two"}'
+        values: 1x30
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RedeliverPolicyMismatch, exp_alerts: [] }
+      - { eval_time: 23m, alertname: RedeliverPolicyMismatch, exp_alerts: [] }
+      - eval_time: 16m
+        alertname: RedeliverPolicyMismatch
+        exp_alerts:
+          - exp_labels: { severity: warning, job: shop, redeliver_topic: orders }
+            exp_annotations:
+              summary: "Replicas of topic orders use different manifests"
+              description: "Compare redeliver_policy_info with redeliver manifest digest, and read the stale replica's health."
+
+  - name: a pause fires nothing
+    interval: 1m
+    input_series:
+      - { series: 'redeliver_health_ratio{redeliver_topic="orders"}', values: 0 1x60 }
+      - { series: 'redeliver_running{redeliver_topic="orders"}', values: 4 0x60 }
+      - { series: 'redeliver_handled_total{redeliver_topic="orders"}', values: 9x61 }
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 60m, exp_samples: [] }

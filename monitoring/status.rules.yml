@@ -39,7 +39,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Topic {{ $labels.redeliver_topic }} differs from its manifest"
-          description: "Run redeliver verify. If the manifest has changed, restart the exporter."
+          description: "Run redeliver verify. If the manifest has changed, update the exporter's file."
 
       - alert: RedeliverStatusStale
         expr: redeliver_status_up == 0

@@ -65,7 +65,7 @@ tests:
           - exp_labels: { severity: warning, redeliver_topic: orders }
             exp_annotations:
               summary: "Topic orders differs from its manifest"
-              description: "Run redeliver verify. If the manifest has changed, restart the exporter."
+              description: "Run redeliver verify. If the manifest has changed, update the exporter's file."
 
   - name: polls fail
     interval: 1m

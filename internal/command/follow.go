@@ -1,11 +1,13 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -58,5 +60,23 @@ func (a *app) reread(s source) redeliver.ManifestSource {
 		found[i].file = s.file
 		_, err = found[i].manifest()
 		return found[i].text, err
+	}
+}
+
+func isRegularFile(name string) bool {
+	info, err := os.Stat(name)
+	return name != "-" && err == nil && info.Mode().IsRegular()
+}
+
+// followedTopics reads the files for each call. If one is unusable, it keeps the last manifests and adds a note.
+func (a *app) followedTopics(files []string, last ops.Discovered) topicSource {
+	return func(ctx context.Context) (ops.Discovered, error) {
+		manifests, err := a.manifests(ctx, files)
+		if err = cmp.Or(err, a.checkPlace(manifests...)); err != nil {
+			last.Notes = []string{"the previous manifests stay in use: " + err.Error()}
+		} else {
+			last = ops.Discovered{Manifests: manifests}
+		}
+		return last, nil
 	}
 }

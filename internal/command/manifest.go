@@ -22,13 +22,13 @@ func (a *app) manifestCommand() *cobra.Command {
 		Example: "  redeliver manifest show orders.json\n  redeliver manifest validate manifests/*.json\n  redeliver manifest diff before.json after.json",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return usagef("unknown command %q: use show, validate or diff", args[0])
+				return usagef("unknown command %q: use show, validate, diff or digest", args[0])
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.showCommand(), a.validateCommand(), a.diffCommand())
+	cmd.AddCommand(a.showCommand(), a.validateCommand(), a.diffCommand(), a.digestCommand())
 	return cmd
 }
 
@@ -170,6 +170,42 @@ The exit code is 1 if a manifest is invalid, and 2 if a file cannot be read or i
 			}
 			if !valid {
 				return errFindings
+			}
+			return nil
+		},
+	}
+}
+
+func (a *app) digestCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "digest MANIFEST...", Short: "Print the digest that consumers report for a manifest",
+		Long: `Digest identifies a whole manifest, including its retry policy and a pause. Consumers report the
+same digest in their health and in the metric redeliver_policy_info. With several manifests, each
+line also names the topic.`,
+		Example: "  redeliver manifest digest orders.json",
+		Args:    manifestArgs(1, 0),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			manifests, err := a.manifests(cmd.Context(), args)
+			if err != nil {
+				return err
+			}
+			type digest struct {
+				Topic  string `json:"topic"`
+				Policy string `json:"policy"`
+			}
+			digests := make([]digest, len(manifests))
+			for i, m := range manifests {
+				digests[i] = digest{m.Topic, m.PolicyDigest()}
+			}
+			switch {
+			case a.json():
+				return a.printJSON(digests)
+			case len(digests) == 1:
+				a.printf("%s\n", digests[0].Policy)
+			default:
+				for _, d := range digests {
+					a.printf("%s  %s\n", d.Policy, shown(d.Topic))
+				}
 			}
 			return nil
 		},

@@ -31,7 +31,7 @@ Without arguments, it shows one line for each topic of the vhost or region, wors
 With --all-vhosts, it covers every RabbitMQ vhost that the user can see.
 
 Work that does not flow is a problem: a backlog without consumers, a paused consumer, messages
-without an ack for a minute, or many failures and no success.
+without an ack for a minute, or many failures and no success. A pause in the manifest is no problem.
 
 ` + namesHelp + `
 
@@ -39,7 +39,8 @@ With --watch, it refreshes until you press Ctrl-C. It redraws in place on a term
 prints one update after another.
 
 With --listen, it polls until it is stopped, and serves /metrics for Prometheus, /backlog/TOPIC for
-an autoscaler, and /livez. It also checks manifests for drift. The port has no login.
+an autoscaler, and /livez. It reads manifest files again for each poll, and checks them for drift.
+The port has no login.
 
 RabbitMQ's counts and rates can be up to 10 seconds old. Amazon SQS reports only approximate counts
 of available, in-flight and delayed messages.
@@ -156,6 +157,10 @@ func (a *app) serveStatus(ctx context.Context, args []string, address string, in
 	topics, err := a.topicsOf(ctx, args)
 	if err != nil {
 		return err
+	}
+	if len(args) > 0 && !slices.ContainsFunc(args, func(arg string) bool { return !isRegularFile(arg) }) {
+		first, _ := topics(ctx) // it returns what topicsOf has read
+		topics = a.followedTopics(args, first)
 	}
 	e := &exporter.Exporter{Topics: topics, Brokers: a.brokers, Interval: interval, Log: a.logger()}
 	server, err := serveMonitor(ctx, address, e.Handler(), e.Log, "serving /metrics, /backlog/TOPIC and /livez")

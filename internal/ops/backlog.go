@@ -10,7 +10,7 @@ import (
 // Backlog is a topic's work as an autoscaler needs it, and its JSON.
 type Backlog struct {
 	// Due counts the messages that need a worker now. It is at least 1 while any message is unsettled, so that a
-	// consumer stays for the retries.
+	// consumer stays for the retries. It is 0 while the topic is paused.
 	Due int64 `json:"backlog"`
 	// Unsettled also counts the retries that wait.
 	Unsettled int64 `json:"unsettled"`
@@ -38,6 +38,8 @@ func (s Status) Backlog() (Backlog, error) {
 	if !hasWork {
 		return Backlog{}, fmt.Errorf("no work queue was found for %q: pass the topic's manifest", s.Topic)
 	}
-	b.Due = max(b.Due, min(1, b.Unsettled))
+	if b.Due = max(b.Due, min(1, b.Unsettled)); s.Paused {
+		b.Due = 0
+	}
 	return b, nil
 }

@@ -19,13 +19,18 @@ func (q *Queue) Reportf(format string, args ...any) {
 	q.Problems = append(q.Problems, fmt.Sprintf("work queue %q ", q.Name)+fmt.Sprintf(format, args...))
 }
 
+// Stallf is [Queue.Reportf] for a problem that a pause explains.
+func (q *Queue) Stallf(format string, args ...any) {
+	q.Stalls = append(q.Stalls, fmt.Sprintf("work queue %q ", q.Name)+fmt.Sprintf(format, args...))
+}
+
 // ReportStall reports that messages have waited without progress for at least this long.
 func (q *Queue) ReportStall(window time.Duration) {
-	q.Reportf("has messages, and none was acked in the last %s: check whether its consumers have stopped or hang",
+	q.Stallf("has messages, and none was acked in the last %s: check whether its consumers have stopped or hang",
 		topology.FormatDuration(window))
 }
 
 // ReportOutage reports that messages fail and none succeeds. evidence is a clause that says how the broker shows it.
 func (q *Queue) ReportOutage(evidence string) {
-	q.Reportf("makes no progress, because %s: check the logs of its consumers for the cause", evidence)
+	q.Stallf("makes no progress, because %s: check the logs of its consumers for the cause", evidence)
 }

@@ -17,6 +17,8 @@ type Status struct {
 	VHost  string  `json:"vhost,omitempty"`
 	Topic  string  `json:"topic"`
 	Queues []Queue `json:"queues"`
+	// Paused says that the manifest pauses the topic, so work is not meant to flow.
+	Paused bool `json:"paused,omitempty"`
 	// Needs lists the problems that need attention, a sentence each.
 	Needs []string `json:"needs_a_human"`
 	// Unseen lists the checks that could not be made. Notes state the limits of the broker's counts.
@@ -70,8 +72,10 @@ type Queue struct {
 	CountsWaiting bool `json:"-"`
 	// Migration describes an unfinished migration.
 	Migration string `json:"-"`
-	// Problems are the reasons why a work queue's messages do not flow or were lost, a sentence each.
+	// Problems are the reasons why a work queue's messages are blocked or were lost, a sentence each.
 	Problems []string `json:"-"`
+	// Stalls are the signs that its consumers make no progress, a sentence each. A pause explains them.
+	Stalls []string `json:"-"`
 }
 
 // QueuesOf lists a manifest's queues, without counts: the work queues, the hold queues by tier, the dead-letter queue
@@ -96,7 +100,7 @@ func QueuesOf(m topology.Manifest) []Queue {
 func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 	s := Status{
 		VHost: m.VHost, Topic: m.Topic, Queues: queues, Needs: needs(m, queues), Unseen: []string{}, Notes: append([]string{}, notes...),
-		Location: brokers.All.Location(m), Policy: PolicyText(m),
+		Location: brokers.All.Location(m), Policy: PolicyText(m), Paused: m.Paused,
 	}
 	for i := range queues {
 		q := &queues[i]
@@ -106,6 +110,10 @@ func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 		if q.Role == topology.RoleWork && hasBacklog(*q) && !isAtBound(*q) && q.Acked != nil && *q.Acked == 0 {
 			s.Notes = append(s.Notes, fmt.Sprintf("work queue %q has a backlog, and its consumers acked nothing in the last few "+
 				"seconds. If their health check reports that they are full: %s", q.Name, brokers.FullRemedy(m)))
+		}
+		if q.Role == topology.RoleWork && m.Paused && q.Consumers != nil && *q.Consumers > 0 {
+			s.Notes = append(s.Notes, fmt.Sprintf("the topic is paused, and the broker still lists consumers of work queue "+
+				"%q. If that lasts, check that they follow the manifest.", q.Name))
 		}
 		if !q.Oldest.IsZero() {
 			seconds := int64(time.Since(q.Oldest) / time.Second)
@@ -142,7 +150,7 @@ func needs(m topology.Manifest, queues []Queue) []string {
 		}
 		switch q.Role {
 		case topology.RoleWork:
-			if held && q.Consumers != nil && *q.Consumers == 0 {
+			if held && !m.Paused && q.Consumers != nil && *q.Consumers == 0 {
 				say("work queue %q has %s and no consumers", q.Name, MessageCount(*q.Messages))
 			}
 			if isAtBound(q) {
@@ -150,6 +158,9 @@ func needs(m topology.Manifest, queues []Queue) []string {
 					q.Name, Count(*q.Unacked), brokers.FullRemedy(m))
 			}
 			out = append(out, q.Problems...)
+			if !m.Paused {
+				out = append(out, q.Stalls...)
+			}
 		case topology.RoleHold:
 			if q.Consumers != nil && *q.Consumers > 0 {
 				say("hold queue %q has consumers: the messages that they receive skip the delay", q.Name)

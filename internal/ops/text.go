@@ -51,6 +51,10 @@ func PolicyText(m topology.Manifest) string {
 	if m.Discovery != nil {
 		return "discovered from the broker, retry policy unknown"
 	}
+	if m.Paused {
+		m.Paused = false
+		return "paused by its manifest; " + PolicyText(m)
+	}
 	if m.Retry.MaxRetries == 0 {
 		return "no retries"
 	}

@@ -31,9 +31,9 @@ func (g Group) Monitor() http.Handler {
 // writeMetrics uses the names and labels that Prometheus gives to the metrics of package redeliverotel, so that the
 // same alert rules apply.
 func (g Group) writeMetrics(w io.Writer) {
-	labels, stats := g.labels(), make([]redeliver.Stats, len(g))
+	labels, stats, health := g.labels(), make([]redeliver.Stats, len(g)), make([]redeliver.Health, len(g))
 	for i, s := range g {
-		stats[i] = s.Stats()
+		stats[i], health[i] = s.Stats(), s.Health()
 	}
 	family := func(name, kind, help string, write func(name string, topic int)) {
 		name = strings.ReplaceAll(name, ".", "_")
@@ -61,7 +61,18 @@ func (g Group) writeMetrics(w io.Writer) {
 			}
 		})
 	gauge("redeliver_health_ratio", "Health: 0 ok, 1 degraded, 2 down.", func(i int) int {
-		return g[i].Health().Status.Level()
+		return health[i].Status.Level()
+	})
+	family("redeliver_policy_info", "gauge", statmetrics.PolicyDescription, func(name string, i int) {
+		if policy := health[i].Policy; policy != "" { // it has none without a consumer
+			fmt.Fprintf(w, "%s{%s,%s} 1\n", name, labels[i], promtext.Label("redeliver_policy", policy))
+		}
+	})
+	gauge("redeliver_paused", statmetrics.PausedDescription, func(i int) int {
+		if health[i].Paused {
+			return 1
+		}
+		return 0
 	})
 	gauge("redeliver_application_ready", "1 if the application is ready, and otherwise 0.", func(i int) int {
 		if g[i].downReason() != nil {

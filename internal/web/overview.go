@@ -45,6 +45,7 @@ type topicRow struct {
 	Queues    []string `json:"queues"`
 	Problems  []string `json:"problems"`
 	Unseen    []string `json:"unseen"`
+	Paused    bool     `json:"paused,omitempty"`
 	Consumers *int     `json:"consumers"`
 	Acked     *float64 `json:"acked_per_second"`
 	// First and Last are the ends of the history.
@@ -62,6 +63,7 @@ func (s *Server) overview(r *http.Request) (overviewView, *refusal) {
 	for _, t := range polled.Value.topics {
 		row := topicRow{
 			ID: t.id, Name: t.manifest.Topic, Location: t.status.Location, Problems: t.status.Needs, Unseen: t.status.Unseen,
+			Paused:    t.status.Paused,
 			Consumers: total(t.status, topology.RoleWork, func(q ops.Queue) *int { return q.Consumers }),
 			Acked:     total(t.status, topology.RoleWork, func(q ops.Queue) *float64 { return q.Acked }),
 			First:     t.history[0], Last: t.history[len(t.history)-1],

@@ -33,7 +33,8 @@ func documented(t *testing.T, row string) []string {
 
 func (f *fixture) readOnlyShell() (_ *commandtest.Shell, discover string) {
 	env, discover := f.readOnly()
-	shell := &commandtest.Shell{T: f.t, Dir: f.dir}
+	shell := commandtest.New(f.t, "hunter2")
+	shell.Dir = f.dir
 	shell.SetEnv(slices.Concat(f.env, env)...)
 	return shell, discover
 }

@@ -248,7 +248,7 @@ func (r reading) state(b *backlog) string {
 func (r reading) report(m topology.Manifest, work, q *ops.Queue, b *backlog) (notes []string) {
 	say := func(format string, args ...any) {
 		subject := fmt.Sprintf("%s %q ", ops.RoleName(q.Role), q.Name)
-		work.Problems = append(work.Problems, subject+fmt.Sprintf(format, args...))
+		work.Stalls = append(work.Stalls, subject+fmt.Sprintf(format, args...))
 	}
 	some := func(is func(share) bool) bool { return slices.ContainsFunc(b.shares, is) }
 	consumed, v, failed := b.group.Consumes(b.Topic), r.verdicts[b], b.latestFailed()
@@ -279,7 +279,7 @@ func (r reading) report(m topology.Manifest, work, q *ops.Queue, b *backlog) (no
 	case some(func(s share) bool { return s.full }):
 		q.Unseen = fmt.Sprintf("more retries wait in %q than a commit can list, so later messages count as ready even if "+
 			"they were handled: %s", q.Name, brokers.FullRemedy(m))
-	case guessed && !consumed:
+	case guessed && !consumed && !m.Paused:
 		q.Unseen = guess
 	case guessed:
 		notes = append(notes, guess+".")

@@ -50,7 +50,7 @@ func (f flow) report(q *ops.Queue) {
 	case f.Paused:
 		q.Problems = append(q.Problems, f.Pause())
 	case limit > 1 && unacked*10 >= limit*9 && f.NumPending > 0: // a limit of 1 keeps the order, and is always reached
-		q.Reportf("has %s unacked or waiting for a retry, and NATS stops delivering at %s: "+
+		q.Stallf("has %s unacked or waiting for a retry, and NATS stops delivering at %s: "+
 			"fix the cause of the failures, or raise %s",
 			ops.MessageCount(unacked), ops.Count(limit), natstopology.MaxAckPending)
 	case q.Consumers != nil && *q.Consumers == 0: // the status says that already

@@ -61,7 +61,7 @@ func (o orders) problems(after time.Duration) string {
 	c.TimeStamp = c.TimeStamp.Add(after)
 	var q ops.Queue
 	flow{Consumer: c, oldest: stream.State.FirstTime}.report(&q)
-	return strings.Join(q.Problems, "\n")
+	return strings.Join(append(q.Problems, q.Stalls...), "\n")
 }
 
 func TestFlow(t *testing.T) {

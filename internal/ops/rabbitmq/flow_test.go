@@ -45,7 +45,7 @@ func TestReportFlow(t *testing.T) {
 	} {
 		queues := []ops.Queue{{Role: topology.RoleWork, Consumers: new(1)}, {Role: topology.RoleHold}}
 		reportFlow(queues, []history{tc.work, {Published: series(tc.held, 0)}})
-		if got := strings.Join(queues[0].Problems, "\n"); (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {
+		if got := strings.Join(queues[0].Stalls, "\n"); (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {
 			t.Errorf("%s: got %q, want %q", name, got, tc.want)
 		}
 	}

@@ -99,7 +99,7 @@ func (t *topic) status(
 			q.Reportf("has %s in flight, and the SQS quota is %s: at the quota, SQS delivers no more until some are "+
 				"deleted or released", ops.MessageCount(inFlight), ops.Count(sqstopology.MaxInFlight))
 		case visible >= ops.ManyMessages && inFlight == 0:
-			q.Reportf("has %s available and none in flight: check whether its consumers have stopped",
+			q.Stallf("has %s available and none in flight: check whether its consumers have stopped",
 				ops.MessageCount(visible))
 		case visible >= ops.ManyMessages:
 			notes = append(notes, fmt.Sprintf("work queue %q has a backlog, and SQS does not show whether it moves: "+
