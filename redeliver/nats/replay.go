@@ -22,6 +22,7 @@ import (
 //
 // It does not use cfg.Handler or most of cfg.Consumer. The user needs the permissions of the role operator.
 func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliver.ReplayReport, error) {
+	cfg.Manifest, _ = cfg.Manifest.Latest(ctx) // like a consumer, it uses the newest valid version
 	to, err := cfg.connection(topology.AccessOperator)
 	if err != nil {
 		return redeliver.ReplayReport{Left: -1, DryRun: o.DryRun}, fmt.Errorf("replaying: %w", err)

@@ -36,6 +36,7 @@ import (
 // It uses URL, Addresses, TLS, Manifest, ConnectionName and Consumer.Logger of cfg. The user needs read permission on
 // the queue and write permission on the target exchange, which is "amq.default" unless the options name another.
 func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliver.ReplayReport, error) {
+	cfg.Manifest, _ = cfg.Manifest.Latest(ctx) // like a consumer, it uses the newest valid version
 	doc := cfg.Manifest.Contract()
 	if doc.Topic == "" {
 		return redeliver.ReplayReport{Left: -1, DryRun: o.DryRun}, fmt.Errorf("replaying: %w", redeliver.ErrNoManifest)

@@ -33,6 +33,7 @@ import (
 // It does not use cfg.Handler or most of cfg.Consumer. The caller needs what build_iam_policy returns for the role
 // operator.
 func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliver.ReplayReport, error) {
+	cfg.Manifest, _ = cfg.Manifest.Latest(ctx) // like a consumer, it uses the newest valid version
 	doc, err := cfg.contract()
 	if err != nil {
 		return redeliver.ReplayReport{Left: -1, DryRun: o.DryRun}, fmt.Errorf("replaying: %w", err)
