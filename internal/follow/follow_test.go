@@ -289,7 +289,9 @@ func TestPublisherFollowsAndFinishesItsCalls(t *testing.T) {
 		topics := make(chan string, 2)
 		m := s.follow(t, redelivertest.Manifest(t, redelivertest.Topic{Name: "old"}).Contract())
 		p, err := publisher.Open(t.Context(), m, redeliver.PublisherConfig{},
-			func(context.Context, topology.Manifest) (publisher.Transport, error) { return &slowSender{topics: topics}, nil })
+			func(context.Context, topology.Manifest) (publisher.Transport, error) {
+				return &slowSender{topics: topics}, nil
+			})
 		check(t, err)
 		first := make(chan error)
 		go func() { first <- p.Publish(t.Context(), redeliver.Outgoing{}) }()
