@@ -62,12 +62,17 @@ func run(ctx context.Context) (err error) {
 		return err
 	}
 
-	demo.Heading("4. " + cli.Name + " plan shows no changes")
+	demo.Heading("4. " + cli.Name + " apply changes the delays of a running consumer")
+	if err := changeDelays(ctx, b, ws, url, manifest); err != nil {
+		return err
+	}
+
+	demo.Heading("5. " + cli.Name + " plan shows no changes")
 	if err := ws.Show(ctx, "plan"); err != nil {
 		return err
 	}
 
-	demo.Heading("5. An operator recreates a hold queue with another x-message-ttl")
+	demo.Heading("6. An operator recreates a hold queue with another x-message-ttl")
 	if err := b.tamper(ctx, manifest.VHost(), "orders-hold-1s", 1500); err != nil {
 		return err
 	}

@@ -63,6 +63,11 @@ func New(ctx context.Context, c CLI, example string, env ...string) (*Workspace,
 // Close removes it. What was applied stays.
 func (ws *Workspace) Close() error { return os.RemoveAll(ws.root) }
 
+// SetVariable sets an input variable for all later commands.
+func (ws *Workspace) SetVariable(name, value string) {
+	ws.env = append(ws.env, "TF_VAR_"+name+"="+value)
+}
+
 func (ws *Workspace) dir() string { return filepath.Join(ws.root, "configuration") }
 
 // prepare builds the provider into a filesystem mirror, where Terraform looks instead of in a registry.

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/url"
+	"sync/atomic"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/examples/internal/demo"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
+)
+
+const newDelays = `["100ms", "1s", "2s"]`
+
+// changeDelays applies other delays while a consumer follows the manifest, and shows a message that gets them.
+func changeDelays(ctx context.Context, b *broker, ws *demo.Workspace, consumerURL string, m redeliver.Manifest) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
+	defer cancel()
+	var applied atomic.Pointer[redeliver.Manifest] // a service would read a file or a parameter
+	applied.Store(&m)
+	source := func(context.Context) ([]byte, error) { return applied.Load().Bytes(), nil }
+	followed, err := redeliver.FollowManifest(ctx, source, time.Second)
+	if err != nil {
+		return err
+	}
+	start := time.Now()
+	consumer, err := rabbitmq.Open(ctx, rabbitmq.Config{
+		URL: consumerURL, Manifest: followed, Handler: redeliver.JSON(new(handler).handle),
+		Consumer: redeliver.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: func(e redeliver.Event) {
+			if e.Message != nil {
+				demo.Tell(start, e.Message.ID, e)
+			}
+		}},
+	})
+	if err != nil {
+		return err
+	}
+	defer consumer.Close()
+	go func() { _ = consumer.Run(ctx) }() // Close returns its error
+
+	fmt.Printf("the consumer runs policy %s; applying delays = %s\n", consumer.Health().Policy, newDelays)
+	ws.SetVariable("delays", newDelays)
+	if err := ws.Run(ctx, "apply", "-input=false", "-auto-approve"); err != nil {
+		return err
+	}
+	next, _, err := outputs(ctx, ws)
+	if err != nil {
+		return err
+	}
+	applied.Store(&next)
+	if err := await(ctx, func() bool { return consumer.Health().Policy == next.Policy() }); err != nil {
+		return fmt.Errorf("waiting for the new policy: %w", err)
+	}
+	fmt.Printf("the consumer runs policy %s, without a restart\n\n", next.Policy())
+	if err := publishFlaky(ctx, b, next); err != nil {
+		return err
+	}
+	return errors.Join(await(ctx, func() bool { return consumer.Stats().Acked > 0 }), consumer.Close())
+}
+
+func publishFlaky(ctx context.Context, b *broker, m redeliver.Manifest) error {
+	admin := b.urlOf(url.UserPassword(b.username, b.password))
+	publisher, err := rabbitmq.OpenPublisher(ctx, rabbitmq.Config{URL: admin, Manifest: m})
+	if err != nil {
+		return err
+	}
+	defer publisher.Close()
+	return publisher.Publish(ctx, redeliver.Outgoing{
+		ID: "flaky", Body: []byte(`{"wish":"fail twice"}`), RoutingKey: "order.placed",
+	})
+}
+
+func await(ctx context.Context, holds func() bool) error {
+	for ctx.Err() == nil && !holds() {
+		time.Sleep(50 * time.Millisecond)
+	}
+	return ctx.Err()
+}
