@@ -111,6 +111,13 @@ func (r *reader) run(s step) {
 	defer cancel()
 	// The next command starts with this one's variables and directory.
 	p := r.start(ctx, s.command+"\n"+`{ export -p; printf 'cd %q\n' "$PWD"; } >~/.session`)
+	if strings.Contains(s.command, " & ") { // a failure must not leave the background job running
+		r.t.Cleanup(func() {
+			if r.t.Failed() {
+				_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGTERM)
+			}
+		})
+	}
 	if shown, ok := strings.CutSuffix(s.output, "^C\n"); ok {
 		defer p.interrupt()
 		r.await(p, s.command, shown)
