@@ -46,14 +46,11 @@ func topicGauges(drift map[string]*int64) []gauge[topic] {
 			}
 			return nil
 		}},
-		{"redeliver_topic_paused", "1 while the manifest pauses the topic, and otherwise 0.", func(t topic) *int64 {
-			switch {
-			case t.manifest.Discovery != nil:
-				return nil
-			case t.status.Paused:
+		{"redeliver_topic_paused", "1 while the manifest pauses the topic, and otherwise absent.", func(t topic) *int64 {
+			if t.status.Paused {
 				return new(int64(1))
 			}
-			return new(int64(0))
+			return nil
 		}},
 		{"redeliver_topic_drifted_objects", "Objects that are missing or differ from the manifest.", func(t topic) *int64 {
 			return drift[t.labels]

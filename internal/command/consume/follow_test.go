@@ -28,7 +28,7 @@ func TestCommandsFollowAPause(t *testing.T) {
 
 		shell.Write("orders.json", doc.Encode()[:40])
 		shows("/readyz", "cannot be used")
-		e.Await("/metrics", `^redeliver_status_unchecked 1$`, `topic_paused{.*} [01]$`)
+		e.Await("/metrics", `^redeliver_status_unchecked 1$`, `^redeliver_status_topics 1$`)
 		shell.Write("orders.json", doc.Encode())
 
 		f.publish(numbers(0, 20)...)
