@@ -128,6 +128,10 @@ func (f *feed) accept(text []byte) error {
 		return fmt.Errorf("the new manifest has its topic %s, not %s; restore it, or restart the service to move it",
 			now, was)
 	}
+	if !isFirst && next.Topic() != f.latest.Topic() { // the handler could ack messages that it does not understand
+		return fmt.Errorf("the new manifest is for topic %q, not %q; restore it, or restart the service after a rename",
+			next.Topic(), f.latest.Topic())
+	}
 	next.feed = f
 	f.latest = next
 	return nil

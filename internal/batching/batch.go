@@ -76,12 +76,18 @@ func (s *Sink) Join(ctx context.Context, m *Member) error {
 		return s.Handle(ctx, []*Member{m})
 	}
 	m.ctx, m.done = ctx, make(chan error, 1)
-	h.add(s, m)
+	b := h.add(s, m)
 	h.Moving(-1)
-	return <-m.done
+	select {
+	case err := <-m.done:
+		return err
+	case <-ctx.Done():
+		h.endWait(b)
+		return <-m.done
+	}
 }
 
-func (h *Host) add(s *Sink, m *Member) {
+func (h *Host) add(s *Sink, m *Member) *batch {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	b := h.open[s]
@@ -97,16 +103,19 @@ func (h *Host) add(s *Sink, m *Member) {
 	if isFull || h.flushing || h.IsStarved != nil && h.IsStarved(len(b.members)) {
 		h.markDue(b)
 	}
+	return b
+}
+
+func (h *Host) endWait(b *batch) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.markDue(b)
 }
 
 // begin opens a batch. h.mu is held.
 func (h *Host) begin(s *Sink) *batch {
 	b := &batch{sink: s}
-	b.stopTimer = h.AfterFunc(h.Wait, func() {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		h.markDue(b)
-	})
+	b.stopTimer = h.AfterFunc(h.Wait, func() { h.endWait(b) })
 	if h.open == nil {
 		h.open = map[*Sink]*batch{}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -156,15 +157,15 @@ func TestShutdownFlushes(t *testing.T) {
 
 func TestCancelledBatchIsNeitherSplitNorCharged(t *testing.T) {
 	t.Parallel()
-	cfg := sized(100)
-	cfg.DrainTimeout = 8 * time.Second
-	w := start(t, redelivertest.Topic{}, cfg, 30, func(ctx context.Context, _ items) (outcomes, error) {
-		<-ctx.Done()
-		return nil, errSink
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t, redelivertest.Topic{}, sized(100), 30, func(ctx context.Context, _ items) (outcomes, error) {
+			<-ctx.Done()
+			return nil, errSink
+		})
+		if err := w.Close(); err != nil || len(w.sizes) != 1 || w.Stats().HandedBack != 30 {
+			t.Errorf("calls %v, %+v: %v", w.sizes, w.Stats(), err)
+		}
 	})
-	if err := w.Close(); err != nil || len(w.sizes) != 1 || w.Stats().HandedBack != 30 {
-		t.Errorf("calls %v, %+v: %v", w.sizes, w.Stats(), err)
-	}
 }
 
 func TestTimeoutAppliesToEachCall(t *testing.T) {

@@ -26,7 +26,8 @@ func (c *Consumer) newBatchHost() *batching.Host {
 	}
 	if q := c.scheduler; c.lanes != nil { // if every key has a message in the batch, only successors are left
 		h.IsStarved = func(n int) (is bool) {
-			q.read(func() { is = q.busy == n && q.idle == q.workers-n && q.ready.len() == 0 && c.lanes.waiting() >= n })
+			keys := c.lanes.activeKeys()
+			q.read(func() { is = keys-q.held.len()-q.overtaken.len() <= n && c.lanes.waiting() >= n })
 			return is
 		}
 	}

@@ -95,11 +95,8 @@ func DeadOptions(m topology.Manifest, cfg redeliver.Config, handle redeliver.Dea
 		return Options{}, errors.New("there is no handler")
 	}
 	cfg.Sequence, cfg.MaxMessageSize, cfg.Batch = nil, math.MaxInt, redeliver.BatchConfig{}
-	handlerFor := func(m topology.Manifest) redeliver.Handler { return deadHandler(m, handle, cfg.OtherTopics) }
-	return Options{
-		Manifest: m, Queue: m.DeadLetter.ManifestQueue, Dead: true, Config: cfg,
-		Handler: handlerFor(m), deadHandler: handlerFor,
-	}, nil
+	handler := deadHandler(m, handle, cfg.OtherTopics)
+	return Options{Manifest: m, Queue: m.DeadLetter.ManifestQueue, Dead: true, Handler: handler, Config: cfg}, nil
 }
 
 // deadHandler passes dead letters to handle, with their failure details. Those of other topics stay in the queue unless

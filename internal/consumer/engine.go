@@ -39,8 +39,6 @@ type Options struct {
 	// Moving, if set, is told when a goroutine of the engine wakes or rests. Clock moves only while all rest.
 	Moving func(change int)
 
-	// deadHandler makes Handler again for another manifest, if Dead is set.
-	deadHandler func(topology.Manifest) redeliver.Handler
 	// A [Follower] sets these.
 	poller *follow.Poller
 	paused bool

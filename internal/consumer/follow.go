@@ -48,9 +48,7 @@ func Follow(ctx context.Context, m redeliver.Manifest, o Options) (_ *Follower, 
 func (f *Follower) optionsFor(m redeliver.Manifest) Options {
 	o := f.options
 	o.Manifest = m.Contract()
-	if o.Dead {
-		o.Handler = o.deadHandler(o.Manifest)
-	} else if o.Manifest.Paused {
+	if o.Manifest.Paused && !o.Dead {
 		o.paused, o.Connect = true, connectIdle
 	}
 	return o

@@ -25,9 +25,9 @@ func (c *Consumer) setPolicy(o Options) {
 	})
 	s.stale.mu.Lock()
 	defer s.stale.mu.Unlock()
-	if s.policy.Load() != nil { // it was derived from the old policy
-		c.distrust(s)
-	}
+	s.stale.uncounted, s.stale.undelayed, s.stale.requeues = false, false, nil // they contradicted the old manifest
+	s.policy.Store(nil)
+	c.health.markStale("")
 }
 
 // vacancies pass the workers of a draining engine to its successor, so that both together keep Config.Workers.

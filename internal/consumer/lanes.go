@@ -209,6 +209,13 @@ func (l *lanes) hasOlder(before time.Time) bool {
 // waiting counts the tasks that wait behind others of their keys.
 func (l *lanes) waiting() int { return int(l.count.Load()) }
 
+// activeKeys counts the keys that have a message or have failed.
+func (l *lanes) activeKeys() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.lanes)
+}
+
 func (l *lanes) note(t *task, by int64) {
 	l.count.Add(by)
 	l.bytes.Add(by * int64(len(t.Message.Body)))

@@ -118,7 +118,11 @@ func (c *Consumer) admit(t *task) {
 		return
 	}
 	var known record
-	c.scheduler.change(func(time.Time) { known = c.scheduler.recognize(t) })
+	var isolated bool
+	c.scheduler.change(func(time.Time) {
+		known = c.scheduler.recognize(t)
+		isolated = c.scheduler.suspects.isolates(t)
+	})
 	t.setRetries(max(t.retries(), min(known.retries, c.policy().MaxRetries)))
 	if a, ok := c.policy().CrashLoop(t.Count + 1); ok {
 		c.perform(t, a)
@@ -132,7 +136,7 @@ func (c *Consumer) admit(t *task) {
 	if t.Message.Redelivered && c.policy().trustsBroker() {
 		rest = max(rest, c.checkRedelivery(t))
 	}
-	if c.scheduler.suspects.isolates(t) {
+	if isolated {
 		c.log.Warn("the message may have crashed a consumer, so it is isolated", messageAttrs(t, "deliveries", t.Count+1)...)
 	}
 	if rest > c.policy().MaxUnacked && c.policy().limitsRequeues(t.session.Session) {

@@ -16,7 +16,9 @@ func (c *Consumer) work(worker int) {
 	var handling *task
 	defer func() {
 		if handling == nil {
-			c.vacancies.free <- struct{}{}
+			if c.cfg.Batch.Size == 0 { // else the successor could exceed Batch.Concurrency
+				c.vacancies.free <- struct{}{}
+			}
 			c.workers.Done()
 			return
 		}

@@ -60,6 +60,7 @@ type service struct {
 	*consumer.Follower
 	t        *testing.T
 	topic    redelivertest.Topic
+	renamed  string
 	broker   *memory.Broker
 	connects atomic.Int64
 
@@ -68,7 +69,17 @@ type service struct {
 	running, most int
 }
 
-func (s *service) doc() topology.Manifest { return redelivertest.Manifest(s.t, s.topic).Contract() }
+// doc returns the manifest. With renamed, the same topic has other queues.
+func (s *service) doc() topology.Manifest { return withQueues(s.t, s.topic, s.renamed) }
+
+func withQueues(t *testing.T, topic redelivertest.Topic, name string) topology.Manifest {
+	t.Helper()
+	topic.Name = name
+	m := redelivertest.Manifest(t, topic).Contract()
+	m.Topic = "orders"
+	m.Fingerprint = m.Digest()
+	return m
+}
 
 func (s *service) Handle(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 	id := string(m.Body)
@@ -203,15 +214,16 @@ func TestLongPauseSpendsNoRetry(t *testing.T) {
 func TestUnusableManifestChangesNothing(t *testing.T) {
 	t.Parallel()
 	onEveryBroker(t, func(t *testing.T, s *service) {
-		good, elsewhere, missing := s.doc(), redelivertest.Topic{Broker: "nats"}, s.topic
+		good, elsewhere, other := s.doc(), redelivertest.Topic{Broker: "nats"}, s.topic
 		if good.Broker == "nats" {
 			elsewhere.Broker = "redis"
 		}
-		missing.Name = "absent"
+		other.Name = "payments"
 		for reason, text := range map[string][]byte{
 			"empty": {}, "JSON": good.Encode()[:100], "deadline": nil,
 			"restart the service": redelivertest.Manifest(t, elsewhere).Bytes(),
-			"absent":              redelivertest.Manifest(t, missing).Bytes(),
+			"payments":            redelivertest.Manifest(t, other).Bytes(),
+			"absent":              withQueues(t, s.topic, "absent").Encode(),
 		} {
 			s.write(text)
 			time.Sleep(takesEffect)
@@ -232,7 +244,7 @@ func TestNewQueuesFinishRunningJobsWithinTheWorkers(t *testing.T) {
 	onEveryBroker(t, func(t *testing.T, s *service) {
 		for i := range 16 {
 			if i == 6 {
-				s.topic.Name = "renamed"
+				s.renamed = "renamed"
 				check(t, s.broker.Provision(s.doc()))
 			}
 			s.publish(fmt.Sprint("slow", i))
@@ -251,7 +263,7 @@ func TestManualPauseOutlastsNewQueues(t *testing.T) {
 	t.Parallel()
 	onEveryBroker(t, func(t *testing.T, s *service) {
 		s.Pause()
-		s.topic.Name = "renamed"
+		s.renamed = "renamed"
 		check(t, s.broker.Provision(s.doc()))
 		s.write(s.doc().Encode())
 		s.publish("new")
@@ -264,14 +276,14 @@ func TestManualPauseOutlastsNewQueues(t *testing.T) {
 
 // slowSender confirms a message after 20 s, unless it was closed.
 type slowSender struct {
-	topics chan<- string
+	queues chan<- string
 	closed atomic.Bool
 }
 
-func (s *slowSender) Send(m *redeliver.Message, _ topology.Destination, done func(error)) {
+func (s *slowSender) Send(_ *redeliver.Message, to topology.Destination, done func(error)) {
 	time.AfterFunc(20*time.Second, func() {
 		if !s.closed.Load() {
-			s.topics <- m.Topic
+			s.queues <- to.Queue
 		}
 		done(nil)
 	})
@@ -286,23 +298,23 @@ func TestPublisherFollowsAndFinishesItsCalls(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var s source
-		topics := make(chan string, 2)
-		m := s.follow(t, redelivertest.Manifest(t, redelivertest.Topic{Name: "old"}).Contract())
+		queues := make(chan string, 2)
+		m := s.follow(t, withQueues(t, redelivertest.Topic{}, "old"))
 		p, err := publisher.Open(t.Context(), m, redeliver.PublisherConfig{},
 			func(context.Context, topology.Manifest) (publisher.Transport, error) {
-				return &slowSender{topics: topics}, nil
+				return &slowSender{queues: queues}, nil
 			})
 		check(t, err)
 		first := make(chan error)
 		go func() { first <- p.Publish(t.Context(), redeliver.Outgoing{}) }()
-		s.write(redelivertest.Manifest(t, redelivertest.Topic{Name: "new"}).Bytes())
+		s.write(withQueues(t, redelivertest.Topic{}, "new").Encode())
 		s.write([]byte("{"))
 		check(t, errors.Join(p.Publish(t.Context(), redeliver.Outgoing{}), <-first))
 		if h := redeliver.PublisherHealth(p).Health(); h.Status != redeliver.HealthDegraded {
 			t.Errorf("%+v", h)
 		}
 		check(t, p.Close())
-		if got := []string{<-topics, <-topics}; !slices.Equal(got, []string{"old", "new"}) {
+		if got := []string{<-queues, <-queues}; !slices.Equal(got, []string{"old", "new"}) {
 			t.Error(got)
 		}
 	})

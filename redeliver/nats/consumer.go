@@ -122,14 +122,9 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 }
 
 func (cfg Config) open(ctx context.Context, to transport.Config, o consumer.Options) (*Consumer, error) {
-	role := topology.AccessConsumer
-	if o.Dead {
-		role = topology.AccessOperator
-	}
 	o.Connect = func(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget,
 	) (consumer.Transport, consumer.Publisher, error) {
 		to.Manifest = m
-		to.Connection.Inbox = natstopology.InboxPrefix(m.Topic, role)
 		broker := transport.NewBroker(to, queue, o.Config)
 		if len(targets) == 0 {
 			return broker, nil, nil

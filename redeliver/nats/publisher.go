@@ -7,7 +7,6 @@ import (
 	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/nats"
 	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -26,7 +25,6 @@ func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error)
 	}
 	connect := func(ctx context.Context, m topology.Manifest) (publisher.Transport, error) {
 		to.Manifest = m
-		to.Connection.Inbox = natstopology.InboxPrefix(m.Topic, topology.AccessPublisher)
 		return transport.OpenSender(ctx, to)
 	}
 	return publisher.Open(ctx, cfg.Manifest, cfg.Publisher, connect)
