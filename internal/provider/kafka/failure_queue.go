@@ -28,7 +28,7 @@ func failureKind(role topology.Role, name string) kind {
 				"such as `" + example + "`. Changing it creates a Kafka topic and retires the old one.",
 		},
 		"allow_message_loss": lossAttribute("Allows a `retention` with a limit, and `retention.bytes` in " +
-			"`extra_configs`. Both delete unread records. The topic needs this setting too."),
+			"`extra_configs`, which both delete unread records. The topic needs this setting too."),
 	}
 	return kind{
 		Identified: identified(name, "name", tfutil.IdentityPart{

@@ -103,8 +103,8 @@ func withShared(
 			"reassign the partitions first. Defaults to the broker's."),
 		"retention": schema.StringAttribute{Optional: true, MarkdownDescription: retention},
 		"max_message_bytes": number(1<<30, fmt.Sprintf("The largest batch that the work topic accepts; give all "+
-			"resources of a topic the same value. Other Kafka topics accept %d bytes more, for headers. Defaults to `%d`. "+
-			"If it is not set, a new Kafka topic for copies follows a higher limit of the work topic or the broker.",
+			"resources of a topic the same value. Other Kafka topics accept %d bytes more, for headers. Defaults to `%d`, "+
+			"or for copies to a higher limit of the work topic or the broker.",
 			kafkatopology.HeaderBytes, kafkatopology.DefaultMaxMessageBytes)),
 		"extra_configs": schema.MapAttribute{
 			Optional: true, ElementType: types.StringType, Validators: []validator.Map{mapvalidator.NoNullValues()},
@@ -114,8 +114,8 @@ func withShared(
 		"topic_settings": schema.MapAttribute{
 			Computed: true, ElementType: settingsType,
 			MarkdownDescription: "The partitions and managed configs of each Kafka topic that the resource owns. They " +
-				"mirror the cluster, so a plan shows drift in each. A topic that is missing is left out. A default size " +
-				"limit for copies is a minimum, so a higher one does not show.",
+				"mirror the cluster, so a plan shows drift in each. They omit a missing topic, and a size limit " +
+				"for copies that exceeds its default.",
 		},
 		"retired": schema.SetAttribute{
 			Computed: true, ElementType: types.StringType,
