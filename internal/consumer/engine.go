@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -217,6 +218,9 @@ func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
 	}
 	if p.Sequenced && !p.StopKeepsOrder && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
 		cfg.Prefetch = max(sequencedPrefetch, cfg.Workers+redeliver.DefaultMaxHeld)
+	}
+	if cfg.Batch.Size > 0 && cfg.Prefetch == 0 && cfg.MaxHeld == 0 { // many workers become free at once
+		cfg.Prefetch = min(cfg.Workers+maxSlack, math.MaxUint16)
 	}
 	cfg = cfg.WithDefaults()
 	if p.Strategy == topology.BrokerDelayed {

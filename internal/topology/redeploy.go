@@ -69,7 +69,7 @@ func (b Brokers) Redeploy(before, after Manifest) Redeploy {
 	if after.repeatsDelay() && !before.repeatsDelay() {
 		lines = append(lines, "Upgrade the redeliver library first: older releases refuse a repeated delay.")
 	}
-	if b.Location(before) == b.Location(after) {
+	if b.Location(before) == b.Location(after) && before.Topic == after.Topic {
 		lines = append(lines, "Consumers that follow their manifest need no redeploy: give them the new manifest instead.")
 	}
 	if after.Paused && !before.Paused {
