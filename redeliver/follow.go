@@ -18,7 +18,7 @@ const DefaultPollInterval = 3 * time.Second
 // sourceTimeout bounds one read of a source.
 const sourceTimeout = 10 * time.Second
 
-// ManifestSource returns the current text of a manifest, in any form that [ParseManifest] accepts. One followed manifest
+// ManifestSource returns the current text of a manifest, in any form that [ParseManifest] accepts. A followed manifest
 // never calls it concurrently. Its errors appear in logs and health, so they must contain no secret.
 type ManifestSource func(ctx context.Context) ([]byte, error)
 

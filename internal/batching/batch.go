@@ -1,4 +1,4 @@
-// Package batching joins concurrent calls of a handler into batches. The engine still sees one call for each message, so
+// Package batching joins concurrent calls of a handler into batches. The engine sees one call for each message, so
 // retries, order and shutdown need no second path. It passes its [Host] to the handler in the context, which reaches
 // through any middleware.
 package batching

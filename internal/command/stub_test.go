@@ -110,7 +110,10 @@ func TestSQSTaskInterrupted(t *testing.T) {
 			http.StatusOK, `{"ApproximateNumberOfMessagesMoved":45}`,
 			[]string{"100 found, 51 replayed", "Ctrl-C", "no messages were lost"},
 		},
-		"refused": {http.StatusForbidden, `{"__type":"AccessDeniedException","message":"not yours"}`, []string{"100 found, 40 replayed", "Ctrl-C", "may still be running"}},
+		"refused": {
+			http.StatusForbidden, `{"__type":"AccessDeniedException","message":"not yours"}`,
+			[]string{"100 found, 40 replayed", "Ctrl-C", "may still be running"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var mu sync.Mutex

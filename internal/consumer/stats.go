@@ -152,7 +152,8 @@ func (c *Consumer) noteSettled(t *task, a Action) {
 	case FateDeadLettered:
 		c.noteCause(a)
 		c.counters.deadLettered.Add(1)
-		c.log.Warn("message dead-lettered", messageAttrs(t, "dead_letter_queue", c.policy().DeadLetter.Name, "cause", string(a.Cause), "error", a.Reason)...)
+		c.log.Warn("message dead-lettered",
+			messageAttrs(t, "dead_letter_queue", c.policy().DeadLetter.Name, "cause", string(a.Cause), "error", a.Reason)...)
 		c.emitFor(t, redeliver.Event{Kind: redeliver.EventDeadLettered, Err: failure(a)})
 	case FateParked:
 		c.counters.parked.Add(1)

@@ -156,7 +156,8 @@ func TestRenameStrandsNothing(t *testing.T) {
 	w.publish("@-dlq", 1, 0)
 	w.with(dlq(`name = "@-failed"`), topic()).PlanFails().Says("Replay or purge them")
 	w.commit("@-dlq-redeliver", "@-dlq", 1, "")
-	w.with(dlq(`name = "@-failed"`), topic(`name = "@-2"`)).PlanFails().Says("holds 1 message that", "add a second resource")
+	w.with(dlq(`name = "@-failed"`), topic(`name = "@-2"`)).PlanFails().
+		Says("holds 1 message that", "add a second resource")
 	w.commit("@-consumer", "@", 1, "")
 	consumer := w.join("@-consumer", []string{"@"})
 	w.PlanFails().Says("has consumers")
