@@ -89,7 +89,11 @@ type publishItem struct {
 }
 
 func (a *app) publish(ctx context.Context, m topology.Manifest, template redeliver.Outgoing, bodies []inputBody) error {
-	openers, err := brokers.Openers(ctx, a.brokers, []topology.Manifest{m})
+	manifest, err := redeliver.ParseManifest(m.Encode())
+	if err != nil {
+		return err
+	}
+	openers, err := brokers.Openers(ctx, a.brokers, []redeliver.Manifest{manifest})
 	if err != nil {
 		return err
 	}
